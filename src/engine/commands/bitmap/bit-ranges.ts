@@ -14,7 +14,7 @@ export const bitRangeCommands: EngineCommands = {
   bitpos: { run: bitpos, since: 4, allocates: "none", event: "none" },
 };
 
-/** Redis looks up the key first, so invalid arguments go unnoticed if it is absent. */
+/** BITCOUNT key [start end [BYTE | BIT]]. As in Redis, the range is validated only if the key exists. */
 function bitcount(x: Execution): void {
   const { count } = x.args;
   const handle = readString(x, 1);
@@ -54,7 +54,7 @@ function bitpos(x: Execution): void {
   const handle = readString(x, 1);
   if (handle === undefined) return;
   if (handle === 0) {
-    // An absent key is an endless sequence of zeros.
+    // A missing key is treated as an infinite string of zero bits.
     x.out.integer(bit === 1 ? -1 : 0);
     return;
   }
@@ -72,7 +72,8 @@ function bitpos(x: Execution): void {
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
   const found = first > last ? -1 : look(x, findBit, handle, first, last, Number(bit));
-  // Without an end argument, the value counts as padded with zeros, and the first of them is found.
+  // When searching for 0 without an end argument, the value counts as padded with zeros, so the result is the
+  // first bit after it.
   const isBehind = found < 0 && bit === 0 && count < 5 && first <= last;
   x.out.integer(isBehind ? size * 8 : found);
 }
@@ -89,20 +90,25 @@ function readUnit(x: Execution, index: number): number {
   return 0;
 }
 
-/** The first bit of a range in a value of `size` bytes. A start below 0 counts from the end. */
+/**
+ * Converts a range's `start`, in units of `unit` bits, to a bit offset in a value of `size` bytes. A negative
+ * start counts from the end.
+ */
 function firstBit(start: Int64, size: number, unit: number): number {
   return Math.max(0, Number(start) * unit + (start < 0 ? size * 8 : 0));
 }
 
-/** The last bit of a range, as `firstBit` finds the first one. */
+/**
+ * Converts a range's inclusive `end`, in units of `unit` bits, to the offset of its last bit in a value of
+ * `size` bytes. A negative end counts from the end.
+ */
 function lastBit(end: Int64, size: number, unit: number): number {
   const last = Math.max(0, Number(end) * unit + (end < 0 ? size * 8 : 0)) + unit - 1;
   return Math.min(last, size * 8 - 1);
 }
 
 /**
- * Applies `over`, a function of base/bits.ts, to bits `first` to `last` of a record's value, and counts the
- * work.
+ * Calls `over` (`countBits` or `findBit`) on bits `first` to `last` of a record's value, and counts the work.
  */
 function look(
   x: Execution,

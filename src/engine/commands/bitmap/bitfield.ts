@@ -11,7 +11,7 @@ import { replyInteger } from "../shared/reply.ts";
 import { growValue } from "../shared/values.ts";
 import { readBitOffset, readBitsMax, writtenBitsMax } from "./bits.ts";
 
-/** BITFIELD and BITFIELD_RO: numbers of any width at any bit of a value. */
+/** BITFIELD and BITFIELD_RO, which access integers of any width at any bit offset of a string. */
 export const bitfieldCommands: EngineCommands = {
   bitfield: { run: (x) => bitfield(x, true), since: 4, allocates: "value", event: ["string", "setbit"] },
   bitfield_ro: { run: (x) => bitfield(x, false), since: 4, allocates: "none", event: "none" },
@@ -19,13 +19,13 @@ export const bitfieldCommands: EngineCommands = {
 
 type Overflow = "wrap" | "sat" | "fail";
 
-/** GET, SET or INCRBY of one number. */
+/** One GET, SET or INCRBY subcommand of BITFIELD. */
 interface Operation {
   readonly kind: "get" | "set" | "incrby";
   readonly isSigned: boolean;
   readonly width: number;
   readonly offset: number;
-  /** The value of SET, the increment of INCRBY. */
+  /** The value for SET, or the increment for INCRBY. */
   readonly given: Int64;
   readonly overflow: Overflow;
 }
@@ -53,8 +53,8 @@ function endOf({ offset, width }: Operation): number {
 }
 
 /**
- * The value of the first key. Its record gets a new version only if a field changes, so that WATCH is not
- * triggered needlessly.
+ * The string that BITFIELD works on. The key is marked as modified only when a field changes or the string
+ * grows, so that WATCH is not triggered needlessly.
  */
 class EditedValue {
   readonly #x: Execution;
@@ -83,7 +83,7 @@ class EditedValue {
     writeField(bytesOf(arena, this.#handle), valueStart(arena, this.#handle), offset, width, number);
   }
 
-  /** Makes the next version of the record, with at least `size` bytes. */
+  /** Marks the key as modified, and grows its value to at least `size` bytes. */
   edit(size: number): void {
     this.#handle = growValue(this.#x, this.#handle, size);
     this.#isEdited = true;

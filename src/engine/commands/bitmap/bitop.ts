@@ -16,7 +16,7 @@ export const bitopCommands: EngineCommands = {
 /** Index of the first source key in BITOP operation destination key [key ...]. */
 const firstSource = 3;
 
-/** How BITOP combines its values, one after the other. */
+/** A BITOP operator, as a truth table. The source values are combined into the result one after the other. */
 interface Operation {
   /** The initial value of every byte of the result. */
   readonly before: number;
@@ -51,7 +51,7 @@ function bitop(x: Execution): void {
   x.out.integer(size);
 }
 
-/** Combines the value of a record, or an empty value for handle 0, into `joined`. */
+/** Combines the value of record `handle` into the result `joined`. Handle 0 stands for an empty value. */
 function join(x: Execution, handle: number, { differing, common }: Operation, joined: Buffer): void {
   const { arena } = x.keyspace;
   const length = handle === 0 ? 0 : valueLength(arena, handle);
@@ -75,8 +75,8 @@ function readOperation(x: Execution): Operation | undefined {
 }
 
 /**
- * Returns the source records, with 0 for absent keys. Replies with an error if one is not a string or they
- * are too long in total.
+ * Returns the record handles of the source keys, with 0 for missing keys. Replies with an error and returns
+ * undefined if one is not a string or they are too long in total.
  */
 function findSources(x: Execution): number[] | undefined {
   const { arena } = x.keyspace;

@@ -6,18 +6,21 @@ import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts
 import { findString, readString } from "../shared/lookup.ts";
 import { growValue } from "../shared/values.ts";
 
-/** SETBIT and GETBIT. Bit 0 is the highest of a value's first byte. */
+/** SETBIT and GETBIT. Bit 0 is the most significant bit of a value's first byte. */
 export const bitCommands: EngineCommands = {
   setbit: { run: setbit, since: 4, allocates: "value", event: ["string", "setbit"] },
   getbit: { run: getbit, since: 4, allocates: "none", event: "none" },
 };
 
-/** Bits of the longest value that a command may write. */
+/** The length in bits of the longest value that a command may write. */
 export function writtenBitsMax({ state }: Execution): number {
   return state.valueBytesMax * 8;
 }
 
-/** Bits of the longest value in Redis. A command may read up to there, and finds zeros. */
+/**
+ * The length in bits of the longest string that Redis allows. Reads may use any offset below it, and return 0
+ * past the end of the value.
+ */
 export const readBitsMax: number = limits.bulkBytesMax * 8;
 
 const HASH = 35;
@@ -68,7 +71,10 @@ function getbit(x: Execution): void {
   if (handle !== undefined) x.out.integer(bitAt(x, handle, offset) ?? 0);
 }
 
-/** A bit of a record's value. Undefined past its end, and for handle 0. */
+/**
+ * Returns the bit at `offset` of a record's value, or undefined if the offset is past the end or `handle` is
+ * 0 (a missing key).
+ */
 function bitAt(x: Execution, handle: number, offset: number): number | undefined {
   const { arena } = x.keyspace;
   const byte = offset >>> 3;

@@ -13,7 +13,7 @@ export const conditionCommands: EngineCommands = {
   else: { run: turn, since: 7, allocates: "none", event: "none" },
 };
 
-/** IF key fact comparison operand [AND …]: replies with 1 if all conditions hold, else 0. */
+/** IF key property comparison operand [AND …]: replies with 1 if all conditions hold, else 0. */
 function decide(x: Execution): void {
   const { state, out } = x;
   if (!state.isInTransaction) {
@@ -48,8 +48,9 @@ function isFulfilled(x: Execution, condition: Condition): boolean {
 }
 
 /**
- * Compares a property of a key with the operand. Negative if the property is smaller, undefined if the key
- * does not have it. An absent key has the number 0, as for INCR, but no value; a collection has neither.
+ * Compares a property of the key in `version` with the operand. Returns a negative number, 0 or a positive
+ * number if the property is less, equal or greater, and undefined if the key lacks the property. A missing
+ * key has no value, but counts as the number 0, as for INCR. A collection has neither a value nor a number.
  */
 function orderOf({ args }: Execution, { fact, operand, number }: Condition): number | undefined {
   const { exists, value, lease } = version;

@@ -13,8 +13,8 @@ import { findKey } from "../shared/lookup.ts";
 import { putArgument } from "../shared/values.ts";
 
 /**
- * Leases, which their owners renew. The keys of a lease are deleted when it expires. etcd clients see the
- * same leases.
+ * The LEASE commands. A lease expires unless its owner renews it, and its keys are then deleted. etcd clients
+ * see the same leases.
  */
 export const leaseCommands: EngineCommands = {
   "lease|grant": { run: grant, since: 5, allocates: "request", event: "none" },
@@ -33,8 +33,8 @@ function grant(x: Execution): void {
     x.out.error(`ERR a lease may last 1 to ${limits.leaseMsMax} milliseconds`);
     return;
   }
-  // The id is the revision of this write, so the write must take one. A transaction may grant several leases
-  // in one revision.
+  // The ID is the revision of this write, so `x.changed` must be set to advance the revision. Used IDs are
+  // skipped, because a transaction may grant several leases in one revision.
   const number = x.state.leases.firstUnused(x.state.revision + 1);
   x.state.leases.grant(idOf(BigInt(number)), Number(ttlMs));
   x.changed = true;

@@ -11,7 +11,7 @@ import { Span } from "../../storage/trees/item.ts";
 export interface Place {
   readonly key: Buffer;
   readonly lease: bigint;
-  /** The revision that created the key. */
+  /** The fencing token: the revision that created the key. */
   readonly token: number;
 }
 
@@ -24,8 +24,9 @@ export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
 }
 
 /**
- * Reads the queue of a lock, holder first. Replies with an error and returns undefined if it is too long. The
- * table of leased keys is sorted already, so the database needs no ordered index.
+ * Returns the queue of the lock `name`, holder first. Replies with an error and returns undefined if the
+ * queue is too long. It reads the table of leased keys, which is already sorted, so the database needs no
+ * ordered key index.
  */
 export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
   const prefix = Buffer.concat([Buffer.from([x.db]), name, Buffer.from("/")]);
@@ -42,7 +43,8 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
     }
     leased.push({ key: row.subarray(1), lease: viewOf(rows.readValue(found).copy()).getBigInt64(0) });
   }
-  // Looking up an expired key may remove its row, so the rows are read before any lookup.
+  // Looking up an expired key may delete its row from the table, so all rows are read before the first
+  // lookup.
   return leased
     .flatMap(({ key, lease }) => {
       const handle = key.equals(keyOfPlace(name, lease)) ? x.keyspace.find(key, 0, key.length) : 0;

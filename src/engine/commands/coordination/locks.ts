@@ -8,7 +8,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
 
-/** Locks. The oldest key in a lock's queue holds it. A member implements LOCK ACQUIRE with JOIN and LEAVE. */
+/**
+ * The LOCK commands. Each lease that holds or waits for a lock has a key in the lock's queue, and the oldest
+ * key is the holder. The server implements the blocking LOCK ACQUIRE with LOCK JOIN and LOCK LEAVE.
+ */
 export const lockCommands: EngineCommands = {
   "lock|try": { run: withClaim(tryLock), since: 7, allocates: "request", event: ["string", "set"] },
   "lock|join": { run: withClaim(join), since: 7, allocates: "request", event: ["string", "set"] },
@@ -17,7 +20,7 @@ export const lockCommands: EngineCommands = {
   "lock|holder": { run: holder, since: 7, allocates: "none", event: "none" },
 };
 
-/** The relation of a lease to a lock. */
+/** The state of the lease and the lock that a command names. */
 interface Claim {
   readonly id: LeaseId;
   readonly isAlive: boolean;
@@ -38,9 +41,9 @@ function tryLock(x: Execution, claim: Claim): void {
 }
 
 /**
- * LOCK JOIN name lease: adds the lease to the queue unless it is there. Replies with the token if the lease
- * holds the lock, and otherwise with what to watch: a revision, the lease's own key, and the key of its
- * predecessor.
+ * LOCK JOIN name lease: adds the lease to the queue unless it is already queued. Replies with the fencing
+ * token if the lease holds the lock. Otherwise replies with what the waiter must watch: the current revision,
+ * the lease's own key, and the key of its predecessor.
  */
 function join(x: Execution, claim: Claim): void {
   const { out } = x;
@@ -59,7 +62,8 @@ function join(x: Execution, claim: Claim): void {
 
 /**
  * LOCK LEAVE name lease: stops waiting and replies with null. A lease that has acquired the lock meanwhile
- * keeps it and gets its token, because another member may already have reported that to the client.
+ * keeps it and gets its fencing token, because another cluster member may already have reported success to
+ * the client.
  */
 function leave(x: Execution, claim: Claim): void {
   if (claim.position === 0 && claim.isAlive) x.out.integer(claim.queue[0]!.token);
@@ -75,7 +79,10 @@ function release(x: Execution, claim: Claim): void {
   x.out.integer(claim.position === 0 ? 1 : 0);
 }
 
-/** LOCK HOLDER name. */
+/**
+ * LOCK HOLDER name: replies with the holder's lease, fencing token and key and the number of waiters, or with
+ * null if the lock is free.
+ */
 function holder(x: Execution): void {
   const { out } = x;
   const name = readName(x);

@@ -33,7 +33,7 @@ interface RangeOptions {
   revision: number;
   limit: number;
   answer: "values" | "keys" | "count" | "full";
-  /** FULL also replies with the number of keys in the whole range. */
+  /** TOTAL: the FULL reply also includes the number of keys in the whole range. */
   withTotal: boolean;
 }
 
@@ -107,7 +107,10 @@ function visit(
   else forEachKey(keyspace, wanted, isReversed, visitKey);
 }
 
-/** Writes a key in the requested form. The value of a collection is the name of its type. */
+/**
+ * Writes a key to `scratch` in the reply format `answer`. For a collection, the name of its type is written
+ * in place of a value.
+ */
 function writeKey(
   { scratch }: Execution,
   answer: RangeOptions["answer"],

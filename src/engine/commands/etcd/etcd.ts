@@ -75,12 +75,16 @@ function answering(serve: Service): (x: Execution) => void {
 const noRevision: Buffer = Buffer.alloc(6);
 
 function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  // Within a transaction there may be writes before it, which may still be undone.
+  // Inside a Redis transaction, earlier writes may still be rolled back, so the current revision does not
+  // count as committed.
   writeRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
   x.work += response.length;
 }
 
-/** Prepares a range request at a past revision by counting its keys, in slices. */
+/**
+ * Returns the work to do before a range request at a past revision: counting its keys, one time slice per
+ * call.
+ */
 function countedBefore({ state, args }: Execution): Slice {
   try {
     return countingOf(state, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
@@ -111,7 +115,7 @@ function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWr
 function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const writes = new EtcdWrites(x.state, response);
   const { isLimited } = writes.meter;
-  // Only a Redis client can send more than this, as an ETCD command.
+  // Only a Redis client that sends ETCD TXN directly can exceed this size.
   if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
     throw new EtcdFault("invalidArgument", "request is too large");
   const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
@@ -149,16 +153,16 @@ function compact(x: Execution, request: ProtobufReader): void {
 }
 
 /**
- * Starts recording the history of the selected database. A node sends this before the first watch and before
- * the first etcd client.
+ * Starts recording the change history of the selected database. A node sends this before it serves its first
+ * watch or its first etcd client.
  */
 function keep(x: Execution): void {
   const { history } = x.state;
   if (history.isKept(x.db)) return;
   x.keyspace.orderKeys();
   history.keep(x.db);
-  // Clients watch from the revision that they have read, so the first revision of the history must exist
-  // before they read.
+  // Advance the revision. Clients start watching from a revision that they have read, so the history's first
+  // revision must exist before they read.
   x.changed = true;
 }
 
@@ -180,7 +184,10 @@ function grantLease(x: Execution, request: ProtobufReader, response: ProtobufWri
   response.number(3, granted);
 }
 
-/** Imports a lease from another store with its remaining TTL. An existing lease gets that TTL too. */
+/**
+ * Imports a lease from another store with its remaining TTL. If the lease already exists, its TTL is
+ * overwritten.
+ */
 function copyLease(x: Execution, request: ProtobufReader): void {
   let seconds = 0;
   let left = 0;
@@ -261,9 +268,11 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
   response.int64(2, view.getInt32(0), view.getInt32(4));
 }
 
-/** Levels of nested transactions that engine versions without a work limit accept. */
+/**
+ * The maximum nesting depth of transactions under older engine versions, which have no work limit for them.
+ */
 const oldDepthMax = 16;
 const leaseSecondsMin = 1;
-/** The same limit as in etcd. */
+/** The maximum lease TTL in seconds, as in etcd. */
 const leaseSecondsMax = 9_000_000_000;
 const leasedKeysShown = 1_000_000;

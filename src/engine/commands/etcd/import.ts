@@ -13,12 +13,13 @@ export const etcdImportCommands: EngineCommands = {
   "etcd|roleadd": { run: addRole, since: 8, allocates: "request", event: "none" },
 };
 
-/** Half of all revisions remain for later writes. */
+/** The highest revision that ETCD RAISE accepts. It leaves half of the 48-bit range for later writes. */
 const raisedRevisionMax = Math.floor(u48Max / 2);
 
 /**
- * ETCD RAISE revision: all later writes get higher revisions, and watches of the selected database that start at or below this
- * revision end as compacted. Never lowers the revision, so it can be repeated. Replies with the store's revision.
+ * ETCD RAISE revision: raises the store's revision, so that all later writes get higher ones. Watches on the
+ * selected database that start at or below it are cancelled as compacted. The command never lowers the
+ * revision, so it is safe to repeat. Replies with the store's revision.
  */
 function raiseRevision(x: Execution): void {
   const wanted = readInteger(x, 2);

@@ -54,8 +54,8 @@ function replyRegisters(x: Execution): void {
 }
 
 /**
- * Replies with the runs of a sparse HyperLogLog: Z:16000 and z:9 are zeros in a long and a short run, v:3,2
- * is twice rank 3.
+ * PFDEBUG DECODE: replies with the runs of a sparse HyperLogLog. "Z:16000" is a long run of zero registers,
+ * "z:9" a short one, and "v:3,2" is two registers with the value 3.
  */
 function decode(x: Execution): void {
   if (sketch.isDense) {

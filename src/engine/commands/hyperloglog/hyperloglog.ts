@@ -34,8 +34,8 @@ export const hyperloglogCommands: EngineCommands = {
 const sketch = new Sketch();
 
 /**
- * Checks what `findString` or `readString` has found: returns it if it is 0 or the record of a HyperLogLog.
- * For another string, replies with an error and returns undefined.
+ * Validates the result of `findString` or `readString`. Returns `handle` unchanged unless it is a string that
+ * is not a HyperLogLog; then replies with an error and returns undefined.
  */
 export function asSketch(x: Execution, handle: number | undefined): number | undefined {
   if (handle === undefined || handle === 0) return handle;
@@ -57,7 +57,10 @@ function pfadd(x: Execution): void {
   }
 }
 
-/** Changes the record in place. Its new version is created when the first register increases. */
+/**
+ * PFADD for the dense encoding, which is updated in place. The key is marked as modified only when a register
+ * increases.
+ */
 function addToDense(x: Execution, handle: number): void {
   const { args } = x;
   const { arena } = x.keyspace;
@@ -84,7 +87,8 @@ function addToSparse(x: Execution, handle: number): void {
   const { args } = x;
   if (!loadSketch(x, handle, sketch)) return;
   const elements = viewOf(args.bytes);
-  // Finding a register means scanning all runs before it. With many elements, check `highest` first.
+  // Finding a register means scanning all runs before it. With many elements, decode the registers into
+  // `highest` once, and skip the elements that change nothing.
   const isMany = args.count > manyElements;
   if (isMany && !raiseAll(highest.fill(0), sketch.bytes, 0, sketch.length)) {
     refuseCorrupted(x);
@@ -120,8 +124,8 @@ export function refuseCorrupted({ out }: Execution): void {
 }
 
 /**
- * Copies the value of a record, or begins a new HyperLogLog for handle 0. If it is corrupted, replies with an
- * error.
+ * Copies the value of record `handle` into `target`, or clears `target` if `handle` is 0. Replies with an
+ * error and returns false if the value is corrupt.
  */
 export function loadSketch(x: Execution, handle: number, target: Sketch): boolean {
   if (handle === 0) {
@@ -136,7 +140,7 @@ export function loadSketch(x: Execution, handle: number, target: Sketch): boolea
   return isWhole;
 }
 
-/** Writes a HyperLogLog to the key that `handle` belongs to, or for handle 0 to the first key, which is absent. */
+/** Stores `source` as the value of record `handle`. If `handle` is 0, creates the command's first key. */
 export function storeSketch(x: Execution, handle: number, source: Sketch): void {
   const { arena } = x.keyspace;
   x.changed = true;
@@ -146,8 +150,8 @@ export function storeSketch(x: Execution, handle: number, source: Sketch): void 
 }
 
 /**
- * PFCOUNT is a read here: it uses the estimate that Redis may have cached in the value, but never stores one.
- * So it may run on any member, and recomputes the estimate each time.
+ * PFCOUNT. Unlike in Redis it is a pure read, so it can run on any cluster member. It uses an estimate that
+ * Redis may have cached in the value; otherwise it computes one each time, and never stores it.
  */
 function pfcount(x: Execution): void {
   const { count } = x.args;
@@ -155,7 +159,7 @@ function pfcount(x: Execution): void {
   if (result !== undefined) replyInteger(x, result);
 }
 
-/** The highest rank of each register in several HyperLogLogs. */
+/** The maximum value of each register across the HyperLogLogs of the running command. */
 const highest = new Uint8Array(registerCount);
 
 /**
@@ -197,7 +201,7 @@ function gather(x: Execution): number {
     if (handle === undefined) return -1;
     if (handle === 0) continue;
     x.work += stepsPerSketch;
-    // A key that is named again cannot raise a register.
+    // Merging the same key again cannot change the result.
     if (seen.has(handle)) continue;
     seen.add(handle);
     const bytes = bytesOf(arena, handle);
@@ -213,7 +217,10 @@ function gather(x: Execution): number {
   return denseOnes;
 }
 
-/** Raises the registers of the first key, which is a source itself, to the highest rank among all keys. */
+/**
+ * PFMERGE: sets each register of the destination key to its maximum across all keys, including the
+ * destination.
+ */
 function pfmerge(x: Execution): void {
   const denseOnes = gather(x);
   if (denseOnes < 0) return;

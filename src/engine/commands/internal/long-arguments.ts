@@ -6,17 +6,20 @@ import { readCount } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
 /**
- * Internal commands by which a member writes a command with a long argument to the log:
+ * Internal commands that let a cluster member split a very large argument over several log entries:
  *
- *     KVORUM PART id room total offset bytes       one part of the argument
- *     KVORUM JOIN id index word word …             executes the command, with the argument in place of an empty one
+ *     KVORUM PART id room total offset bytes    stores one part of the argument, which has `total` bytes
+ *     KVORUM JOIN id index command arg …        executes the command, with the assembled argument in place of
+ *                                               the empty placeholder at `index`
+ *
+ * `room` is the number of bytes to reserve before the argument, so that its buffer can become a record.
  */
 export const longArgumentCommands: EngineCommands = {
   "kvorum|part": { run: part, since: 6, allocates: "none", event: "none" },
   "kvorum|join": { run: join, since: 6, allocates: "value", event: "none" },
 };
 
-/** A snapshot stores the length of an id in one byte. */
+/** The maximum length of an argument's ID. Snapshots store this length in one byte. */
 const idBytesMax = 255;
 
 function part(x: Execution): void {

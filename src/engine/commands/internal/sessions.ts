@@ -39,7 +39,7 @@ function open(x: Execution): void {
   const id = state.revision + 1;
   state.sessions.open(id, Number(ttlMs));
   if (x.args.count > 3) state.users.sessionOwners.set(id, x.args.copyOf(3));
-  // The id is the revision of this write, so the write must take one.
+  // The session ID is the revision of this write, so the write must advance the revision.
   x.changed = true;
   x.out.integer(id);
 }
@@ -53,7 +53,11 @@ function close(x: Execution): void {
   x.out.integer(session === undefined ? 0 : 1);
 }
 
-/** SESSION ID id sequence low command …, which docs/guides/sessions.md explains. */
+/**
+ * SESSION ID id sequence low command …: executes a write at most once. `sequence` numbers the write within
+ * the session, and `low` is the lowest number for which the client still awaits a reply. See
+ * docs/guides/sessions.md.
+ */
 function numbered(x: Execution): void {
   const id = readCount(x, 2);
   const sequence = id < 0 ? -1 : readCount(x, 3);
@@ -74,7 +78,7 @@ function numbered(x: Execution): void {
   answer(x, session, sequence);
 }
 
-/** Applies a numbered write, or repeats its reply if the write was applied before. */
+/** Applies the write with this sequence number, or returns its stored reply if it was applied before. */
 function answer(x: Execution, session: Session, sequence: number): void {
   const { replies } = session;
   if (replies.has(sequence)) {
@@ -89,7 +93,8 @@ function answer(x: Execution, session: Session, sequence: number): void {
     return;
   }
   const { sessions, waiters } = x.state;
-  // The client has lost the connection on which the same command is still blocked.
+  // If this write is still blocked, the client has lost its old connection and is retrying. The retry takes
+  // over the wait.
   const waiter = waiters.findNumbered(session.id, sequence);
   if (waiter !== undefined) takeOver(x.state, waiter);
   const refusal = sessions.writeRefusal(session);
@@ -98,8 +103,8 @@ function answer(x: Execution, session: Session, sequence: number): void {
 }
 
 /**
- * Applies a numbered write for the first time and stores its reply, even an error, because a duplicate may
- * still be in flight.
+ * Applies a session's write for the first time. The reply is stored even if it is an error, because a
+ * duplicate request may still be in flight.
  */
 function carryOut(x: Execution, session: Session, sequence: number): void {
   const { state, out } = x;
@@ -123,8 +128,8 @@ function carryOut(x: Execution, session: Session, sequence: number): void {
 }
 
 /**
- * Writes the reply of a write that ran in slices. A long one contains only elements, whose stored form is
- * plain RESP3.
+ * Sends the stored reply of a write that ran in time slices. A long reply contains only collection elements,
+ * which are stored as plain RESP3, so a RESP3 client can get it without conversion.
  */
 function writeLong(out: ReplyWriter, bytes: Buffer, length: number): void {
   if (length > limits.sessionReplyBytesMax && (out.muted || out.protocol === 3))
@@ -141,7 +146,7 @@ function repeat(x: Execution, reply: string | undefined): void {
     );
 }
 
-/** Reads an argument as a number of 48 bits. Replies with an error and returns -1 on invalid input. */
+/** Reads an argument as an unsigned 48-bit integer. Replies with an error and returns -1 on invalid input. */
 function readCount(x: Execution, index: number): number {
   const value = readInteger(x, index);
   if (value === undefined) return -1;
@@ -151,8 +156,8 @@ function readCount(x: Execution, index: number): number {
 }
 
 /**
- * Arguments and reply of the running numbered write. One of each is enough: SESSION ID cannot be nested, and
- * no other write starts while one runs in slices.
+ * The arguments and the reply of the command that SESSION ID wraps. One of each is enough: SESSION ID cannot
+ * be nested, and no other write starts while one runs in time slices.
  */
 const inner = new Arguments();
 const kept = new KeptReplyWriter();

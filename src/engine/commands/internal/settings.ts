@@ -5,11 +5,17 @@ export const settingCommands: EngineCommands = {
   "kvorum|settings": { run: storeSettings, since: 8, allocates: "request", event: "none" },
 };
 
-/** Limits that keep the command short. Members write far fewer and smaller rows. */
+/**
+ * Limits on the number and size of the arguments, which keep the command fast. Cluster members send far less
+ * than this.
+ */
 const argumentsMax = 256;
 const argumentBytesMax = 256;
 
-/** KVORUM SETTINGS <ALWAYS | IFNEWER> time name value [name value ...]: see `StoredSettings.set`. */
+/**
+ * KVORUM SETTINGS <ALWAYS | IFNEWER> time name value [name value ...]: stores cluster-wide settings in the
+ * replicated state. See `StoredSettings.set`.
+ */
 function storeSettings({ args, state, out }: Execution): void {
   let isValid = args.count % 2 === 0 && args.count <= argumentsMax;
   for (let i = 2; isValid && i < args.count; i++) isValid = args.lengthOf(i) <= argumentBytesMax;

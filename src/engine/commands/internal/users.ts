@@ -5,7 +5,7 @@ import { UserRules } from "../../state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../state/users/users.ts";
 
 /**
- * Internal commands that a member writes to the log for ACL SETUSER and ACL DELUSER:
+ * Internal commands that a cluster member writes to the Raft log for ACL SETUSER and ACL DELUSER:
  *
  *     KVORUM USER name [rule …]      creates or changes a user
  *     KVORUM DROPUSER name …         deletes users

@@ -10,11 +10,11 @@ import { syntaxError } from "../shared/errors.ts";
 import { readLongDouble } from "../string/counters.ts";
 
 /**
- * Internal commands that members write to the log for blocked clients:
+ * Internal commands that cluster members write to the Raft log for blocked clients:
  *
- *     KVORUM WAIT member deadline command …        executes a blocking command for a client of this member
- *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends blocked commands
- *     KVORUM PRESENT member …                      ends those whose clients are connected to a member that is not listed
+ *     KVORUM WAIT member deadline command …        executes a blocking command for a client of `member`
+ *     KVORUM UNBLOCK TIMEOUT | ERROR | GONE id …   ends blocked commands; GONE means the client has disconnected
+ *     KVORUM PRESENT member …                      drops the blocked commands of all members not listed
  */
 export const waitCommands: EngineCommands = {
   "kvorum|wait": { run: wait, since: 7, allocates: "value", event: "none" },
@@ -91,7 +91,7 @@ export function readTimeout(x: Execution, index: number): number | undefined {
     out.error("ERR timeout is not a float or out of range");
     return undefined;
   }
-  // The factor corrects the rounding error of a double: 0.07 s would otherwise be 71 ms.
+  // The last factor compensates for floating-point rounding: 0.07 s would otherwise round up to 71 ms.
   const ms = Math.ceil(Number(seconds.mantissa) * 1000 * 2 ** seconds.exponent * (1 - 2 ** -50));
   if (ms > longMax) out.error("ERR timeout is out of range");
   else if (ms < 0) out.error("ERR timeout is negative");
@@ -101,7 +101,7 @@ export function readTimeout(x: Execution, index: number): number | undefined {
 }
 
 const longMax = 2 ** 63;
-/** The state stores the length of a member's name in one byte. */
+/** The maximum length of a cluster member's name. The replicated state stores this length in one byte. */
 const memberBytesMax = 255;
 /** The arguments of the wrapped command. One object is enough, since KVORUM WAIT cannot be nested. */
 const inner = new Arguments();

@@ -24,7 +24,7 @@ import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 import { payToCompile } from "./scripts.ts";
 
-/** FCALL and the FUNCTION commands. See scripts/README.md. */
+/** FCALL and the FUNCTION commands. See src/engine/scripts/README.md. */
 export const functionCommands: EngineCommands = {
   fcall: { run: (x) => call(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
   fcall_ro: { run: (x) => call(x, false), since: 7, allocates: "none", event: "none", isTransaction: true },
@@ -51,8 +51,8 @@ function call(x: Execution, mayWrite: boolean): void {
     x.out.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }
-  // The call was routed as a read, and then a log entry replaced the function. A write outside the log would
-  // change only this member.
+  // The call was routed as a read, but a log entry has since replaced the function with one that writes.
+  // Writing outside the Raft log would change only this cluster member.
   if (!isReadOnly && !state.isInTransaction) {
     x.out.error("TRYAGAIN the function was just replaced by one that writes, and was not run: call it again");
     return;
@@ -63,7 +63,8 @@ function call(x: Execution, mayWrite: boolean): void {
   const name = known.facts.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
   payToCompile(x, `#${known.library.name}`, known.library.bytes);
-  // Even in a read, Lua needs the reply of each command at once.
+  // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
+  // slices.
   x.maySlice = false;
   const allowsFullMemory = known.facts.flags.includes("allow-oom");
   runScript(x, {
@@ -78,7 +79,7 @@ function call(x: Execution, mayWrite: boolean): void {
 
 // ---- loading
 
-/** A library that can be added. */
+/** A library that has been compiled and has registered its functions, but is not stored yet. */
 interface Loaded {
   readonly name: string;
   readonly functions: readonly FunctionInfo[];
@@ -155,7 +156,10 @@ function prepare(x: Execution, code: string): Loaded | string {
   }
 }
 
-/** Release 0.1.0 had no limit, but could not have written a larger row into a snapshot. */
+/**
+ * The metadata limit for log entries of release 0.1.0. That release had no limit, but could not have written
+ * larger metadata into a snapshot.
+ */
 const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
 
 function metadataBytesOf(functions: readonly FunctionInfo[]): number {

@@ -6,14 +6,14 @@ import { client } from "../../scripts/redis-library.ts";
 import { runsScript } from "../../scripts/route.ts";
 
 /**
- * Scripts of users with restricted permissions. The member to which the client is connected prefixes the
- * user's name:
+ * Internal commands that run a script for a user with restricted permissions. The cluster member that the
+ * client is connected to adds a prefix with the user's name:
  *
  *     KVORUM AS joe EVAL script 1 key
  *
- * Users are replicated state, so all members allow and deny the same commands in the script. KVORUM FULL does
- * the same for a member that is over maxmemory: the prefix in the log makes all members reject the same
- * commands with OOM.
+ * Users are replicated state, so all members allow and deny the same commands in the script. A member that is
+ * over maxmemory uses the prefix KVORUM FULL instead, which also makes all members reject the same commands
+ * with OOM.
  */
 export const scriptUserCommands: EngineCommands = {
   "kvorum|as": { run: runAs, since: 7, allocates: "script", event: "none", isTransaction: true },

@@ -8,7 +8,7 @@ import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
-/** EVAL, EVALSHA and the SCRIPT commands. See scripts/README.md. */
+/** EVAL, EVALSHA and the SCRIPT commands. See src/engine/scripts/README.md. */
 export const scriptCommands: EngineCommands = {
   eval: { run: (x) => evaluate(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
   eval_ro: {
@@ -46,8 +46,8 @@ function evaluate(x: Execution, mayWrite: boolean): void {
   const { scripts, isInTransaction } = x.state;
   const program = compile(x, name, text);
   if (program === undefined) return;
-  // A read cannot change the state. The scripts that it runs are already stored, unless they were just
-  // flushed.
+  // Only a call that goes through the log stores the script, since a read must not change replicated state. A
+  // script that runs as a read is already stored, unless it was just flushed.
   if (isInTransaction) {
     if (!scripts.has(name)) x.work += stepsPerCompiledByte * text.length;
     scripts.add(name, text, false);
@@ -81,13 +81,17 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + keyCount ? keys : argv).push(args.text(i));
   const isReadOnly = !mayWrite || program.flags.has("no-writes");
-  // Even in a read, Lua needs the reply of each command at once.
+  // Lua needs each command's reply synchronously, so even a read-only script cannot run commands in time
+  // slices.
   x.maySlice = false;
   const allowsFullMemory = program.hasFlags ? program.flags.has("allow-oom") : undefined;
   runScript(x, { name, keys, argv, mayWrite: !isReadOnly, allowsFullMemory, body: program.run });
 }
 
-/** Counts the work of compiling a script or a library, so that a transaction cannot compile any number of them. */
+/**
+ * Counts the work of compiling a script or a library, so that the work limit caps how many a transaction can
+ * compile.
+ */
 export function payToCompile(x: Execution, name: string, bytes: number): void {
   const { state } = x;
   if (state.isInTransaction && !rulesOf(state).isLegacy)
@@ -132,7 +136,10 @@ function load(x: Execution): void {
   x.out.bulkText(name);
 }
 
-/** KVORUM SCRIPTTIME ms, which a member writes to the log for CONFIG SET busy-reply-threshold. */
+/**
+ * KVORUM SCRIPTTIME ms: sets the time limit for scripts. A cluster member writes it to the log for CONFIG SET
+ * busy-reply-threshold.
+ */
 function setTime({ args, state, out }: Execution): void {
   state.scriptTime.setLimit(Number(args.text(2)));
   out.ok();
