@@ -9,7 +9,7 @@ import type { ConfigInput } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
 import { type ConfigReading, readConfig } from "./config.ts";
 
-test("by default all clients together may hold a tenth of the memory", () => {
+test("by default all clients together may use a tenth of the memory", () => {
   const held = (given?: string): number =>
     read({ environment: given === undefined ? {} : { KVORUM_MAXMEMORY_CLIENTS: given } }).config.server
       .maxmemoryClients;
@@ -19,7 +19,7 @@ test("by default all clients together may hold a tenth of the memory", () => {
   );
 });
 
-test("without anything given, every setting has its default", () => {
+test("with no input, every setting has its default", () => {
   const { config, settings: inForce } = read({});
   assert.equal(config.host, "127.0.0.1");
   assert.equal(config.port, 6379);
@@ -32,7 +32,7 @@ test("without anything given, every setting has its default", () => {
   );
 });
 
-test("a flag takes precedence over the environment, and that over the file", () => {
+test("a flag takes precedence over the environment, and the environment over the file", () => {
   const file = { path: "kvorum.yaml", text: "# a node\nid: f\ntimeout: 1\nmaxclients: 11\nmemory: true\n" };
   const environment = { KVORUM_TIMEOUT: "2", KVORUM_MAXCLIENTS: "22", KVORUM_TCP_KEEPALIVE: "5", OTHER: "x" };
   const { config } = read({ file, environment, flags: { maxclients: "33" } });
@@ -95,7 +95,7 @@ test("every kind of value is read from text and from YAML's own types", () => {
   }
 });
 
-test("every wrong value is refused with its source and what was expected", () => {
+test("every invalid value is rejected with its source and what was expected", () => {
   const share = "a number of bytes, such as 500mb, or a share, such as 10%, or 0";
   const cases: readonly (readonly [string, string, string])[] = [
     ["id", "a b", "up to 64 letters, digits, dots, dashes and underscores"],
@@ -126,7 +126,7 @@ test("every wrong value is refused with its source and what was expected", () =>
   }
 });
 
-test("what users of Redis and of shells type first works", () => {
+test("the forms that Redis and shell users try first are accepted", () => {
   const file = { path: "f", text: "listen: 7000\nfsync: everysec\n" };
   const { config } = read({ file, flags: { loglevel: "notice", join: "7001" } });
   assert.deepEqual(
@@ -147,21 +147,21 @@ test("what users of Redis and of shells type first works", () => {
   ]);
 });
 
-test("the data directory is the one that was meant", () => {
+test("the data directory resolves to the intended path", () => {
   const dataOf = (environment: Record<string, string>): string => read({ environment }).config.data;
   assert.equal(dataOf({ KVORUM_DATA: "~/kvorum" }), join(homedir(), "kvorum"));
   assert.equal(read({ file: { path: "f", text: "data: ~/kvorum" } }).config.data, join(homedir(), "kvorum"));
   assert.equal(dataOf({ KVORUM_DATA: "/data\r" }), "/data");
   assert.equal(dataOf({ KVORUM_DATA_DIR: "/data" }), "/data");
   assert.equal(dataOf({ KVORUM_DATA_DIR: "/other", KVORUM_DATA: "/data" }), "/data");
-  // Earlier releases took the text as it was.
+  // Earlier releases used the text verbatim.
   using folder = new TemporaryFolder();
   const old = join(folder.path, "data ");
   mkdirSync(old);
   assert.equal(dataOf({ KVORUM_DATA: old }), old);
 });
 
-test("spaces around a value do not count, except in a password", () => {
+test("spaces around a value are ignored, except in a password", () => {
   const environment = {
     KVORUM_ID: "n7 ",
     KVORUM_LISTEN: " 127.0.0.1:7000\r",
@@ -175,7 +175,7 @@ test("spaces around a value do not count, except in a password", () => {
   assert.deepEqual([config.insecure, config.fsync, config.server.requirepass], [true, "interval", "secret "]);
 });
 
-test("a wrong password is not shown", () => {
+test("an invalid password is not shown", () => {
   assert.deepEqual(problems({ file: { path: "f", text: `requirepass: "${"x".repeat(513)}"` } }), [
     "requirepass (f:1): expected text of at most 512 characters",
   ]);
@@ -191,7 +191,7 @@ test("text in a file is taken as written, even if YAML reads it as a number", ()
   ]);
 });
 
-test("all problems are listed at once, each with its place", () => {
+test("all problems are listed at once, each with its location", () => {
   const text = "lisen: 127.0.0.1:1\ntimeout:\nmaxclients: [1]\nloglevel: {a: 1}\ncolour: red\n";
   const environment = { KVORUM_MAXMEMORY: "lots" };
   assert.deepEqual(
@@ -208,7 +208,7 @@ test("all problems are listed at once, each with its place", () => {
   );
 });
 
-test("variables that are no settings get one warning, with the nearest name", () => {
+test("unknown environment variables get one warning, with the nearest setting name", () => {
   const { config, warnings } = read({
     environment: {
       KVORUM_UID: "1000",
@@ -232,7 +232,7 @@ test("variables that are no settings get one warning, with the nearest name", ()
   assert.deepEqual(read({ environment: { KVORUM_PASSWORD: "x", KVORUM_REQUIREPASS: "x" } }).warnings, []);
 });
 
-test("variables that a container platform makes of a service's name are left alone", () => {
+test("variables that a container platform derives from a service name are ignored", () => {
   const environment = {
     KVORUM_PORT: "tcp://10.0.0.1:6379",
     KVORUM_SERVICE_HOST: "10.0.0.1",
@@ -250,7 +250,7 @@ test("variables that a container platform makes of a service's name are left alo
   assert.deepEqual([config.port, warnings], [6379, []]);
 });
 
-test("a file that is no map of settings is refused with the line", () => {
+test("a file that is not a map of settings is rejected with the line number", () => {
   const cases: readonly (readonly [string, string])[] = [
     [
       "a: 1\nb: [1\n",
@@ -267,7 +267,7 @@ test("a file that is no map of settings is refused with the line", () => {
   }
 });
 
-test("a tag that means nothing here is told, since its text becomes the value", () => {
+test("an unknown YAML tag is reported, since its text becomes the value", () => {
   const { config, warnings } = read({ file: { path: "f", text: "id: n1\nrequirepass: !secret name\n" } });
   assert.equal(config.server.requirepass, "name");
   assert.deepEqual(warnings, [
@@ -275,7 +275,7 @@ test("a tag that means nothing here is told, since its text becomes the value", 
   ]);
 });
 
-test("an empty file and one of comments are fine", () => {
+test("an empty file and a file with only comments are accepted", () => {
   for (const text of ["", "# nothing\n", "---\n"])
     assert.equal(read({ file: { path: "f", text } }).config.id, "n1");
 });
@@ -289,7 +289,7 @@ test("an alias takes the value of its anchor, and an unknown one is refused", ()
   );
 });
 
-test("a node keeps its data in a directory of its own, and in memory none", () => {
+test("a node has its own data directory, and an in-memory node has none", () => {
   assert.equal(read({}).config.data, "./kvorum-data/n1");
   assert.equal(read({ flags: { id: "b2" } }).config.data, "./kvorum-data/b2");
   assert.equal(read({ flags: { data: "./d" } }).config.data, "./d");
@@ -302,7 +302,7 @@ test("a node keeps its data in a directory of its own, and in memory none", () =
   }
 });
 
-test("an address for other machines wants a password or --insecure", () => {
+test("an address reachable from other machines requires a password or --insecure", () => {
   const flags = { memory: true };
   for (const listen of ["0.0.0.0:6379", "[::]:6379", "10.0.0.1:1", "example.org:1"]) {
     assert.match(
@@ -318,7 +318,7 @@ test("an address for other machines wants a password or --insecure", () => {
   }
 });
 
-test("the peer port is 10000 above the client port, but not among the ports of outgoing connections", () => {
+test("the peer port is 10000 above the client port, but outside the ephemeral port range", () => {
   for (const [clients, members, former] of [
     [6379, 16379, undefined],
     [22_767, 32_767, undefined],
@@ -338,7 +338,7 @@ test("the peer port is 10000 above the client port, but not among the ports of o
   assert.deepEqual([listed.peerListen.port, listed.formerPeerPort], [40_000, undefined]);
 });
 
-test("behind published ports members are told the one that --peer-announce names, or --cluster beside --announce", () => {
+test("with port mapping, the advertised peer port comes from --peer-announce, or from --cluster with --announce", () => {
   const cluster = "n1=10.0.0.1:17001,n2=10.0.0.2:17001";
   const told = (flags: Record<string, string>): unknown =>
     read({ flags: { listen: "0.0.0.0:6379", ...flags } }).config.peerAnnounce;
@@ -369,7 +369,7 @@ test("W and R are between a majority of the listed members and all of them", () 
   }
 });
 
-test("the settings in force show no password", () => {
+test("the effective settings show no password", () => {
   const { settings: inForce, config } = read({ environment: { KVORUM_REQUIREPASS: "secret" } });
   assert.equal(config.server.requirepass, "secret");
   assert.deepEqual(
@@ -409,7 +409,7 @@ function problems(input: Partial<ConfigInput>): readonly string[] {
   return [];
 }
 
-test("ports on all addresses are announced at the host of announce", () => {
+test("ports bound to all addresses are advertised with the announce host", () => {
   const flags = {
     announce: "db1:6379",
     requirepass: "secret",

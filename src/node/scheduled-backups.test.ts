@@ -66,7 +66,7 @@ class Schedule {
 
 const nameAt = (date: string): string => `n1-${date}T00-00-00.000Z.kvorum`;
 
-test("a member that is cut off writes and deletes no backup until it is current again", async (t) => {
+test("a partitioned member writes and deletes no backup until it has caught up", async (t) => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 300 });
   t.after(() => cluster.close());
   const id = await cluster.leader();
@@ -144,7 +144,7 @@ test("a member whose data differs deletes no backup, and writes one only with ST
   await (await takeBackup(member, true)).release();
 });
 
-test("the first check runs at the start, and an attempt that hangs is reported", async (t) => {
+test("the first check runs at startup, and an attempt that hangs is reported", async (t) => {
   const run = await DurableRun.start(new SimDisk());
   t.after(() => run.close());
   const schedule = new Schedule(run.durable.member, [nameAt("2029-12-31")]);

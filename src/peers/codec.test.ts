@@ -39,7 +39,7 @@ function forged(kind: number, body: Buffer, length = body.length): Buffer {
   return Buffer.concat([head, body]);
 }
 
-test("every kind of message is what it was, over any split of the bytes", () => {
+test("every kind of message round-trips for any split of the bytes", () => {
   const seen = new Set<string>();
   const property = fc.property(
     fc.array(anyMessage, { minLength: 1, maxLength: 5 }),
@@ -61,7 +61,7 @@ test("a split at every byte changes nothing", () => {
   for (const cut of everywhere) assert.equal(decoded(bytes, [cut]).messages.length, messages.length);
 });
 
-test("members speak in the newest format that both know, and what comes is the same", () => {
+test("members use the newest format that both support, and messages arrive unchanged", () => {
   const formats = [undefined, 1, 2, 3].map((frameFormat) => frameFormatWith({ frameFormat } as Hello));
   assert.deepEqual(formats, [1, 1, 2, 2]);
   const messages = fc.sample(anyMessage, { numRuns: 100, seed: 5 });
@@ -76,14 +76,14 @@ test("members speak in the newest format that both know, and what comes is the s
   }
 });
 
-test("a frame about another shard than the one that there is ends the stream", () => {
+test("a frame for any shard but the only existing one ends the stream", () => {
   const frame = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
   frame[13] = 1;
   writeU32(frame, 0, crc32(frame, 4, headBytes));
   assert.match(decoded(frame).damage ?? "", /only shard 0/);
 });
 
-test("no single flipped bit passes", () => {
+test("every single-bit flip is detected", () => {
   const frame = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
   for (let bit = 0; bit < frame.length * 8; bit++) {
     const bad = Buffer.from(frame);
@@ -94,7 +94,7 @@ test("no single flipped bit passes", () => {
   }
 });
 
-test("after damage nothing of the stream is taken", () => {
+test("nothing is accepted from a stream after damage", () => {
   const good = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
   const bad = Buffer.from(good);
   bad[bad.length - 1]! ^= 1;
@@ -103,7 +103,7 @@ test("after damage nothing of the stream is taken", () => {
   assert.equal(decoder.push(good), false);
 });
 
-test("payloads are not copied on the way out", () => {
+test("payloads are not copied when sent", () => {
   const payload = Buffer.alloc(100_000, "x");
   const parts = encodeFrame({
     type: "forward",
@@ -130,7 +130,7 @@ test("a heartbeat is small", () => {
   assert.equal(sent({ type: "consensus", ...ends, message: heartbeat, timeMs: 1, wallMs: 0 }).length, 40);
 });
 
-test("a largest entry fits, and nothing larger is sent", () => {
+test("an entry of the maximum size fits, and nothing larger is sent", () => {
   const append = (length: number): PeerMessage => {
     const previous = { term: 1, index: 1 };
     const entry = { term: 2, index: 2, kind: 1, payload: Buffer.alloc(length) } as const;
@@ -142,7 +142,7 @@ test("a largest entry fits, and nothing larger is sent", () => {
   assert.throws(() => sent(append(limits.peerBodyBytesMax)), /within its bounds/);
 });
 
-test("what is not meant for this connection is not encoded", () => {
+test("a message not meant for this connection is not encoded", () => {
   const message = { type: "timeoutNow", from: "a", to: "c", term: 1 } as const;
   assert.throws(
     () => encodeFrame({ type: "consensus", from: "a", to: "b", message, timeMs: 1, wallMs: 0 }),
@@ -150,7 +150,7 @@ test("what is not meant for this connection is not encoded", () => {
   );
 });
 
-/** Frames with right checksums, and what is wrong with each. */
+/** Frames with valid checksums, and what is wrong with each. */
 const wrong: readonly (readonly [kind: number, body: Buffer, damage: RegExp])[] = [
   [99, Buffer.alloc(5), /^frames of kind 99 are unknown$/],
   [7, Buffer.alloc(24), /^heartbeat: invalid length 24$/],
@@ -177,11 +177,11 @@ function appendWith(kind: number, length: number): Buffer {
   return body;
 }
 
-test("what cannot be is refused, and the reason is told", () => {
+test("invalid frames are rejected with the reason", () => {
   for (const [kind, body, damage] of wrong) assert.match(decoded(forged(kind, body)).damage ?? "", damage);
 });
 
-test("a length is looked at before memory is taken for it", () => {
+test("a length is validated before memory is allocated for it", () => {
   const before = process.memoryUsage().arrayBuffers;
   const decoders = Array.from({ length: 50 }, () => new PeerDecoder(ends, () => {}));
   for (const decoder of decoders)
@@ -189,7 +189,7 @@ test("a length is looked at before memory is taken for it", () => {
   assert.ok(process.memoryUsage().arrayBuffers - before < limits.peerBodyBytesMax);
 });
 
-test("hostile bodies behind right checksums are damage or messages, and never more than that", () => {
+test("malicious bodies with valid checksums yield only a damage report or a message", () => {
   const kinds = fc.constantFrom(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 32, 33, 34, 35, 36, 37, 38, 255);
   const bytes = fc.oneof(fc.uint8Array({ maxLength: 80 }), nearlyRight());
   const property = fc.property(kinds, bytes, fc.nat(100), (kind, body, cut) => {
@@ -210,7 +210,7 @@ function nearlyRight(): fc.Arbitrary<Uint8Array> {
     });
 }
 
-test("hostile streams end with one reason", () => {
+test("malicious streams end with exactly one reason", () => {
   const property = fc.property(
     fc.uint8Array({ minLength: headBytes, maxLength: 500 }),
     fc.array(fc.nat(500)),

@@ -5,7 +5,7 @@ import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 
 const text = ({ payload }: AgedPayload): string => String(payload);
 
-test("a member takes each message once, unless it was sent to that member at once", () => {
+test("a member gets each held message once, unless it was sent to that member directly", () => {
   const held = new HeldMessages();
   held.hold(Buffer.from("a"), ["n2"], 0);
   held.hold(Buffer.from("b"), [], 0);
@@ -16,7 +16,7 @@ test("a member takes each message once, unless it was sent to that member at onc
   assert.deepEqual(held.take("n3", 0), []);
 });
 
-test("a message is taken with its age, and dropped when it is too old", () => {
+test("a held message is returned with its age, and dropped when it is too old", () => {
   const held = new HeldMessages();
   held.hold(Buffer.from("a"), [], 0);
   held.hold(Buffer.from("b"), [], 1);
@@ -25,7 +25,7 @@ test("a message is taken with its age, and dropped when it is too old", () => {
   ]);
 });
 
-test("the oldest messages make room, also for the largest one", () => {
+test("the oldest messages are evicted to free space, also for the largest message", () => {
   const held = new HeldMessages();
   for (const filling of [1, 2, 3]) held.hold(Buffer.alloc(limits.relayedBytesMax, filling), [], 0);
   assert.deepEqual(

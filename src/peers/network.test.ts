@@ -18,7 +18,7 @@ import { PeerNetwork } from "./network.ts";
 
 const cluster = "0123456789abcdef0123456789abcdef";
 
-test("messages go both ways, also the largest, and those that must not wait do not stand behind them", async () => {
+test("messages up to the maximum size go both ways, and urgent ones do not queue behind them", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
   one.knows(two);
@@ -42,7 +42,7 @@ test("messages go both ways, also the largest, and those that must not wait do n
   assert.deepEqual(one.received, [progress("n2", "n1", 4)]);
 });
 
-test("small messages that wait for the network arrive as they were sent", async () => {
+test("small messages queued for the network arrive unchanged", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
   one.knows(two);
@@ -62,7 +62,7 @@ test("small messages that wait for the network arrive as they were sent", async 
   assert.deepEqual(one.unreachable, []);
 });
 
-test("a member that dies is reported, as lost and as refused, and found again when it is back", async () => {
+test("a member that dies is reported as lost and as refusing, and is reconnected when it returns", async () => {
   await using one = await Peer.start("n1");
   const two = await Peer.start("n2");
   one.knows(two);
@@ -77,7 +77,7 @@ test("a member that dies is reported, as lost and as refused, and found again wh
   await until(() => again.received.length === 1);
 });
 
-test("relayed messages arrive in order, and begin anew where the member takes too little", async () => {
+test("relayed messages arrive in order, and the relay restarts if the member reads too slowly", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
   const heard: string[] = [];
@@ -151,7 +151,7 @@ for (const [what, options, reason] of [
   ["another data directory", { incarnation: "f".repeat(16) }, /has another data directory than the n2/],
   ["an older start", { boot: 0 }, /too old/],
 ] as const) {
-  test(`a member with ${what} is not spoken to`, async () => {
+  test(`a member with ${what} is rejected`, async () => {
     await using one = await Peer.start("n1");
     await using two = await Peer.start("n2", options);
     one.knows(two, { id: "n2", incarnation: incarnation });
@@ -166,7 +166,7 @@ for (const [what, options, reason] of [
   });
 }
 
-test("a member that tells an address where it cannot be reached is dialed at the one in --cluster", async () => {
+test("a member that advertises an unreachable address is dialed at the one in --cluster", async () => {
   // Simulate port mapping: the node advertises its internal address, which refuses connections from here.
   const inside = "127.0.0.1:1";
   const two = await Peer.start("n2", { told: inside });
@@ -185,7 +185,7 @@ test("a member that tells an address where it cannot be reached is dialed at the
   assert.equal(one.network.movedTo("n2"), undefined, "what does not answer is not written down");
 });
 
-test("a member that has moved is spoken to where it says, whatever an old --cluster has", async () => {
+test("a member that has moved is dialed at its advertised address, despite an outdated --cluster", async () => {
   const two = await Peer.start("n2");
   const given = { host: "127.0.0.1", port: two.port };
   await using one = await Peer.start("n1", { hints: new Map([["n2", given]]) });
@@ -199,7 +199,7 @@ test("a member that has moved is spoken to where it says, whatever an old --clus
   assert.equal(one.network.movedTo("n2")!.peer, `127.0.0.1:${again.port}`);
 });
 
-test("an unknown node that has the secret is heard and answered", async () => {
+test("an unknown node that has the secret can send messages and get replies", async () => {
   await using leader = await Peer.start("n1");
   await using newcomer = await Peer.start("n4");
   leader.knows(newcomer);
@@ -208,7 +208,7 @@ test("an unknown node that has the secret is heard and answered", async () => {
   await until(() => leader.received.length === 1);
 });
 
-test("questions are answered, and refusals are told", async () => {
+test("requests are answered, and refusals are reported", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2", { cluster: "" });
   one.network.answer(async ({ type }, from) => {
@@ -242,7 +242,7 @@ test("a connection that sends no valid greeting is closed, and delays no other o
   assert.equal(one.log.filter((line) => line.startsWith("refused")).length, 8);
 });
 
-test("a repeated greeting proves nothing", async () => {
+test("a replayed greeting does not authenticate", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
   // A man in the middle records the traffic of a connection …

@@ -4,7 +4,7 @@ import { crc32 as zlibCrc32 } from "node:zlib";
 import fc from "fast-check";
 import { crc32 } from "./crc32.ts";
 
-test("checksums are those of zlib, for ranges of any length and place and any seed", () => {
+test("checksums match zlib for any length, offset and seed", () => {
   const range = fc.tuple(
     fc.uint8Array({ maxLength: 1000 }),
     fc.nat(50),

@@ -65,7 +65,7 @@ function lineOf(number: number): string {
 }
 
 if (process.platform !== "win32") {
-  test("a line is with its reader when write returns", () => {
+  test("a line is available to the reader when write returns", () => {
     using pipe = new Pipe();
     const output = new LossyOutput(pipe.writer);
     output.write("one\n");
@@ -92,7 +92,7 @@ if (process.platform !== "win32") {
     assert.equal(pipe.read(), "and on\n");
   });
 
-  test("a reader that has gone is no error, and the next one gets what was printed meanwhile", async () => {
+  test("a closed reader is not an error, and the next one gets what was printed meanwhile", async () => {
     using pipe = new Pipe();
     const output = new LossyOutput(pipe.writer);
     pipe.leave();

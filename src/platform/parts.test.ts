@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { skipBytes } from "./parts.ts";
 
-test("behind any number of bytes the rest of the parts is left, and no empty one", () => {
+test("skipping any number of bytes leaves the remaining parts, none of them empty", () => {
   const parts = ["", "one", "", "t", "three", ""].map((text) => Buffer.from(text));
   const whole = Buffer.concat(parts);
   for (let count = 0; count <= whole.length; count++) {

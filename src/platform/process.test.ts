@@ -15,7 +15,7 @@ async function blockSeenBy(watch: LoopWatch): Promise<void> {
   }
 }
 
-test("a loop watch sees how long the event loop was held, until it is reset or stopped", async () => {
+test("a loop watch measures how long the event loop was blocked, until it is reset or stopped", async () => {
   const watch = systemProcess.watchLoop();
   const other = systemProcess.watchLoop();
   try {
@@ -32,7 +32,7 @@ test("a loop watch sees how long the event loop was held, until it is reset or s
   }
 });
 
-test("a pause is no recent one any more after a minute and a half", async (t) => {
+test("a pause no longer counts as recent after 90 seconds", async (t) => {
   t.mock.timers.enable({ apis: ["setInterval"] });
   const watch = systemProcess.watchLoop();
   t.after(() => watch.stop());
@@ -44,7 +44,7 @@ test("a pause is no recent one any more after a minute and a half", async (t) =>
   assert.ok(watch.delayMsMax >= 60);
 });
 
-test("the process tells its memory and its time, which only grows", () => {
+test("the process reports its memory and its time, which only increases", () => {
   const { user } = systemProcess.cpuSeconds();
   block(30);
   assert.ok(systemProcess.cpuSeconds().user + systemProcess.cpuSeconds().system > user);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { systemClock } from "./clock.ts";
 import { SteadyTime } from "./steady-time.ts";
 
-/** A machine's clocks, moved by hand. It was started 100 s ago, and counts that in whole seconds. */
+/** A machine's fake clocks. The machine booted 100 s ago, and reports its uptime in whole seconds. */
 class Machine {
   wall = 1_000_000_000;
   running = 5_000;
@@ -30,7 +30,7 @@ class Machine {
   }
 }
 
-test("monotonic time goes on while the machine sleeps", () => {
+test("monotonic time advances while the machine sleeps", () => {
   const machine = new Machine();
   machine.pass(1234);
   assert.equal(machine.time.monotonicMs(), 6234);
@@ -43,7 +43,7 @@ test("monotonic time goes on while the machine sleeps", () => {
   assert.equal(machine.time.movedMs(), afterMs);
 });
 
-test("a wall clock that is set changes nothing, and is known to have moved", () => {
+test("setting the wall clock changes nothing, but is detected", () => {
   const machine = new Machine();
   for (const jumpMs of [86_400_000, -2 * 86_400_000, 150]) {
     machine.pass(700);
@@ -54,14 +54,14 @@ test("a wall clock that is set changes nothing, and is known to have moved", () 
   }
 });
 
-test("a sleep is noticed at once although the wall clock stands still", () => {
+test("a sleep is detected immediately even if the wall clock has not advanced", () => {
   const machine = new Machine();
   machine.up += 4_000;
   machine.running += 1;
   assert.equal(machine.time.monotonicMs(), 9_000);
 });
 
-test("the slow clock is asked only when the wall clock has moved", () => {
+test("the slow clock is queried only when the wall clock has moved", () => {
   const machine = new Machine();
   for (let i = 0; i < 1000; i++) {
     machine.pass(50);
@@ -71,7 +71,7 @@ test("the slow clock is asked only when the wall clock has moved", () => {
   assert.equal(machine.time.movedMs(), Number.NEGATIVE_INFINITY);
 });
 
-test("a system that does not tell since when it runs has slept for no time", () => {
+test("a system that does not report its uptime is assumed not to have slept", () => {
   let wall = 0;
   const time = new SteadyTime({ wallMs: () => wall, runningMs: () => 7, upMs: () => Number.NaN });
   wall = 9_000;
@@ -79,7 +79,7 @@ test("a system that does not tell since when it runs has slept for no time", () 
   assert.equal(time.monotonicMs(), 7);
 });
 
-test("the system's monotonic clock grows", () => {
+test("the system's monotonic clock advances", () => {
   const first = systemClock.monotonicMs();
   assert.ok(systemClock.monotonicMs() >= first);
 });

@@ -13,7 +13,7 @@ function start(): { clock: HandClock; logger: SummedLogger; lines: string[] } {
   return { clock, logger: new SummedLogger({ ...silentLogger, info: note, error: note }, clock), lines };
 }
 
-test("a line that repeats is told twice, then its number after ten minutes and after each hour, until it ends", () => {
+test("a repeated line is logged twice, then its count after ten minutes and hourly, until it stops", () => {
   const { clock, logger, lines } = start();
   for (let second = 0; second < 60 * 130; second += 5) {
     logger.info(`refused a connection from 10.0.0.9:${30_000 + second}: it closed the connection`);
@@ -33,7 +33,7 @@ test("a line that repeats is told twice, then its number after ten minutes and a
   assert.equal(lines.length, 1, "after an hour without it, it is news again");
 });
 
-test("hosts are told apart, ports are not, in IPv6 as well", () => {
+test("lines are distinguished by host but not by port, also in IPv6", () => {
   const { logger, lines } = start();
   for (let port = 1; port < 9; port++)
     for (const host of [
@@ -47,7 +47,7 @@ test("hosts are told apart, ports are not, in IPv6 as well", () => {
   assert.equal(lines.length, 10);
 });
 
-test("different lines are all told, and what is open at the end is summed up", () => {
+test("distinct lines are all logged, and pending counts are summarized at the end", () => {
   const { logger, lines } = start();
   for (const id of ["n1", "n2", "n3", "n4"]) logger.info(`connected to ${id} (127.0.0.1:16379)`);
   assert.equal(lines.length, 4);
@@ -60,7 +60,7 @@ test("different lines are all told, and what is open at the end is summed up", (
   ]);
 });
 
-test("clients that cause ever new lines do not fill the log, and errors are still logged", () => {
+test("clients that keep causing distinct lines do not fill the log, and errors are still logged", () => {
   const { logger, lines } = start();
   for (let i = 0; i < 10_000; i++)
     logger.info(`refused n${i} from 10.0.0.9:1: it has another cluster secret`);

@@ -78,7 +78,7 @@ function written(out: ReplyWriter): string {
   return out.buffer.toString("latin1", 0, out.length);
 }
 
-test("a reply that was kept is, in either protocol, the one that was given first", () => {
+test("a cached reply equals the original reply in either protocol", () => {
   const kept = new KeptReplyWriter();
   fc.assert(
     fc.property(anyReply, fc.constantFrom(2, 3), (write, protocol) => {

@@ -23,7 +23,7 @@ const keys = [
   "\0\xff\r\n",
 ];
 
-test("the check value of the specification, keys with one tag, and keys within others", () => {
+test("slots are correct for the specification's check value, keys with one tag, and keys within others", () => {
   assert.equal(keySlot(Buffer.from("123456789")), 0x31c3);
   assert.equal(keySlot(Buffer.from("{user1000}.following")), keySlot(Buffer.from("user1000")));
   assert.equal(keySlot(Buffer.from("foo{{bar}}zap")), keySlot(Buffer.from("{bar")));
@@ -33,7 +33,7 @@ test("the check value of the specification, keys with one tag, and keys within o
   assert.equal(keySlot(within, 1, 10), 0x31c3, "what is around a key has no part in it");
 });
 
-test("each key has the slot that Redis says", redis, async () => {
+test("each key has the same slot as in Redis", redis, async () => {
   using folder = new TemporaryFolder();
   await using server = await startRedis("--cluster-enabled", "yes", "--dir", folder.path);
   using client = await RawClient.connect(server.port);

@@ -6,7 +6,7 @@ import { type Reply, ReplyError, Verbatim } from "./reply.ts";
 import { BROKEN, type BulkForm, PARTIAL, PUSH, REPLY, ReplyDecoder } from "./reply-decoder.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 
-test("every reply, cut at every place, decodes to itself", () => {
+test("every reply round-trips when split at any offset", () => {
   fc.assert(
     fc.property(replies("bytes"), (reply) => {
       const bytes = encodeReply(reply);
@@ -30,13 +30,13 @@ test("a pipeline of replies in random chunks comes out in order", () => {
   );
 });
 
-test("bulks come as text or as bytes, simple strings always as text", () => {
+test("bulk strings are decoded as text or bytes, and simple strings always as text", () => {
   const bytes = Buffer.from("+OK\r\n$3\r\n\xff\x00\n\r\n", "latin1");
   assert.deepEqual(decodeAll([bytes], "bytes"), ["OK", Buffer.from([255, 0, 10])]);
   assert.deepEqual(decodeAll([Buffer.from("$3\r\n\u20ac\r\n")], "text"), ["€"]);
 });
 
-test("each type of RESP3 has its value", () => {
+test("each RESP3 type decodes to its value", () => {
   const cases: readonly (readonly [string, Reply])[] = [
     ["_\r\n", null],
     ["$-1\r\n", null],
@@ -64,7 +64,7 @@ test("each type of RESP3 has its value", () => {
     assert.deepStrictEqual(decodeAll([Buffer.from(wire)], "text"), [value], wire);
 });
 
-test("a push is told apart from the replies around it", () => {
+test("a push is distinguished from the replies around it", () => {
   const decoder = new ReplyDecoder("text");
   decoder.push(Buffer.from("+a\r\n>2\r\n+invalidate\r\n*1\r\n+k\r\n>0\r\n+b\r\n"));
   assert.equal(decoder.next(), REPLY);
@@ -77,18 +77,18 @@ test("a push is told apart from the replies around it", () => {
   assert.equal(decoder.next(), PARTIAL);
 });
 
-test("attributes are dropped, and what they describe takes their place", () => {
+test("attributes are dropped, leaving the value that they describe", () => {
   const wire = "|1\r\n+ttl\r\n*1\r\n:9\r\n*2\r\n|1\r\n+a\r\n+b\r\n:1\r\n|0\r\n:2\r\n";
   assert.deepEqual(decodeAll([Buffer.from(wire)], "text"), [[1, 2]]);
 });
 
-test("the code of an error is its first word, where that is a code", () => {
+test("the code of an error is its first word, if that word is a code", () => {
   assert.equal(new ReplyError("MOVED 1 a:1").code, "MOVED");
   assert.equal(new ReplyError("NOAUTH").code, "NOAUTH");
   assert.equal(new ReplyError("Something else").code, "ERR");
 });
 
-test("what is no RESP is refused with its reason, and stays refused", () => {
+test("invalid RESP is rejected with a reason, and the error is permanent", () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ["HTTP/1.1 400 Bad Request\r\n", /no reply begins with "HTTP/],
     ["\r\n", /no reply begins with/],
@@ -115,7 +115,7 @@ test("what is no RESP is refused with its reason, and stays refused", () => {
   }
 });
 
-test("whatever comes, it never throws, and every split of it ends alike", () => {
+test("the decoder never throws on any input, and the result is the same for every split", () => {
   const piece = fc.constantFrom(..."$*%~>|+-:,#_(=!", "\r\n", "1", "2", "-1", "t", "inf", "txt:a", "x", "\0");
   fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), fc.integer({ min: 1, max: 5 }), (pieces, size) => {
@@ -126,7 +126,7 @@ test("whatever comes, it never throws, and every split of it ends alike", () => 
   );
 });
 
-test("limits are enforced on what is announced, before it arrives", () => {
+test("limits are enforced on declared sizes, before the data arrives", () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     [`$${limits.replyBytesMax + 1}\r\n`, /over the limit/],
     ["$999999999999\r\n", /over the limit/],
@@ -157,7 +157,7 @@ test("a large bulk in small chunks costs no more than its size", () => {
   assert.equal(next, 1);
 });
 
-test("what the server writes, the client reads", () => {
+test("the client decodes what the server encodes", () => {
   for (const protocol of [2, 3]) {
     const writer = new ReplyWriter();
     writer.protocol = protocol;

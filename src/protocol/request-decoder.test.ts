@@ -11,7 +11,7 @@ function encode(command: readonly Buffer[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Feeds bytes in pieces, as a connection does: what PARTIAL wants to keep is moved to a fresh buffer. */
+/** Feeds bytes in pieces, as a connection does: the bytes to keep after PARTIAL are moved to a new buffer. */
 function decode(pieces: readonly Buffer[]): (string[] | string)[] {
   const decoder = new RequestDecoder();
   const found: (string[] | string)[] = [];
@@ -46,7 +46,7 @@ function cut(bytes: Buffer, places: readonly number[]): Buffer[] {
 const argument = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 const command = fc.array(argument, { minLength: 1, maxLength: 40 });
 
-test("commands come out as they went in, whatever way their bytes are split", () => {
+test("commands round-trip however their bytes are split", () => {
   fc.assert(
     fc.property(
       fc.array(command, { maxLength: 12 }),
@@ -62,7 +62,7 @@ test("commands come out as they went in, whatever way their bytes are split", ()
   );
 });
 
-test("one byte at a time is a split like any other", () => {
+test("input can arrive one byte at a time", () => {
   const bytes = Buffer.from(
     "*2\r\n$3\r\nGET\r\n$1\r\na\r\n*1\r\n$4\r\nPING\r\nSET a 'b c'\r\n*0\r\n*-1\r\n*1\r\n$1\r\nx\r\n",
   );
@@ -95,17 +95,17 @@ const broken: readonly [bytes: string, error: string][] = [
   ["x".repeat(70_000), "too big inline request"],
 ];
 
-test("bytes that are no RESP are told in one line", () => {
+test("invalid RESP is reported in one line", () => {
   for (const [bytes, error] of broken) {
     assert.deepEqual(decode([Buffer.from(bytes)]), [`ERR Protocol error: ${error}`], bytes.slice(0, 40));
-    // And when they come in two parts.
+    // The same holds if the bytes arrive in two parts.
     const half = Math.floor(bytes.length / 2);
     const parts = [Buffer.from(bytes.slice(0, half)), Buffer.from(bytes.slice(half))];
     assert.deepEqual(decode(parts), [`ERR Protocol error: ${error}`], bytes.slice(0, 40));
   }
 });
 
-test("a value over the limit is skipped as it comes, and the next command is heard", () => {
+test("a value over the limit is skipped as it arrives, and the next command is decoded", () => {
   const size = limits.valueBytesMax + 1;
   const decoder = new RequestDecoder();
   const head = Buffer.from(`*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${size}\r\n`);
@@ -133,12 +133,12 @@ test("a command with too many arguments is skipped as a whole", () => {
   assert.deepEqual(next, ["PING"]);
 });
 
-test("a command of many arguments within its limits is taken", () => {
+test("a command with many arguments within the limits is accepted", () => {
   const many = Array.from({ length: limits.argumentsMax }, (_, i) => Buffer.from(String(i)));
   assert.equal(decode(cut(encode(many), [17, 5000, 333_333]))[0]?.length, limits.argumentsMax);
 });
 
-test("the room of very many arguments is given back with the next command", () => {
+test("the memory for a very large argument count is released with the next command", () => {
   const decoder = new RequestDecoder();
   const many = encode(Array.from({ length: limits.argumentsMax }, () => Buffer.from("x")));
   assert.equal(decoder.next(many, 0, many.length), COMMAND);
@@ -147,7 +147,7 @@ test("the room of very many arguments is given back with the next command", () =
   assert.equal(decoder.args.start.length, limits.argumentsKept);
 });
 
-test("announced numbers take no memory before their bytes come", () => {
+test("declared sizes allocate no memory before the bytes arrive", () => {
   const decoder = new RequestDecoder();
   const bytes = Buffer.from(`*${limits.argumentsMax}\r\n$${limits.valueBytesMax}\r\n`);
   assert.equal(decoder.next(bytes, 0, bytes.length), PARTIAL);

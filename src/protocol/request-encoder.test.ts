@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { COMMAND, PARTIAL, RequestDecoder } from "./request-decoder.ts";
 import { encodeRequest, RequestWriter } from "./request-encoder.ts";
 
-test("a command of text, bytes and numbers is an array of bulks", () => {
+test("a command of text, bytes and numbers is encoded as an array of bulk strings", () => {
   const bytes = encodeRequest(["SET", Buffer.from([0, 255]), 12.5, -7, 2n ** 63n, "€", ""]);
   const expected =
     "*7\r\n$3\r\nSET\r\n$2\r\n\x00\xff\r\n$4\r\n12.5\r\n$2\r\n-7\r\n$19\r\n9223372036854775808\r\n$3\r\n\xe2\x82\xac\r\n$0\r\n\r\n";
@@ -15,7 +15,7 @@ test("infinity is spelled as Redis reads it", () => {
   assert.equal(encodeRequest([Infinity, -Infinity]).toString(), "*2\r\n$3\r\ninf\r\n$4\r\n-inf\r\n");
 });
 
-test("whole numbers and what was encoded before are arguments like others", () => {
+test("integers and pre-encoded values are accepted as arguments", () => {
   const digits = fc.oneof(fc.nat(), fc.maxSafeNat(), fc.constantFrom(0, 9, 10, 99, 100, 2 ** 53 - 1));
   fc.assert(
     fc.property(digits, fc.array(fc.string(), { maxLength: 4 }), (number, words) => {
@@ -35,7 +35,7 @@ test("an empty command and NaN are refused", () => {
   assert.throws(() => encodeRequest(["SET", "a", NaN]), { name: "KvorumError", message: /argument 2/ });
 });
 
-test("a pipeline of commands, cut at every place, decodes to itself", () => {
+test("a pipeline of commands round-trips when split at any offset", () => {
   const argument = fc.oneof(
     fc.uint8Array({ maxLength: 12 }).map((bytes) => Buffer.from(bytes)),
     fc.string({ unit: "binary", maxLength: 8 }),

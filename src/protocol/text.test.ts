@@ -15,7 +15,7 @@ function decode(text: string, decoder: TextDecoder = new TextDecoder()): string 
   return [verb, ...Array.from({ length: args.count }, (_, i) => args.text(i))].join("|");
 }
 
-test("a line becomes the command that means the same", () => {
+test("a line is translated to the equivalent command", () => {
   assert.equal(decode("GET mykey\n"), "GET|GET|mykey");
   assert.equal(decode("get mykey\r\n"), "GET|GET|mykey");
   assert.equal(decode("SET mykey hello world\n"), "SET|SET|mykey|hello world");
@@ -28,7 +28,7 @@ test("a line becomes the command that means the same", () => {
   assert.equal(decode("  ping\n"), "PING");
 });
 
-test("the RESP form of a line is a command that the other decoder would take", () => {
+test("the RESP form of a line is a command that the RESP decoder accepts", () => {
   const decoder = new TextDecoder();
   decode("SET k some value\n", decoder);
   const { args } = decoder;
@@ -38,7 +38,7 @@ test("the RESP form of a line is a command that the other decoder would take", (
   );
 });
 
-test("what is wrong is told, and the next line is heard", () => {
+test("an error is reported, and the next line is decoded", () => {
   assert.match(decode("GET\n"), /^error: GET wants one key/);
   assert.match(decode("GET a b\n"), /^error: GET wants one key/);
   assert.match(decode("SET a\n"), /^error: SET wants a key and a value/);
@@ -51,7 +51,7 @@ test("what is wrong is told, and the next line is heard", () => {
   assert.equal(decode("Host: localhost\r\n"), "close");
 });
 
-test("a line without an end is kept, one that is too long is thrown away as it comes", () => {
+test("an unterminated line is buffered, and an overlong one is discarded as it arrives", () => {
   const decoder = new TextDecoder();
   assert.equal(decode("SET a b", decoder), "partial, keep from 0");
   assert.equal(decode("x".repeat(70_000), decoder), "partial, keep from 70000");
@@ -60,7 +60,7 @@ test("a line without an end is kept, one that is too long is thrown away as it c
   assert.equal(decode("GET a\n", decoder), "GET|GET|a");
 });
 
-test("a reply is put into words", () => {
+test("a reply is formatted as text", () => {
   const words = (verb: "GET" | "SET" | "DELETE", reply: string): string =>
     textReply(verb, Buffer.from(reply)).toString();
   assert.equal(words("GET", "$5\r\nhello\r\n"), "VALUE hello\n");

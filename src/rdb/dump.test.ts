@@ -18,14 +18,14 @@ function read(dump: Buffer, textBytesMax?: number): Value {
 }
 
 for (const { name, dump, value } of otherForms) {
-  test(`reads a ${name}, and writes it in a form of its own`, () => {
+  test(`reads a ${name}, and writes it in kvorum's own encoding`, () => {
     assert.deepEqual(read(dump), value);
     const again = encodeDump(12, (writer) => decodeDump(dump, 0, dump.length, writer));
     assert.deepEqual(read(again), value);
   });
 }
 
-test("every value comes back from the forms of every version", () => {
+test("every value round-trips through the encodings of every version", () => {
   for (const version of versions) {
     for (const value of examples) {
       for (const isCounted of [true, false]) {
@@ -39,7 +39,7 @@ test("every value comes back from the forms of every version", () => {
   }
 });
 
-/** Payloads of Redis 7.0.15, whose texts it has compressed. */
+/** Payloads from Redis 7.0.15, with compressed strings. */
 const records = '{"name":"Ada","tags":["a","a","a"]},'.repeat(2);
 const dumps: readonly (readonly [Value, string])[] = [
   [
@@ -65,14 +65,14 @@ const dumps: readonly (readonly [Value, string])[] = [
   ],
 ];
 
-test("values that can be compressed get the bytes that Redis gives them", () => {
+test("compressible values are encoded to the same bytes as in Redis", () => {
   for (const [value, dump] of dumps) {
     assert.equal(encodeDump(10, (writer) => give(value, writer)).toString("hex"), dump);
     assert.deepEqual(read(Buffer.from(dump, "hex")), value);
   }
 });
 
-test("fields keep their deadlines, and older releases get no hash that has some", () => {
+test("fields keep their deadlines, and a hash with deadlines is not written for older releases", () => {
   const value: Value = {
     kind: "hash",
     elements: [
@@ -85,7 +85,7 @@ test("fields keep their deadlines, and older releases get no hash that has some"
   assert.throws(() => encodeDump(11, (writer) => give(value, writer)), /only Redis 7.4 and later/);
 });
 
-test("a payload with another version or checksum is refused in Redis' words", () => {
+test("a payload with a wrong version or checksum is rejected with the Redis error message", () => {
   const dump = encodeDump(11, (writer) => give(examples[0]!, writer));
   const message = "DUMP payload version or checksum are wrong";
   for (const bit of Array(dump.length * 8).keys()) {
@@ -143,7 +143,7 @@ for (const [what, dump, message] of refusals) {
   });
 }
 
-test("a value that is cut off anywhere is refused, also with a right checksum", () => {
+test("a value truncated anywhere is rejected, even with a valid checksum", () => {
   const dumps = [
     ...plainExamples.map((value) => encodeDump(11, (to) => give(value, to))),
     ...otherForms.map(({ dump }) => dump),
@@ -158,14 +158,14 @@ test("a value that is cut off anywhere is refused, also with a right checksum", 
   }
 });
 
-test("a text over the caller's bound is refused before it is unpacked", () => {
+test("a string over the caller's limit is rejected before it is decompressed", () => {
   const dump = encodeDump(10, (writer) => give({ kind: "string", elements: ["a".repeat(10_000)] }, writer));
   assert.ok(dump.length < 200);
   assert.throws(() => read(dump, 9_999), /a text of 10000 bytes, where 9999 are the most/);
   assert.equal(read(dump, 10_000).elements[0], "a".repeat(10_000));
 });
 
-test("whatever the bytes are, they are read or refused at once", () => {
+test("arbitrary bytes are promptly read or rejected", () => {
   const body = fc.oneof(
     fc.uint8Array({ maxLength: 60 }),
     // Valid values with a few mutated bytes reach deeper into the parser than random bytes.

@@ -47,7 +47,7 @@ test("a file in pieces of any size has the same keys and values", () => {
   }
 });
 
-test("a large collection can be taken while it is written, if its length is known", () => {
+test("a large collection can be consumed while it is written, if its length is known", () => {
   const file = new RdbWriter(10);
   const items = Array.from({ length: 10_000 }, (_, i) => `item ${i}`);
   const all: Buffer[] = [];
@@ -67,7 +67,7 @@ test("a large collection can be taken while it is written, if its length is know
   assert.deepEqual(read(Buffer.concat([...all, file.end()])).values, [value, value]);
 });
 
-test("a damaged or cut off file is refused", () => {
+test("a damaged or truncated file is rejected", () => {
   const file = write();
   for (const end of file.keys()) assert.throws(() => read(file.subarray(0, end)), /cut off/);
   for (const at of file.keys()) {
@@ -80,7 +80,7 @@ test("a damaged or cut off file is refused", () => {
   assert.throws(() => read(Buffer.from("not a file of Redis")), /no RDB file/);
 });
 
-test("what is said about a key comes with it, and what is no key is skipped by name", () => {
+test("a key is read with its metadata, and non-key records are skipped by name", () => {
   // The name of a module's type has nine characters of 6 bits; the last 10 bits are a version.
   const characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
   const id = [..."ReJSON-RL"].reduce((bits, letter) => (bits << 6n) | BigInt(characters.indexOf(letter)), 0n);
@@ -129,7 +129,7 @@ test("what is said about a key comes with it, and what is no key is skipped by n
   ]);
 });
 
-test("a string that is too long for the reader is passed over", () => {
+test("a string that is too long for the reader is skipped", () => {
   const file = new RdbWriter(9);
   const long = Buffer.from(Array.from({ length: 50_000 }, (_, i) => i * i * 7));
   for (const [i, text] of [

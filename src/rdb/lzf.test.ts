@@ -14,7 +14,7 @@ function pack(bytes: Uint8Array, room = bytes.length - 4): Buffer {
   return into.subarray(4, 4 + size);
 }
 
-test("what is compressed comes back, and takes no more room than it may", () => {
+test("compressed data round-trips, and stays within its size limit", () => {
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 50 }),
     fc.tuple(fc.nat(255), fc.nat(600)).map(([byte, count]) => new Uint8Array(count).fill(byte)),
@@ -39,7 +39,7 @@ test("what is compressed comes back, and takes no more room than it may", () => 
   assert.ok(packedOnes > 20);
 });
 
-test("repeats of any length and distance come back", () => {
+test("repeats of any length and distance round-trip", () => {
   for (const distance of [1, 2, 3, 255, 256, 8_191, 8_192, 8_193]) {
     for (const count of [3, 8, 9, 263, 264, 265, 600]) {
       const bytes = Buffer.alloc(distance + count + 5);
@@ -53,7 +53,7 @@ test("repeats of any length and distance come back", () => {
   }
 });
 
-test("damaged bytes are refused or give a text, and touch nothing beyond it", () => {
+test("damaged input is rejected or yields a string, and never writes beyond it", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(500), (bytes, size) => {
       const into = Buffer.alloc(size + 300, 0xee);

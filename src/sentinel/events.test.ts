@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ClusterSample, eventsBetween, type Instance } from "./events.ts";
 
-/** What a real Sentinel of Redis 7.0 has said while a master died, as far as the same things happen here. */
+/** The events that a real Redis 7.0 Sentinel published when a master died, as far as they apply here. */
 const [one, two] = [6379, 6380].map((port) => ({ host: "10.0.0.1", port }));
 
 function instance(port: number, isUp: boolean = true): Instance {
@@ -17,7 +17,7 @@ const calm: ClusterSample = {
   sentinels: [instance(26380), instance(26381)],
 };
 
-test("a leader that is gone and comes back", () => {
+test("events for a leader that goes down and comes back", () => {
   const alone = { ...calm, leader: undefined };
   assert.deepEqual(eventsBetween("m", calm, alone), [
     ["+sdown", "master m 10.0.0.1 6379"],
@@ -30,7 +30,7 @@ test("a leader that is gone and comes back", () => {
   assert.deepEqual(eventsBetween("m", calm, calm), []);
 });
 
-test("another leader, with its replicas", () => {
+test("events for a new leader and its replicas", () => {
   const replicas = [instance(6379, false), instance(6381)];
   const now = { ...calm, leader: two, lastLeader: two, replicas };
   assert.deepEqual(eventsBetween("m", { ...calm, leader: undefined }, now), [
@@ -45,7 +45,7 @@ test("another leader, with its replicas", () => {
   ]);
 });
 
-test("members that come, and the first look", () => {
+test("events for new members and for the first poll", () => {
   const now = { ...calm, sentinels: [...calm.sentinels, instance(26382)] };
   assert.deepEqual(eventsBetween("m", calm, now), [
     ["+sentinel", "sentinel id-26382 10.0.0.1 26382 @ m 10.0.0.1 6379"],

@@ -65,7 +65,7 @@ function connection(isGone = false): Connection {
   return { isGone } as Connection;
 }
 
-test("a backup ends when its client reads nothing for a while, and each read begins that time anew", async () => {
+test("a backup times out when its client stops reading, and each read resets the timeout", async () => {
   const { clock, snapshots, take, backups } = setUp();
   const client = connection();
   const begun = backups.begin(client, take);
@@ -81,7 +81,7 @@ test("a backup ends when its client reads nothing for a while, and each read beg
   assert.deepEqual([snapshots.held, clock.timers.size], [0, 0]);
 });
 
-test("a client that leaves while its snapshot is being taken holds nothing", async () => {
+test("a client that disconnects while its snapshot is being taken holds nothing", async () => {
   const { clock, snapshots, take, backups } = setUp();
   const begun = backups.begin(connection(true), take);
   snapshots.waiting.pop()!();
@@ -90,7 +90,7 @@ test("a client that leaves while its snapshot is being taken holds nothing", asy
   assert.deepEqual([snapshots.held, clock.timers.size], [0, 0]);
 });
 
-test("a stop lets go of everything, also of what is still being taken", async () => {
+test("stopping releases all snapshots, including one still being taken", async () => {
   const { snapshots, take, backups } = setUp();
   const begun = [backups.begin(connection(), take), backups.begin(connection(), take)];
   snapshots.waiting.shift()!();
@@ -101,7 +101,7 @@ test("a stop lets go of everything, also of what is still being taken", async ()
   assert.equal(snapshots.held, 0);
 });
 
-test("one backup for a connection, and few at once", async () => {
+test("backups are limited to one per connection, and to a few at once", async () => {
   const { snapshots, take, backups } = setUp();
   const clients = Array.from({ length: limits.backupsMax }, () => connection());
   const begun = clients.map((client) => backups.begin(client, take));

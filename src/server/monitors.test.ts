@@ -16,7 +16,7 @@ async function monitored(port: number, lines: readonly string[]): Promise<string
   return seen;
 }
 
-describe("beside redis-server", redis, () => {
+describe("compared with redis-server", redis, () => {
   let theirs: RedisServer;
   let ours: LiveServer;
   before(async () => {

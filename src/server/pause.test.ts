@@ -11,7 +11,7 @@ testBesideRedis({
   ],
 });
 
-test("CLIENT PAUSE WRITE holds up writes, alone and in transactions, until UNPAUSE", async () => {
+test("CLIENT PAUSE WRITE blocks writes, alone and in transactions, until UNPAUSE", async () => {
   await using node = await LiveServer.start();
   using operator = await RawClient.connect(node.port);
   using writer = await RawClient.connect(node.port);
@@ -27,7 +27,7 @@ test("CLIENT PAUSE WRITE holds up writes, alone and in transactions, until UNPAU
   assert.equal(await alone, 1);
 });
 
-test("CLIENT PAUSE WRITE lets scripts pass that cannot write, and holds up the others", async () => {
+test("CLIENT PAUSE WRITE allows read-only scripts and blocks the others", async () => {
   await using node = await LiveServer.start();
   using reader = await RawClient.connect(node.port);
   using writer = await RawClient.connect(node.port);
@@ -49,7 +49,7 @@ test("CLIENT PAUSE WRITE lets scripts pass that cannot write, and holds up the o
   assert.equal(await written, 1);
 });
 
-test("CLIENT PAUSE holds up everything until its time is over", async () => {
+test("CLIENT PAUSE blocks all commands until its timeout", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const since = performance.now();

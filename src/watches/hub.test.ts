@@ -106,7 +106,7 @@ const ranges: readonly KeyRange[] = [
 ];
 
 for (const seed of [1, 2, 3]) {
-  test(`watches miss nothing, tell nothing twice and keep the order, seed ${seed}`, () => {
+  test(`watches deliver every change exactly once and in order, seed ${seed}`, () => {
     const chance = new Chance(seed);
     const setting = new Setting();
     const { client } = setting;
@@ -151,7 +151,7 @@ function sorted(keys: ReadonlyMap<string, string>): [string, string][] {
   return [...keys].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("a watch begins the history, and one from before it is told that its changes are forgotten", () => {
+test("a watch starts the history, and a watch from an earlier revision is told that it was compacted", () => {
   const setting = new Setting();
   setting.client.run("SET", "k1", 1);
   setting.client.run("SET", "k1", 2);
@@ -168,7 +168,7 @@ test("a watch begins the history, and one from before it is told that its change
   assert.equal(now.end, undefined);
 });
 
-test("a member that is cut off ends its watches, and says from where to go on", () => {
+test("a partitioned member ends its watches, and reports where to resume", () => {
   const setting = new Setting();
   const follower = setting.follow(ranges[2]!);
   setting.run();
@@ -185,7 +185,7 @@ test("a member that is cut off ends its watches, and says from where to go on", 
   assert.equal(setting.hub.size, 0);
 });
 
-test("ten thousand watchers of a prefix share one reading of each change", (t) => {
+test("ten thousand watchers of a prefix share one read of each change", (t) => {
   const setting = new Setting();
   setting.client.run("ETCD", "KEEP", "");
   const told = new Map<ChangeBatch, number>();
@@ -212,7 +212,7 @@ test("ten thousand watchers of a prefix share one reading of each change", (t) =
   assert.equal(readings.callCount(), 3);
 });
 
-test("many overlapping ranges get many changes over several turns, each change once", () => {
+test("many overlapping ranges get many changes over several event loop iterations, each change once", () => {
   const setting = new Setting();
   setting.client.run("ETCD", "KEEP", "");
   const [watches, keys] = [300, 2_000];

@@ -7,7 +7,7 @@ import { isWithin, RangeIndex } from "./range-index.ts";
 
 type Entry = { readonly range: KeyRange };
 
-test("exactly the ranges that contain a key are found, while ranges come and go", () => {
+test("exactly the ranges that contain a key are found while ranges are added and removed", () => {
   const chance = new Chance(1);
   const anyKey = (): Buffer => Buffer.from(String(chance.below(60)).padEnd(chance.percent(20) ? 1_200 : 0));
   const index = new RangeIndex<Entry>();
@@ -29,7 +29,7 @@ test("exactly the ranges that contain a key are found, while ranges come and go"
   }
 });
 
-test("a search does not look at every range", () => {
+test("a search does not visit every range", () => {
   const index = new RangeIndex<Entry>();
   for (let i = 0; i < 20_000; i++)
     index.add({ range: { db: 0, from: Buffer.from(`${i}/a`), to: Buffer.from(`${i}/x`) } });

@@ -193,7 +193,7 @@ test("each segment is twice as large as the previous one, up to the maximum", as
   );
 });
 
-test("a record that is larger than a segment gets one that is long enough", async () => {
+test("a record larger than a segment gets a segment that is large enough", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 2048 });
   const entries = [
@@ -221,7 +221,7 @@ test("the first entry may be too large for the first segment", async () => {
   assert.equal(segmentsOf(disk).length, 2, "an empty segment gives way to the longer one");
 });
 
-test("a failed write is told once, and nothing is written any more", async () => {
+test("a failed write is reported once, and nothing more is written", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);
   log.append(...row(1, 4));
@@ -248,7 +248,7 @@ test("a failed write is told once, and nothing is written any more", async () =>
   assert.deepEqual(await allEntries(again.wal), row(1, 4));
 });
 
-test("a write that a full disk or a quota refuses is no failure: its bytes are written again", async () => {
+test("a write rejected by a full disk or a quota is retried, not treated as a failure", async () => {
   for (const code of ["ENOSPC", "EDQUOT"]) {
     const disk = new SimDisk();
     const log = await TestLog.open(disk);
@@ -260,7 +260,7 @@ test("a write that a full disk or a quota refuses is no failure: its bytes are w
   }
 });
 
-test("want of descriptors for the next segment is no full disk, and fails only a log that needs the segment", async () => {
+test("running out of descriptors for the next segment is not a full disk, and fails only a log that needs it", async () => {
   for (const code of ["EMFILE", "ENFILE"]) {
     const disk = new SimDisk();
     const log = await TestLog.open(disk, { segmentBytes: limits.logSegmentBytesMin });
@@ -284,7 +284,7 @@ test("want of descriptors for the next segment is no full disk, and fails only a
   }
 });
 
-test("after a failed write no next segment is made ready", async () => {
+test("after a failed write, no next segment is prepared", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 2 * limits.logSegmentBytesMin });
   disk.inject({ call: "write", path: ".log", code: "EIO" });
@@ -299,7 +299,7 @@ test("after a failed write no next segment is made ready", async () => {
   assert.equal(writes, 0);
 });
 
-test("a failed sync is told once, and nothing is written any more", async () => {
+test("a failed sync is reported once, and nothing more is written", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { fsync: "interval" });
   log.append(...row(1, 4));
@@ -316,7 +316,7 @@ test("a failed sync is told once, and nothing is written any more", async () => 
   assert.equal(log.failures.length, 1);
 });
 
-test("a failure while the next segment is made or begun is final too", async () => {
+test("a failure while creating or starting the next segment is fatal too", async () => {
   for (const fault of [
     { call: "write", path: "spare" },
     { call: "sync", path: "spare" },
@@ -344,7 +344,7 @@ test("a failure while the next segment is made or begun is final too", async () 
   }
 });
 
-test("a full disk is told before anything is lost, and passes when there is room again", async () => {
+test("a full disk is reported before anything is lost, and clears when space is available again", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   disk.capacityBytes = 5000;
@@ -368,7 +368,7 @@ test("a full disk is told before anything is lost, and passes when there is room
   assert.deepEqual((await scanned(disk)).entries, row(1, 20));
 });
 
-test("room for one large record is asked for before it is written", async () => {
+test("space for a large record is requested before it is written", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   disk.capacityBytes = 10_000;
@@ -381,7 +381,7 @@ test("room for one large record is asked for before it is written", async () => 
   assert.equal(log.wal.stableIndex, 8);
 });
 
-test("a log that waits for room can be closed, and has what fitted", async () => {
+test("a log waiting for disk space can be closed, and keeps the entries that fit", async () => {
   for (const fsync of ["always", "interval"] as const) {
     const disk = new SimDisk();
     const log = await TestLog.open(disk, { segmentBytes: 3072, fsync });
@@ -393,7 +393,7 @@ test("a log that waits for room can be closed, and has what fitted", async () =>
   }
 });
 
-test("a log for which there is no room at all is refused", async () => {
+test("a log is rejected if there is no disk space for it at all", async () => {
   const disk = new SimDisk();
   disk.capacityBytes = 1000;
   await assert.rejects(TestLog.open(disk), (error) => error instanceof DiskError && error.code === "ENOSPC");
@@ -436,7 +436,7 @@ async function fillUp(disk: SimDisk, log: TestLog): Promise<number> {
   return log.wal.stableIndex;
 }
 
-test("compaction makes room for the records behind the snapshot, which wait for it", async () => {
+test("compaction frees space for the waiting records after the snapshot", async () => {
   for (const fsync of ["always", "interval"] as const) {
     const disk = new SimDisk();
     const log = await TestLog.open(disk, { segmentBytes: 3072, fsync });
@@ -451,7 +451,7 @@ test("compaction makes room for the records behind the snapshot, which wait for 
   }
 });
 
-test("compaction waits for no room where records replace others, or follow a snapshot of the leader", async () => {
+test("compaction does not wait for space if records replace others or follow a leader's snapshot", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   log.append(...row(1, 20));
@@ -476,7 +476,7 @@ test("compaction waits for no room where records replace others, or follow a sna
   assert.equal(segmentsOf(other).length, 1);
 });
 
-test("a log can be closed while it looks for room again", async () => {
+test("a log can be closed while it checks for free space again", async () => {
   for (let turns = 0; turns < 20; turns++) {
     const disk = new SimDisk();
     const log = await TestLog.open(disk, { segmentBytes: 3072 });
@@ -488,13 +488,13 @@ test("a log can be closed while it looks for room again", async () => {
   }
 });
 
-test("compaction drops nothing before what takes its place is on the disk", async () => {
+test("compaction drops nothing until its replacement is on disk", async () => {
   const clock = new HandClock();
   const disk = new SimDisk({ turns: clock });
   const log = await TestLog.open(disk, { segmentBytes: 3072, fsync: "interval", clock });
   log.append(...row(1, 12));
   await log.settled();
-  // From here on the first segment holds nothing that is needed but entries 1 to 4.
+  // From here on, only entries 1 to 4 of the first segment are still needed.
   disk.inject({ call: "write", path: ".log", delayMs: 10 });
   log.append(...row(5, 6, 2));
   await log.wal.compact(4);
@@ -525,7 +525,7 @@ test("a segment that could not be removed is removed by the next compaction", as
   assert.deepEqual(await allEntries(log.wal), row(25, 32));
 });
 
-test("a reset begins the log anew behind a snapshot", async () => {
+test("a reset restarts the log after a snapshot", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072 });
   log.append(...row(1, 12));
@@ -545,7 +545,7 @@ test("a reset begins the log anew behind a snapshot", async () => {
   assert.equal(again.wal.termOf(100), 4);
 });
 
-test("a log that a snapshot is ahead of, or contradicts, begins anew behind it", async () => {
+test("a log that lags or contradicts a snapshot restarts after it", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);
   log.append(...row(1, 12));
@@ -566,7 +566,7 @@ test("a log that a snapshot is ahead of, or contradicts, begins anew behind it",
   }
 });
 
-test("a new log may begin behind a snapshot", async () => {
+test("a new log may start after a snapshot", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { base: { term: 3, index: 70 } });
   assert.deepEqual(
@@ -579,7 +579,7 @@ test("a new log may begin behind a snapshot", async () => {
   assert.deepEqual(await allEntries(again.wal), row(71, 72, 3));
 });
 
-test("a read gives no entry that was truncated or dropped while it was on its way", async () => {
+test("a read returns no entry that was truncated or dropped while the read was in flight", async () => {
   const disk = new SimDisk();
   const writer = await TestLog.open(disk, { segmentBytes: 3072 });
   writer.append(...row(1, 30));
@@ -603,7 +603,7 @@ test("a read gives no entry that was truncated or dropped while it was on its wa
   }
 });
 
-test("a read of what the disk has spoiled since the start is refused", async () => {
+test("a read of data corrupted on disk since startup is rejected", async () => {
   const disk = new SimDisk();
   const writer = await TestLog.open(disk);
   writer.append(...row(1, 5));
@@ -618,7 +618,7 @@ test("a read of what the disk has spoiled since the start is refused", async () 
   assert.deepEqual(await log.wal.read(4, 100_000), row(4, 5));
 });
 
-test("old entries leave the memory and are read from the disk, new ones are not", async () => {
+test("old entries are evicted from memory and read from disk, but new ones are not", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: limits.logSegmentBytesMax });
   const large = (index: number): Entry => entry(index, 1, Buffer.alloc(4_000_000, index));
@@ -631,7 +631,7 @@ test("old entries leave the memory and are read from the disk, new ones are not"
   assert.ok(calls.get("read")! > 0);
 });
 
-test("entries that are no longer asked for leave the memory once they are on the disk", async () => {
+test("entries that are no longer requested are evicted from memory once they are on disk", async () => {
   const log = await TestLog.open(new SimDisk(), { segmentBytes: 65_536 });
   log.append(...row(1, 10));
   await log.settled();
@@ -646,7 +646,7 @@ test("entries that are no longer asked for leave the memory once they are on the
   assert.deepEqual(await allEntries(log.wal), row(1, 20), "from the disk");
 });
 
-test("a log is full while more waits than should", async () => {
+test("a log is full while its pending data exceeds the limit", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);
   const payload = Buffer.alloc(limits.logPayloadBytesMax, "x");
@@ -664,7 +664,7 @@ test("a log is full while more waits than should", async () => {
   disk.crash("process");
 });
 
-test("a closed log takes nothing, and has written all that it took", async () => {
+test("a closed log accepts nothing, and has written everything that it accepted", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 3072, fsync: "interval" });
   log.append(...row(1, 30));
@@ -674,7 +674,7 @@ test("a closed log takes nothing, and has written all that it took", async () =>
   assert.deepEqual((await scanned(disk.crash("all-lost"))).entries, row(1, 30));
 });
 
-test("an entry that leaves a gap, or goes back in terms, is a bug of the caller", async () => {
+test("appending an entry that leaves a gap or has a lower term is a caller bug", async () => {
   const log = await TestLog.open(new SimDisk());
   log.append(...row(1, 3, 2));
   assert.throws(() => log.append(entry(5, 2)), /without a gap/);

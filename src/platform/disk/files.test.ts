@@ -8,7 +8,7 @@ import { systemFiles } from "./files.ts";
 const folder = mkdtempSync(join(tmpdir(), "kvorum-files-"));
 after(() => rmSync(folder, { recursive: true }));
 
-test("a file is read whole up to its bound, and refused beyond it", () => {
+test("a file is read completely up to the size limit, and rejected above it", () => {
   const path = join(folder, "text");
   writeFileSync(path, "grün");
   assert.equal(systemFiles.readText(path, 5), "grün");
@@ -17,7 +17,7 @@ test("a file is read whole up to its bound, and refused beyond it", () => {
   });
 });
 
-test("text that a person saved is read in UTF-8 and UTF-16, and refused in another encoding", () => {
+test("text files are read in UTF-8 and UTF-16, and rejected in other encodings", () => {
   const path = join(folder, "saved");
   const text = "id: grün\r\n";
   const little = Buffer.from(text, "utf16le");
@@ -41,7 +41,7 @@ test("text that a person saved is read in UTF-8 and UTF-16, and refused in anoth
   });
 });
 
-test("what cannot be read says why", () => {
+test("an unreadable file is reported with the reason", () => {
   assert.throws(() => systemFiles.readText(join(folder, "none"), 9), {
     message: /none: there is no such file$/,
   });
@@ -52,7 +52,7 @@ test("what cannot be read says why", () => {
   });
 });
 
-test("private files are their owner's alone, also where they were not before", () => {
+test("private files are accessible only to their owner, even if they were not before", () => {
   const path = join(folder, "private");
   systemFiles.appendPrivate(path, "a\n");
   assert.equal(statSync(path).mode & 0o777, 0o600);

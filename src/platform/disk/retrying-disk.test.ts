@@ -41,7 +41,7 @@ function coded(code: string): (error: unknown) => boolean {
   return (error) => error instanceof DiskError && error.code === code;
 }
 
-test("a call is tried again for a limited time, and says so once", async () => {
+test("a call is retried for a limited time, and this is reported once", async () => {
   const disk = new SimDisk();
   const clock = new HandClock();
   const told: string[] = [];
@@ -56,7 +56,7 @@ test("a call is tried again for a limited time, and says so once", async () => {
   assert.match(told[0]!, /^list \/: EMFILE: /);
 });
 
-test("patience without end ends when it is told to", async () => {
+test("unlimited retries stop on request", async () => {
   const disk = new SimDisk();
   const clock = new HandClock();
   const patient = new RetryingDisk(disk, clock, silentLogger, Number.POSITIVE_INFINITY);
@@ -67,7 +67,7 @@ test("patience without end ends when it is told to", async () => {
   await assert.rejects(list, coded("ENOMEM"));
 });
 
-test("a call that was carried out and reported as interrupted succeeds", async () => {
+test("a call that took effect but was reported as interrupted succeeds", async () => {
   const disk = new SimDisk();
   const patient = new RetryingDisk(disk, systemClock, silentLogger);
   const interrupt = (call: "open" | "rename" | "remove"): void =>
@@ -88,7 +88,7 @@ test("a call that was carried out and reported as interrupted succeeds", async (
   await assert.rejects(patient.rename("/old", "/new"), coded("ENOENT"));
 });
 
-test("a write that broke off is written whole, and neither a failed sync nor a broken disk is tried again", async () => {
+test("a partial write is completed, but a failed sync or a broken disk is not retried", async () => {
   const disk = new SimDisk();
   const patient = new RetryingDisk(disk, systemClock, silentLogger);
   const file = await patient.open("/file", { mode: "create", isSynchronous: true });

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AcceptedConnections, acceptedMax } from "./accepted.ts";
 
-test("open files are kept back, and never more than half of them", () => {
+test("file descriptors are reserved, but never more than half of them", () => {
   assert.equal(acceptedMax(1024), 960);
   assert.equal(acceptedMax(101), 50);
   assert.equal(acceptedMax(Number.POSITIVE_INFINITY), Number.POSITIVE_INFINITY);
 });
 
-test("a connection that is over makes room for another one, the oldest first", () => {
+test("finished connections are dropped to admit new ones, oldest first", () => {
   const destroyed: string[] = [];
   const connections = new AcceptedConnections();
   const [a, b, c] = ["a", "b", "c"].map((name) => ({ destroy: () => void destroyed.push(name) }));

@@ -9,7 +9,7 @@ import { serveSockets } from "../../../test/support/socket-server.ts";
 import type { Stream } from "./net.ts";
 import { type ConnectHandler, mostInformativeError, systemDialer } from "./net-connect.ts";
 
-test("a large write comes back whole, and end() closes in order", async () => {
+test("a large write is echoed intact, and end() closes gracefully", async () => {
   await using peer = await serveSockets((socket) => socket.pipe(socket));
   const big = Buffer.alloc(3_000_000, "kvorum");
   const seen = new Recorder(big.length);
@@ -22,7 +22,7 @@ test("a large write comes back whole, and end() closes in order", async () => {
   assert.deepEqual(seen.events.slice(0, 1), ["connected"], "connected comes first");
 });
 
-test("what the system could not take at once is reported as drained later", async () => {
+test("data that the OS could not accept immediately is reported as drained later", async () => {
   await using peer = await serveSockets((socket) => socket.pause());
   const seen = new Recorder(1);
   const stream = connect(peer.port, seen);
@@ -38,7 +38,7 @@ test("what the system could not take at once is reported as drained later", asyn
   await seen.close;
 });
 
-test("a paused stream reads on after resume", async () => {
+test("a paused stream continues reading after resume", async () => {
   await using peer = await serveSockets((socket) => socket.end("hello"));
   const seen = new Recorder(5);
   seen.takesMore = false;
@@ -70,7 +70,7 @@ const ip = requireProgram("ip");
 const right = requireRight(hasNetwork, "to make a network", "a refused connection is shown above");
 const network = ip.skip === false ? right : ip;
 
-test("a connection that TCP has made with itself counts as refused", network, () => {
+test("a TCP self-connection counts as refused", network, () => {
   const program = `import { systemDialer } from ${JSON.stringify(new URL("./net-connect.js", import.meta.url).href)};
     systemDialer.connect({ host: "127.0.0.1", port: 40001, keepAliveMs: 0, handler: {
       connected: () => console.log("connected"), closed: (error) => console.log(error?.code) } });`;
@@ -79,7 +79,7 @@ test("a connection that TCP has made with itself counts as refused", network, ()
   assert.equal(stdout, "ready\nECONNREFUSED\n", stderr);
 });
 
-test("where all addresses of a host have failed, what says most is the reason", () => {
+test("if all addresses of a host fail, the most informative error is reported", () => {
   const failed = (...codes: readonly string[]): unknown => {
     const errors = codes.map((code) => Object.assign(new Error(`connect ${code}`), { code }));
     return mostInformativeError(new AggregateError(errors)).message;
@@ -91,7 +91,7 @@ test("where all addresses of a host have failed, what says most is the reason", 
   assert.equal(mostInformativeError(new Error("one")).message, "one");
 });
 
-test("destroy before the connection stands is an orderly close", async () => {
+test("destroy before the connection is established is a clean close", async () => {
   await using peer = await serveSockets(() => {});
   const seen = new Recorder(1);
   connect(peer.port, seen).destroy();
@@ -99,7 +99,7 @@ test("destroy before the connection stands is an orderly close", async () => {
   assert.deepEqual(seen.events, ["closed"]);
 });
 
-test("small writes are sent at once, and silence is probed, with TLS and without", async (t) => {
+test("small writes are sent immediately and keep-alive is on, with and without TLS", async (t) => {
   await using plain = await serveSockets(() => {});
   await using secure = await serveSockets(() => {}, tls.createServer({ key: privateKey, cert: certificate }));
   // Observe the calls to the socket handle, because Node.js cannot read back socket options.
@@ -130,7 +130,7 @@ test("small writes are sent at once, and silence is probed, with TLS and without
   }
 });
 
-test("each address of a name has a second to answer, or as long as the program gives it", async (t) => {
+test("each address of a host name gets one second to respond, or the time that the program has set", async (t) => {
   await using peer = await serveSockets(() => {});
   const usualMs = net.getDefaultAutoSelectFamilyAttemptTimeout();
   const connects = t.mock.method(net, "connect");
@@ -155,7 +155,7 @@ function connect(port: number, handler: ConnectHandler): Stream {
   return systemDialer.connect({ host: "127.0.0.1", port, keepAliveMs: 0, handler });
 }
 
-/** Notes what happens to a stream, and resolves when it does. */
+/** Records a stream's events, and resolves when they occur. */
 class Recorder implements ConnectHandler {
   readonly events: string[] = [];
   readonly chunks: Buffer[] = [];

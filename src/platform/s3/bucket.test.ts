@@ -23,7 +23,7 @@ function bucketAt(endpoint: string): S3Bucket {
   return new S3Bucket("backups", s3AccessOf(keys)!, clock);
 }
 
-test("a request is sent again while the server is overloaded, and given up when nobody answers", async () => {
+test("a request is retried while the server is overloaded, and fails if the server does not respond", async () => {
   const statuses = [503, 500, 200];
   const paths: unknown[] = [];
   const server = createServer((request, response) => {
@@ -121,7 +121,7 @@ test("a download resumes after a lost connection, with the same version of the o
   assert.deepEqual(conditions, [undefined, '"1"']);
 });
 
-test("places in buckets are read, and what would lead elsewhere is refused", () => {
+test("bucket locations are parsed, and those that would point elsewhere are rejected", () => {
   assert.deepEqual(parseS3Location("s3://backups"), { bucket: "backups", key: "" });
   assert.deepEqual(parseS3Location("s3://backups/a/b c"), { bucket: "backups", key: "a/b c" });
   for (const text of ["s3://", "s3:backups", "s3://B/a", "s3://backups/../other", "/backups"])

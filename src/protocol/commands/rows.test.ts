@@ -11,8 +11,9 @@ test("no two commands have the same name", () => {
   assert.equal(new Set(commands.map((command) => command.fullName)).size, commands.length);
 });
 
-test("exactly the commands that go to the engine as writes have the flag of one", () => {
-  // What a script does is not known beforehand, so Redis gives its commands neither flag. LOLWUT reads no key, and has one.
+test("exactly the commands that go to the engine as writes have the write flag", () => {
+  // A script's effects are not known in advance, so Redis gives script commands neither flag. LOLWUT reads no
+  // key, but has a flag.
   const others = (c: Command) => c.group !== "scripting" && c.name !== "lolwut";
   assert.deepEqual(
     namesOf((c) => others(c) && c.route === "write"),
@@ -31,21 +32,21 @@ test("only writes are refused when memory is short", () => {
   );
 });
 
-test("every container has HELP, and its subcommands are of its group", () => {
+test("every container command has HELP, and its subcommands are in its group", () => {
   for (const command of commands.filter((c) => c.children.length > 0)) {
     assert.notEqual(commandNamed(`${command.name}|help`), undefined, command.name);
     for (const child of command.children) assert.equal(child.group, command.group, child.fullName);
   }
 });
 
-test("every row says in one sentence what the command does and what it costs", () => {
+test("every command definition says in one sentence what the command does and what it costs", () => {
   assert.deepEqual(
     namesOf((c) => !/^[A-Z].*[^.\s]$/.test(c.summary) || !/^(O\(|Depends on )/.test(c.complexity)),
     [],
   );
 });
 
-test("the keys of a command are found from its row", () => {
+test("the keys of a command are found from its definition", () => {
   assert.deepEqual(keysOf("get k"), ["1 RO access"]);
   assert.deepEqual(keysOf("mset k 1 l 2"), ["1 OW update", "3 OW update"]);
   assert.deepEqual(keysOf("del k l m"), ["1 RM delete", "2 RM delete", "3 RM delete"]);
@@ -62,7 +63,7 @@ test("the keys of a command are found from its row", () => {
     assert.deepEqual(keysOf(`lmpop ${wrong} k l left`), ["unknown"], wrong);
 });
 
-test("a command's keys are used in one way, or each in its own", () => {
+test("a command has one access mode for all its keys, or one for each key", () => {
   for (const { fullName, keyUse, firstKey, lastKey, keyCount } of commands) {
     if (keyUse === undefined || keyUse.length === 1) continue;
     const named = lastKey < 0 ? keyUse.length : lastKey - firstKey + 1;
@@ -74,7 +75,7 @@ function namesOf(wanted: (command: Command) => boolean): string[] {
   return commands.filter(wanted).map((command) => command.fullName);
 }
 
-/** Positions of the keys, each with what becomes of it. */
+/** Key positions, each with its access mode. */
 function keysOf(said: string): string[] {
   const args = new Arguments();
   readWholeCommand(encodeRequest(said.split(" ")), 0, args);

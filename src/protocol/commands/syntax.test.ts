@@ -19,7 +19,7 @@ test("brackets make an argument optional", () => {
   assert.deepEqual(shapes("[username] password"), ["username:string?", "password:string"]);
 });
 
-test("a word in capitals is an argument itself, or the token of what follows", () => {
+test("an upper-case word is an argument itself, or the token of what follows", () => {
   assert.deepEqual(shapes("[GET]"), ["GET get:pure-token?"]);
   assert.deepEqual(shapes("[EX seconds]"), ["EX seconds:integer?"]);
   assert.deepEqual(shapes("[AUTH username password]"), [
@@ -50,14 +50,14 @@ test("dots repeat one argument, several, a choice, or one with its token", () =>
   assert.deepEqual(shapes("[PREFIX prefix [PREFIX prefix ...]]"), ["PREFIX prefix:string**?"]);
 });
 
-test("a slip in a row's syntax is found", () => {
+test("a mistake in a command's syntax is detected", () => {
   for (const syntax of ["[key", "key]", "<ON | OFF]", "key [value ...]", "[]", "[A |]", "key GET"]) {
     assert.throws(() => parseSyntax(syntax), { name: "AssertionError" }, syntax);
   }
 });
 
-test("the syntax of every row agrees with its arity", () => {
-  // QUIT takes any words, as in Redis, and documents none.
+test("the syntax of every command agrees with its arity", () => {
+  // QUIT accepts any arguments, as in Redis, and documents none.
   const wrong = commands
     .filter((command) => command.children.length === 0 && command.name !== "quit")
     .filter(({ fullName, syntax, arity }) => arityOf(fullName, parseSyntax(syntax)) !== arity);
@@ -67,7 +67,7 @@ test("the syntax of every row agrees with its arity", () => {
   );
 });
 
-test("the keys in the syntax of every row are where the row says", () => {
+test("the keys in every command's syntax are at the positions that its definition declares", () => {
   for (const { fullName, syntax, firstKey, keyCount, keysBehind, keyUse } of commands) {
     if (keyUse?.includes("not_key")) continue;
     if (keysBehind !== undefined) {
@@ -95,7 +95,7 @@ function shapeOf({ token, name, type, parts, ...flags }: SyntaxArgument): string
   return `${token === undefined ? "" : `${token} `}${name}:${type}${inner}${stars}${flags.optional ? "?" : ""}`;
 }
 
-/** The arity that a syntax means, in Redis' way of writing it. */
+/** The arity that a syntax implies, in Redis notation. */
 function arityOf(fullName: string, syntax: readonly SyntaxArgument[]): number {
   const [least, most] = words(syntax);
   const names = fullName.split("|").length;

@@ -4,7 +4,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { SteadyTime } from "../../platform/steady-time.ts";
 import { ClusterTime } from "./cluster-time.ts";
 
-/** A machine's two clocks, moved by hand. */
+/** A machine's two fake clocks. */
 class Clocks implements Clock {
   wall = 1_000_000;
   monotonic = 0;
@@ -27,7 +27,7 @@ function never(): never {
 
 const first = { version: 1, wallAheadMs: 0 };
 
-test("by the first engine version a leader meets its wall clock a tenth faster or slower, and never goes back", () => {
+test("in the first engine version a leader converges on its wall clock 10% faster or slower, and never goes back", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, first, true);
   assert.equal(time.estimate(), 1_000_000);
@@ -39,12 +39,12 @@ test("by the first engine version a leader meets its wall clock a tenth faster o
   assert.equal(time.estimate(), 1_002_000);
 });
 
-test("a leader's time shows the same ms as its wall clock, which tells no parts of one", () => {
+test("a leader's time shows the same millisecond as its wall clock, which has no finer resolution", () => {
   const clocks = new Clocks();
   clocks.wallMs = () => Math.floor(clocks.wall);
   clocks.pass(0.9);
   const time = new ClusterTime(clocks, { version: 2, wallAheadMs: 0 }, true);
-  // It began within a ms, of which it could not know how much had passed.
+  // The leader started at an unknown point within a millisecond.
   for (let i = 0; i < 50; i++) {
     clocks.pass(0.7);
     time.estimate();
@@ -55,7 +55,7 @@ test("a leader's time shows the same ms as its wall clock, which tells no parts 
   }
 });
 
-test("a follower takes the leader's time, whatever its own clocks say", () => {
+test("a follower adopts the leader's time, regardless of its own clocks", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, first, false);
   time.heard(500_000);
@@ -63,16 +63,16 @@ test("a follower takes the leader's time, whatever its own clocks say", () => {
   assert.equal(time.estimate(), 500_000);
   clocks.pass(1100);
   assert.equal(time.estimate(), 501_100);
-  // The monotonic clock of this node is a tenth too fast. The leader's time sets the estimate right each time.
+  // This node's monotonic clock is 10% too fast. The leader's time corrects the estimate each time.
   time.heard(501_000);
   assert.equal(time.estimate(), 501_000);
-  // Late and repeated messages tell nothing new.
+  // Late and duplicate messages carry no new information.
   clocks.pass(100);
   time.heard(500_500);
   assert.equal(time.estimate(), 501_100);
 });
 
-test("a new leader goes on from the highest estimate it knows", () => {
+test("a new leader continues from the highest estimate it knows", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, first, false);
   time.heard(500_000);
@@ -87,17 +87,17 @@ test("a new leader goes on from the highest estimate it knows", () => {
   assert.equal(time.estimate(), 502_000, "but what was applied has been seen");
 });
 
-/** A leader by the second engine version, with the entries that it asks for applied at once. */
+/** A leader at the second engine version, whose requested entries are applied immediately. */
 class Leader {
   readonly clocks = new Clocks();
   readonly engine = { version: 2, wallAheadMs: 0 };
   readonly time = new ClusterTime(this.clocks, this.engine, true);
   readonly corrections: number[] = [];
-  /** By how much the wall clocks of the other voters are ahead of the right time; undefined: not heard. */
+  /** How far the other voters' wall clocks are ahead of the true time, or undefined if not reported. */
   readonly others: (number | undefined)[] = [];
   #rightMs = this.clocks.wall;
 
-  /** Time passes, with a look at each tick. */
+  /** Advances time, with a check at each tick. */
   pass(ms: number): void {
     for (let passed = 0; passed < ms; passed += 10) {
       this.clocks.pass(10);
@@ -112,7 +112,7 @@ class Leader {
   }
 }
 
-test("a wall clock that was set is followed after some seconds, and spans go on as before", () => {
+test("a wall clock change is followed after a few seconds, and durations are unaffected", () => {
   for (const jumpMs of [3_600_000, -3_600_000]) {
     const leader = new Leader();
     leader.clocks.wall += jumpMs;
@@ -131,7 +131,7 @@ test("a wall clock that does not stay where it was set is not followed", () => {
     leader.pass(2500);
     leader.clocks.wall -= 86_400_000;
     leader.pass(100);
-    // The wall clock runs away from the monotonic clock.
+    // The wall clock drifts away from the monotonic clock.
     for (let step = 0; step < 50; step++) {
       leader.clocks.wall += 200;
       leader.pass(100);
@@ -144,7 +144,7 @@ test("a wall clock that does not stay where it was set is not followed", () => {
   assert.equal(leader.time.estimate(), leader.clocks.wall);
 });
 
-test("a wall clock that is off by less than a second is met by cluster time itself", () => {
+test("cluster time itself converges on a wall clock that is off by less than a second", () => {
   const leader = new Leader();
   leader.clocks.wall += 900;
   leader.pass(9000);
@@ -152,7 +152,7 @@ test("a wall clock that is off by less than a second is met by cluster time itse
   assert.deepEqual(leader.corrections, []);
 });
 
-test("a leader whose own wall clock is wrong leaves wall time as most voters have it", () => {
+test("a leader whose own wall clock is wrong keeps the wall time of the majority of voters", () => {
   const hour = 3_600_000;
   for (const others of [[0, 0], [0], [0, undefined], [0, 0, hour], [0, 0, hour, undefined]]) {
     const leader = new Leader();
@@ -164,7 +164,7 @@ test("a leader whose own wall clock is wrong leaves wall time as most voters hav
   }
 });
 
-test("wall time is corrected when the clocks of most voters show another one, the leader's or not", () => {
+test("wall time is corrected when most voters' clocks disagree with it, whether or not the leader's does", () => {
   const hour = 3_600_000;
   for (const [own, ...others] of [
     [hour, hour],
@@ -184,7 +184,7 @@ test("wall time is corrected when the clocks of most voters show another one, th
   }
 });
 
-test("what a member tells of its wall clock may be late", () => {
+test("a member's wall clock report may arrive late", () => {
   const leader = new Leader();
   leader.others.push(3_600_000, 3_600_000);
   for (let i = 0; i < 40; i++) {
@@ -194,7 +194,7 @@ test("what a member tells of its wall clock may be late", () => {
   assert.deepEqual(leader.corrections, [3_600_000]);
 });
 
-/** A machine whose running clock stands still while it sleeps, and the cluster time of a node on it. */
+/** A machine whose running clock stops while it sleeps, and the cluster time of a node on it. */
 class Machine extends Clocks {
   running = 0;
   up = 500_000;
@@ -216,7 +216,7 @@ class Machine extends Clocks {
   }
 }
 
-test("the time that a leader's machine sleeps counts for spans, and corrects no wall time", () => {
+test("the time that a leader's machine sleeps counts for durations, and causes no wall time correction", () => {
   const machine = new Machine();
   const time = new ClusterTime(machine, { version: 2, wallAheadMs: 0 }, true);
   machine.pass(1000);
@@ -228,7 +228,7 @@ test("the time that a leader's machine sleeps counts for spans, and corrects no 
   assert.equal(time.estimate(), machine.wall);
 });
 
-test("a member that slept counts the time of its sleep, until the leader tells the time", () => {
+test("a member that slept counts its sleep time until the leader reports the time", () => {
   const machine = new Machine();
   const time = new ClusterTime(machine, { version: 2, wallAheadMs: 0 }, false);
   time.heard(2_000_000);
@@ -239,7 +239,7 @@ test("a member that slept counts the time of its sleep, until the leader tells t
   assert.equal(time.estimate(), 5_600_000);
 });
 
-test("a new leader looks at its own wall clock anew", () => {
+test("a new leader checks its own wall clock again", () => {
   const leader = new Leader();
   leader.clocks.wall += 60_000;
   leader.pass(2500);
@@ -252,7 +252,7 @@ test("a new leader looks at its own wall clock anew", () => {
   assert.deepEqual(leader.corrections, [60_000]);
 });
 
-test("the only voter counts the time for which it did not run by its wall clock", () => {
+test("a single voter measures its downtime by its wall clock", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, { version: 2, wallAheadMs: 300_000 }, false);
   clocks.pass(50);

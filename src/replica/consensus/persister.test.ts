@@ -8,13 +8,13 @@ import type { Write } from "../../raft/ready.ts";
 import type { Entry, HardState, Snapshot } from "../../raft/types.ts";
 import { Persister } from "./persister.ts";
 
-/** A persister over a log and a vote on a simulated disk, and what it has told. */
+/** A persister over a log and a vote on a simulated disk, and what it has reported. */
 class Host {
   readonly disk: SimDisk;
   readonly told: number[] = [];
   readonly failures: unknown[] = [];
   readonly steps: string[] = [];
-  /** Called at each write that is told. */
+  /** Called for each reported write. */
   onTold: (write: Write) => void = () => {};
   install: (snapshot: Snapshot) => Promise<void> = async () => {};
   #persister!: Persister;
@@ -66,14 +66,14 @@ class Host {
 
 const inTerm = (term: number, vote?: string): HardState => ({ term, vote });
 
-/** What a start would find. */
+/** What recovery would find. */
 async function found(disk: SimDisk): Promise<{ term: number; entries: readonly Entry[] }> {
   const hardState = (await readHardState(disk, directory)) ?? "none";
   const { wal } = await TestLog.open(disk, { hardState });
   return { term: hardState === "none" ? 0 : hardState.term, entries: await allEntries(wal) };
 }
 
-test("what is told survives any crash at that moment, and is told in the order of the writes", async () => {
+test("a reported write survives any crash at that moment, and writes are reported in order", async () => {
   for (const kind of crashKinds) {
     const host = await Host.open();
     const images: [Write, SimDisk][] = [];
@@ -108,7 +108,7 @@ test("no log is ever ahead of the term that is on the disk", async () => {
   for (const disk of images) await found(disk);
 });
 
-test("what comes while term and vote are being saved waits, and nothing of it reaches the log before", async () => {
+test("writes that arrive while term and vote are being saved wait, and do not reach the log earlier", async () => {
   const host = await Host.open();
   host.begin({ hardState: inTerm(1), entries: [entry(1)] });
   host.begin({ entries: [entry(2)] });
@@ -119,7 +119,7 @@ test("what comes while term and vote are being saved waits, and nothing of it re
   assert.ok(host.steps.indexOf("term 2") < host.steps.indexOf("write 3"));
 });
 
-test("a snapshot is in its place before the entries behind it are written", async () => {
+test("a snapshot is installed before the entries after it are written", async () => {
   const host = await Host.open();
   host.install = async ({ index, term }) => {
     assert.equal(host.log.lastIndex, 0);
@@ -133,7 +133,7 @@ test("a snapshot is in its place before the entries behind it are written", asyn
   assert.deepEqual([host.log.firstIndex, host.log.lastIndex], [8, 9]);
 });
 
-test("a write of nothing but what is there already is told too, and not before those in front of it", async () => {
+test("a write with no new data is reported too, but not before earlier writes", async () => {
   const host = await Host.open();
   host.begin({ entries: [entry(1)] });
   host.begin({});
@@ -143,7 +143,7 @@ test("a write of nothing but what is there already is told too, and not before t
   assert.deepEqual(host.told, [1, 2, 3]);
 });
 
-test("where term and vote cannot be saved, that is said once, and nothing is told any more", async () => {
+test("a failure to save term and vote is reported once, and no write is reported afterwards", async () => {
   const host = await Host.open();
   host.disk.inject({ call: "sync", path: "hard-state", code: "EIO" });
   host.begin({ entries: [entry(1)] });
@@ -157,7 +157,7 @@ test("where term and vote cannot be saved, that is said once, and nothing is tol
   assert.ok(!host.told.some((number) => number > 1), `${host.told}`);
 });
 
-test("what a log that has failed did not take is never told", async () => {
+test("a write that a failed log did not accept is never reported", async () => {
   const host = await Host.open();
   host.begin({ entries: [entry(1)] });
   await host.until(() => host.told.length === 1);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../base/limits.ts";
 import { LagHistory } from "./lag.ts";
 
-/** A log that grows by an entry of 100 bytes every 10 ms, looked at as often. */
+/** A log that grows by a 100-byte entry every 10 ms, and is sampled at the same rate. */
 function grown(entries: number): LagHistory {
   const history = new LagHistory();
   for (let i = 0; i <= entries; i++) history.sample(i * 10, i, i * 100);
@@ -27,18 +27,18 @@ test("a lag is not older than the missing entries, though the log has not grown 
   assert.deepEqual(history.behind(50, 51, 90_020), { entries: 1, bytes: 100, ms: 30 });
 });
 
-test("what came since the last look has no bytes yet, and is no older than that", () => {
+test("entries added since the last sample count no bytes yet, and are no older than that sample", () => {
   assert.deepEqual(grown(50).behind(50, 53, 504), { entries: 3, bytes: 0, ms: 4 });
 });
 
-test("of several entries between two looks each counts alike", () => {
+test("entries between two samples all count equally", () => {
   const history = new LagHistory();
   history.sample(0, 0, 0);
   history.sample(10, 10, 2000);
   assert.deepEqual(history.behind(5, 10, 15), { entries: 5, bytes: 1000, ms: 15 });
 });
 
-test("a long history is kept in a bounded number of marks, less exactly the older it is, and never too low", () => {
+test("a long history is kept in a bounded number of marks, less precise with age but never too low", () => {
   const count = limits.lagMarks * 40;
   const history = grown(count);
   const nowMs = count * 10;
@@ -50,7 +50,7 @@ test("a long history is kept in a bounded number of marks, less exactly the olde
   }
 });
 
-test("what was truncated is forgotten", () => {
+test("truncated entries are forgotten", () => {
   const history = grown(50);
   history.sample(510, 45, 5000);
   history.sample(520, 46, 5100);

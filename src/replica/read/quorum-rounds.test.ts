@@ -21,7 +21,7 @@ interface Scene {
   readonly sent: PeerMessage[];
 }
 
-/** A read waits for a round, which has begun. */
+/** A read is waiting for a round that has started. */
 function asked(own: OwnState): Scene {
   const sent: PeerMessage[] = [];
   const rounds = new QuorumRounds(
@@ -48,10 +48,11 @@ function answer(from: string, configurationIndex: number, lastIndex: number, rou
 }
 
 /**
- * n3 has members in its log (entry 12) that it does not know to be committed. They are, and the majority among them has
- * acknowledged more since, of which neither n3 nor n2 has heard: their two ends do not tell what is acknowledged.
+ * n3 has a membership change in its log (entry 12) that it does not know to be committed. It is committed,
+ * and the new majority has since acknowledged more entries that neither n3 nor n2 has seen. So their two log
+ * ends do not show what has been acknowledged.
  */
-test("a voter whose log has newer members than are committed here does not count for a quorum read", () => {
+test("a voter whose log has a newer membership than is committed here does not count for a quorum read", () => {
   const { rounds, batch } = asked(usual);
   assert.equal(rounds.answered(answer("n3", 12, 12)), false);
   assert.equal(batch.readIndex, Number.POSITIVE_INFINITY);
@@ -60,10 +61,11 @@ test("a voter whose log has newer members than are committed here does not count
 });
 
 /**
- * n1 has lost its disk, and is to be a learner of another incarnation (entry 12). n2 knows that, and hears the new n1; by the
- * members that are committed here, n1 is a voter still. The write that n1 and n2 had is nowhere else.
+ * n1 has lost its disk, and is to become a learner with a new incarnation (entry 12). n2 knows that, and
+ * accepts the new n1; in the membership committed here, n1 is still a voter. The write that n1 and n2 had
+ * exists nowhere else.
  */
-test("while this node's own log has newer members, no answer counts, and it tells others of them", () => {
+test("while this node's log has a newer membership, no response counts, and the node reports it to others", () => {
   const scene = asked({ ...usual, knownConfigurationIndex: 12, lastIndex: 12 });
   const { rounds, batch, sent } = scene;
   assert.equal(rounds.answered(answer("n1", 0, 0)), false);
@@ -86,14 +88,14 @@ test("while this node's own log has newer members, no answer counts, and it tell
   assert.equal(batch.readIndex, 12);
 });
 
-test("newer members that come to this node's log after the round began spoil it", () => {
+test("a newer membership that reaches this node's log during a round invalidates the round", () => {
   const scene = asked(usual);
   scene.own = { ...usual, knownConfigurationIndex: 12, lastIndex: 12 };
   assert.equal(scene.rounds.answered(answer("n1", 0, 0)), false);
   assert.equal(scene.batch.readIndex, Number.POSITIVE_INFINITY);
 });
 
-test("answers to a round that began under other members are of no use", () => {
+test("responses to a round that began under another membership are ignored", () => {
   const scene = asked(usual);
   scene.own = { ...usual, configurationIndex: 12, knownConfigurationIndex: 12 };
   assert.equal(scene.rounds.answered(answer("n3", 12, 12)), false);

@@ -9,7 +9,7 @@ function sealed(): Batch {
   return new WriteQueue(systemClock, () => {}).seal(0);
 }
 
-test("a batch of reads is told which entry it has to see, by the answer to its own question", () => {
+test("a batch of reads gets its read index from the response to its own request", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
   const [first, second] = [sealed(), sealed()];
@@ -18,13 +18,13 @@ test("a batch of reads is told which entry it has to see, by the answer to its o
   assert.deepEqual(asked, [1, 2]);
   rounds.confirmed(2, 8);
   assert.deepEqual([first.readIndex, second.readIndex], [Number.POSITIVE_INFINITY, 8]);
-  // Told twice, of a question that has its answer.
+  // A duplicate, for a request that has already been answered.
   rounds.confirmed(2, 9);
   rounds.confirmed(1, 7);
   assert.deepEqual([first.readIndex, second.readIndex], [7, 8]);
 });
 
-test("a failed question is repeated under a new token, and a late answer to the first one is ignored", () => {
+test("a failed request is retried with a new token, and a late response to the first one is ignored", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
   const batch = sealed();
@@ -40,7 +40,7 @@ test("a failed question is repeated under a new token, and a late answer to the 
   assert.equal(batch.readIndex, 5);
 });
 
-test("a failed question is not repeated for a batch that was answered meanwhile", () => {
+test("a failed request is not retried for a batch that was answered meanwhile", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => asked.push(token));
   const batch = sealed();
@@ -51,7 +51,7 @@ test("a failed question is not repeated for a batch that was answered meanwhile"
   assert.deepEqual(asked, [1]);
 });
 
-test("a question that fails while it is being asked waits for its turn like any other one", () => {
+test("a request that fails while it is being sent waits for its retry like any other", () => {
   const asked: number[] = [];
   const rounds = new ReadRounds((token) => {
     asked.push(token);

@@ -18,7 +18,7 @@ import { SnapshotSender } from "./snapshot-sender.ts";
 const clusterId = "00".repeat(16);
 const term = 3;
 
-/** A leader with snapshots, and a member that lags; between them, messages that somebody hands over. */
+/** A leader with snapshots and a lagging member. The test delivers the messages between them. */
 class Pair {
   readonly clock: HandClock = new HandClock();
   readonly leader: DataDirectory;
@@ -30,9 +30,9 @@ class Pair {
   readonly newReceiver: () => SnapshotReceiver;
   readonly ends: [to: string, isDone: boolean][] = [];
   readonly complete: InstallSnapshot[] = [];
-  /** On their way. */
+  /** Messages in flight. */
   readonly messages: PeerMessage[] = [];
-  /** The engine version that the member's release knows. */
+  /** The engine version that the member's release supports. */
   memberVersion: number = engineVersionMax;
 
   private constructor(
@@ -80,7 +80,7 @@ class Pair {
     return this.messages.shift()!;
   }
 
-  /** Hands it to whom it is for, and waits until that one has taken it. */
+  /** Delivers the message to its recipient, and waits until it has been processed. */
   async deliver(message: PeerMessage): Promise<void> {
     if (message.type === "snapshotPiece") this.receiver.received(message, term);
     else if (message.type === "snapshotProgress") this.sender.progressed(message);
@@ -88,7 +88,7 @@ class Pair {
     await quiet();
   }
 
-  /** Hands over everything until the transfer has ended. */
+  /** Delivers all messages until the transfer has ended. */
   async run(ends = 1): Promise<void> {
     while (this.ends.length < ends) await this.deliver(await this.next());
   }
@@ -113,7 +113,7 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Calls of the simulated disks are done in microtasks: all that was begun is done. */
+/** Simulated disk calls complete in microtasks, so all started calls have finished. */
 function quiet(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -196,7 +196,7 @@ test("the window grows on a long link, and shrinks when pieces begin to queue", 
   assert.deepEqual(pair.fileOn(pair.memberDisk), pair.fileOn(pair.leaderDisk));
 });
 
-test("pieces leave no faster than the rate allows", async () => {
+test("pieces are sent no faster than the rate limit allows", async () => {
   const pair = await Pair.open(clusterId, 100_000);
   pair.sender.send(pair.install(7));
   let elapsedMs = 0;
@@ -235,7 +235,7 @@ test("a sender waits as long as the receiver answers that it is still verifying"
   assert.deepEqual(pair.ends, [["n2", true]]);
 });
 
-test("what is lost is sent again in its time; what comes twice, or too early, changes nothing", async () => {
+test("lost pieces are resent after a timeout; duplicate or early ones change nothing", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   for (let i = 0; pair.ends.length === 0; i++) {
@@ -250,7 +250,7 @@ test("what is lost is sent again in its time; what comes twice, or too early, ch
   assert.equal(pair.complete.length, 1);
 });
 
-test("a state that was damaged on its way is thrown away, and both say so", async () => {
+test("a snapshot damaged in transit is discarded, and both sides report it", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   while (pair.ends.length === 0) {
@@ -261,13 +261,13 @@ test("a state that was damaged on its way is thrown away, and both say so", asyn
   assert.deepEqual(pair.ends, [["n2", false]]);
   assert.deepEqual(pair.complete, []);
   assert.equal(pair.leader.snapshots.isDamaged(pair.leader.snapshots.newest()), false);
-  // Another transfer goes well.
+  // Another transfer succeeds.
   pair.sender.send(pair.install(7));
   await pair.run(2);
   assert.deepEqual(pair.ends.at(-1), ["n2", true]);
 });
 
-test("what is not what the core spoke of is not taken: another entry, or another cluster", async () => {
+test("a snapshot is rejected if its entry or cluster differs from what the Raft core announced", async () => {
   const other = await Pair.open();
   other.sender.send(other.install(7));
   while (other.ends.length === 0) {
@@ -282,7 +282,7 @@ test("what is not what the core spoke of is not taken: another entry, or another
   assert.deepEqual([foreign.ends, foreign.complete], [[["n2", false]], []]);
 });
 
-test("a member that never answers is given up after ten seconds, and the file is released", async () => {
+test("a transfer to an unresponsive member is aborted after ten seconds, and the file is released", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   await pair.next();
@@ -300,7 +300,7 @@ test("a member that never answers is given up after ten seconds, and the file is
   assert.equal(files.length, 2);
 });
 
-test("a member that is sent another state ends the transfer before, and takes the newer one", async () => {
+test("a member that is sent another snapshot ends the previous transfer and accepts the newer one", async () => {
   const pair = await Pair.open();
   pair.sender.send(pair.install(7));
   for (let i = 0; i < 4; i++) await pair.deliver(await pair.next());
@@ -335,7 +335,7 @@ test("a file that cannot be read ends the transfer; so does the end of leadershi
   ]);
 });
 
-test("a disk that takes no more is told to the leader, and nothing is left of what arrived", async () => {
+test("a full disk is reported to the leader, and the received data is removed", async () => {
   const pair = await Pair.open();
   pair.memberDisk.inject({ call: "write", path: "received", nth: 3, code: "EIO" });
   pair.sender.send(pair.install(7));

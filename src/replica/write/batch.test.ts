@@ -5,7 +5,7 @@ import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { noOrigin } from "../apply/applier.ts";
 import { Batch, Slab } from "./batch.ts";
 
-/** Sealed batches out of one slab, each with a SET of its number. */
+/** Sealed batches from one slab, each with a SET of its number. */
 function batches(count: number): Batch[] {
   const slab = new Slab();
   return Array.from({ length: count }, (_, i) => {
@@ -17,7 +17,7 @@ function batches(count: number): Batch[] {
   });
 }
 
-/** What an entry with this payload says. */
+/** The decoded content of an entry with this payload. */
 function said(payload: Buffer): unknown {
   const reader = new BatchReader();
   reader.begin(payload);
@@ -28,7 +28,7 @@ function said(payload: Buffer): unknown {
   return { session, sequence, timeMs, ...command };
 }
 
-test("numbers of any length stand in front of the writes, and touch no other batch", () => {
+test("numbers of any length are prefixed to the writes without touching another batch", () => {
   const numbers = [
     { session: 1, sequence: 1 },
     { session: Number.MAX_SAFE_INTEGER, sequence: Number.MAX_SAFE_INTEGER },
@@ -36,7 +36,7 @@ test("numbers of any length stand in front of the writes, and touch no other bat
     { session: 12_345, sequence: 678 },
   ];
   const all = batches(numbers.length);
-  // The last one first: what is in front of it is another one's.
+  // Start with the last batch: the bytes before it belong to another one.
   for (const i of [3, 1, 0, 2]) all[i]!.number(numbers[i]!.session, numbers[i]!.sequence);
   all.forEach((batch, i) => {
     const { session, sequence } = numbers[i]!;
@@ -47,7 +47,7 @@ test("numbers of any length stand in front of the writes, and touch no other bat
   });
 });
 
-test("a number that is free again leaves nothing behind, and another one takes its place", () => {
+test("a released number leaves no trace, and another one replaces it", () => {
   const [, batch] = batches(3);
   writeBatchTime(batch!.payload, 5);
   batch!.number(123_456_789, 1);
@@ -58,7 +58,7 @@ test("a number that is free again leaves nothing behind, and another one takes i
   assert.deepEqual(said(batch!.payload), { session: 9, sequence: 2, timeMs: 0, db: 3, value: "1" });
 });
 
-test("what is in a log stays as it is when the batch is proposed again", () => {
+test("bytes already in a log stay unchanged when the batch is proposed again", () => {
   const [batch] = batches(1);
   batch!.number(7, 1);
   const first = batch!.takePayload();
@@ -69,7 +69,7 @@ test("what is in a log stays as it is when the batch is proposed again", () => {
   assert.deepEqual(first, logged);
 });
 
-test("reads alone take no room from the entries between them", () => {
+test("read-only batches take no space from the entries between them", () => {
   const slab = new Slab();
   const get = encodeArguments(["GET", "key"].map((word) => Buffer.from(word)));
   const set = encodeArguments(["SET", "key", "1"].map((word) => Buffer.from(word)));

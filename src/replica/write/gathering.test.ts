@@ -2,7 +2,10 @@ import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { Gathering } from "./gathering.ts";
 
-/** Lets turns pass until an entry of so many writes leaves. Returns how many there were. */
+/**
+ * Runs event loop iterations until an entry with the given number of writes is sent. Returns the number of
+ * iterations.
+ */
 function turnsUntilOver(gathering: Gathering, writes: number): number {
   let turns = 0;
   while (!gathering.isOver(writes)) {
@@ -21,7 +24,7 @@ test("one client alone never waits", () => {
   }
 });
 
-test("waiting writes wait for those of clients that were just answered, and leave with them", () => {
+test("queued writes wait for those of clients that just got replies, and are sent with them", () => {
   const gathering = new Gathering();
   gathering.answered(25, 25);
   assert.ok(!gathering.isOver(25));
@@ -33,7 +36,7 @@ test("waiting writes wait for those of clients that were just answered, and leav
   assert.ok(gathering.isOver(1), "nobody was answered since");
 });
 
-test("the wait for writes that do not come is bounded, and becomes ever rarer", () => {
+test("the wait for writes that do not arrive is bounded, and becomes less and less frequent", () => {
   const gathering = new Gathering();
   const waits: number[] = [];
   for (let entry = 0; entry < 1000; entry++) {
@@ -41,7 +44,7 @@ test("the wait for writes that do not come is bounded, and becomes ever rarer", 
     if (turnsUntilOver(gathering, 10) > 0) waits.push(entry);
   }
   assert.ok(waits.length < 25, `${waits.length} of 1000 entries waited`);
-  // They come again: waiting pays, and the next entries wait as well.
+  // The writes arrive again, so waiting pays off and the next entries wait as well.
   let isAtOnce = true;
   for (let entry = 0; isAtOnce && entry < 100; entry++) {
     gathering.answered(10, 10);

@@ -24,7 +24,7 @@ class Node {
   readonly proposed: EntryKind[] = [];
   readonly #line: WriteQueue = new WriteQueue(this.clock, () => {});
   readonly #proposer: Proposer;
-  /** The batch that stands first in the queue of those that were never proposed. */
+  /** The first batch in the queue of those that were never proposed. */
   #first: Batch | undefined;
   leads = false;
   leaderId: string | undefined = "n2";
@@ -65,7 +65,7 @@ class Node {
     return this.#proposer.numbering;
   }
 
-  /** Proposes with this batch at the head of what is new. Whether it was taken. */
+  /** Proposes with this batch at the head of the new ones. Returns whether it was accepted. */
   offer(batch: Batch): boolean {
     this.#first = batch;
     this.goOn();
@@ -121,7 +121,7 @@ class Node {
   }
 }
 
-test("a session is opened first, in the node's name, and asked for again without an answer", () => {
+test("a session is opened first, in the node's name, and requested again if there is no response", () => {
   const node = new Node();
   assert.equal(node.offer(node.batch()), false);
   assert.equal(node.offer(node.batch()), false);
@@ -135,7 +135,7 @@ test("a session is opened first, in the node's name, and asked for again without
   node.clock.move(200);
   assert.equal(node.offer(node.batch()), false);
   assert.equal(node.sent.length, 2);
-  // Another start's, and another node's.
+  // Sessions of another run of this node, and of another node.
   node.numbering.opened(5, "n1:i:2");
   node.numbering.opened(6, "n2:i:3");
   assert.equal(node.offer(node.batch()), false);
@@ -145,7 +145,7 @@ test("a session is opened first, in the node's name, and asked for again without
   assert.deepEqual([batch.session, batch.sequence], [session, 1]);
 });
 
-test("the leader gets one batch at a time: the next one when it has said that it proposed the one before", () => {
+test("the leader gets one batch at a time: the next after it confirms that it proposed the previous one", () => {
   const node = Node.withSession();
   assert.equal(node.offer(node.batch()), true);
   assert.equal(node.offer(node.batch()), false);
@@ -162,7 +162,7 @@ test("the leader gets one batch at a time: the next one when it has said that it
   assert.deepEqual(node.numbers, [1, 2, 2]);
 });
 
-test("what is not answered is sent again after a while, and not before", () => {
+test("an unanswered batch is resent after a timeout, and not before", () => {
   const node = Node.withSession();
   node.offer(node.batch());
   node.clock.move(100);
@@ -174,7 +174,7 @@ test("what is not answered is sent again after a while, and not before", () => {
   assert.deepEqual(node.numbers, [1, 1]);
 });
 
-test("the next leader gets all that is not applied, in its order, whatever the one before had taken", () => {
+test("a new leader gets all unapplied batches in order, whatever the previous one had accepted", () => {
   const node = Node.withSession();
   const batches = [node.batch(), node.batch(), node.batch()];
   for (const [i, batch] of batches.entries()) {
@@ -203,7 +203,7 @@ test("a new leader proposes the batches that it had forwarded before its new one
   assert.deepEqual([first.sequence, second.sequence], [1, 2]);
 });
 
-test("a batch that was refused where it would be proposed has no number, and the next one gets it", () => {
+test("a batch rejected at the proposing node has no number, and the next batch gets that number", () => {
   const node = Node.withSession();
   node.lead(1);
   node.propose = () => "tooMuch" as Refusal;
@@ -228,7 +228,7 @@ test("a session that was not used for long is replaced by a new one", () => {
   assert.equal(node.offer(node.batch()), true);
   const last = node.numbering.find(session, 2)!;
   node.clock.move(21_000);
-  // What is under way goes on under the old one.
+  // Batches in flight continue under the old session.
   assert.equal(node.offer(node.batch()), false);
   assert.equal(node.numbers.at(-1), 2);
   node.numbering.settled(last);
@@ -237,7 +237,7 @@ test("a session that was not used for long is replaced by a new one", () => {
   assert.deepEqual([node.numbers.at(-1), (node.sent.at(-1) as Forward).session], [0, 0]);
 });
 
-test("a session that is gone gives back what was sent under it, and knows none of it afterwards", () => {
+test("a lost session returns the batches sent under it, and forgets them afterwards", () => {
   const node = Node.withSession();
   const batch = node.batch();
   node.offer(batch);
@@ -249,7 +249,7 @@ test("a session that is gone gives back what was sent under it, and knows none o
   assert.equal(node.numbering.isIdle, true);
 });
 
-test("another member's entry is proposed where this node leads, and it is told either way", () => {
+test("another member's entry is proposed if this node is the leader, and the member is notified either way", () => {
   const node = Node.withSession();
   const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
   const { payload } = node.batch();
@@ -269,7 +269,7 @@ test("another member's entry is proposed where this node leads, and it is told e
 });
 
 /** Leaders come and go, and lose what was not committed; messages are lost, repeated and late. */
-test("each batch is applied once, in its order, whatever becomes of leaders and messages", () => {
+test("each batch is applied once and in order, despite leader changes and message faults", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new Prng(seed);
     const node = Node.withSession();
@@ -326,7 +326,7 @@ function sequenceOf(payload: Buffer): number {
   return Number(/BATCH\r\n\$1\r\n7\r\n\$\d\r\n(\d+)/.exec(payload.toString("latin1"))![1]);
 }
 
-test("what has left for another node stays as it is when this one proposes it with its own time", () => {
+test("a batch forwarded to another node stays unchanged when this node proposes it with its own time", () => {
   const node = Node.withSession();
   node.offer(node.batch());
   const [sent] = node.sent as Forward[];
@@ -341,7 +341,7 @@ test("what has left for another node stays as it is when this one proposes it wi
   assert.deepEqual(sent!.payload, before);
 });
 
-test("an entry that another node has brought is proposed with this one's time, and its message stays as it is", () => {
+test("an entry forwarded by another node is proposed with this node's time, and its message stays unchanged", () => {
   const node = Node.withSession();
   const payload = node.batch().payload;
   const before = Buffer.from(payload);

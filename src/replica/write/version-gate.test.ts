@@ -30,7 +30,7 @@ test("a command that waits tries again at the next tick, although a later one is
   assert.match(refusal()!, /^CLUSTERDOWN 'hset' waits until n1 tells/);
   assert.equal(gate.isAwaited, true);
 
-  // All members have told their release. Now the leader's entry has its own time.
+  // All members have reported their release. Now the leader's entry has its own time.
   known = engineVersionMax;
   assert.equal(refusal(), undefined);
   nowMs = 2_000;

@@ -32,7 +32,7 @@ function words(line: string): Arguments {
   return encodeArguments(line.split(" ").map((word) => Buffer.from(word)));
 }
 
-test("replies that were kept back are given out when all is given up, and what has none is told so", () => {
+test("when all writes are aborted, held replies are delivered and writes without a reply are notified", () => {
   const queue = new WriteQueue(new HandClock(), () => {});
   const [half, none] = [new Caller(), new Caller()];
   for (const caller of [half, none]) {
@@ -40,7 +40,7 @@ test("replies that were kept back are given out when all is given up, and what h
     queue.open.addRead(words("GET a"), 0, caller, "stale", 0);
     queue.seal(0);
   }
-  // Applied in part, while its replies wait for more voters; and given up behind it.
+  // Partly applied, with its replies waiting for more voters; the writes after that are aborted.
   const [first, second] = queue.sealed;
   first!.replies = [Buffer.from("+OK\r\n")];
   first!.next = 1;
@@ -52,7 +52,7 @@ test("replies that were kept back are given out when all is given up, and what h
   assert.deepEqual([half.answers, none.answers], [2, 2]);
 });
 
-test("a write that joins an entry of the time alone is not late before its time", () => {
+test("a write that joins a time-only entry does not time out early", () => {
   const clock = new HandClock();
   const queue = new WriteQueue(clock, () => {});
   clock.move(60_000);

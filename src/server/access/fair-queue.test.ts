@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../base/limits.ts";
 import { FairQueue } from "./fair-queue.ts";
 
-test("hosts take turns, and one that has too many jobs leaves room for the others", async () => {
+test("hosts take turns, and one with too many jobs leaves capacity for the others", async () => {
   const turns = new FairQueue();
   let order = "";
   const run = (host: string): Promise<string> => turns.run(host, async () => (order += host));

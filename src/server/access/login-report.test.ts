@@ -4,7 +4,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import { LoginReport } from "./login-report.ts";
 
-test("failed logins take one line a minute", (t) => {
+test("failed logins are logged in one line per minute", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const lines: string[] = [];
   const report = new LoginReport({ ...silentLogger, info: (line) => lines.push(line) }, systemClock);

@@ -152,7 +152,7 @@ test("rules for commands are shown in the order in which they apply, without tho
   }
 });
 
-test("nobody lends himself the rights of another user", async () => {
+test("a client cannot borrow another user's permissions", async () => {
   await using live = await LiveServer.start();
   await converse(live.port, ["acl setuser joe on nopass +@all ~a"]);
   const lent = `kvorum as default eval "return redis.call('set', 'b', 1)" 0`;
@@ -176,7 +176,7 @@ test("ACL LOG names what scripts were denied, as Redis does", redis, async () =>
     await joe.call("EVAL", "return redis.call('incr', 'a')", "0");
     await joe.call("EXEC");
     const entries = (await admin.call("ACL", "LOG")) as string[][];
-    // The count, the reason, the context, the object and the user, each behind its name; then the client.
+    // The count, reason, context, object and user, each after its name; then the client.
     const id = String(await joe.call("CLIENT", "ID"));
     logs.push(entries.map((entry) => [...entry.slice(0, 10), entry.join(" ").includes(`id=${id} `)]));
   }
@@ -184,7 +184,7 @@ test("ACL LOG names what scripts were denied, as Redis does", redis, async () =>
   assert.deepEqual(logs[1], logs[0]);
 });
 
-test("a script under a number of a session has the rights of its user", async () => {
+test("a script sent as a numbered session write has its user's permissions", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   await client.call("ACL", "SETUSER", "joe", "on", "nopass", "+@all", "~a");
@@ -197,7 +197,7 @@ test("a script under a number of a session has the rights of its user", async ()
   assert.match(String(await run("2", "b")), /^-ERR The user executing the script can't access/);
 });
 
-test("EXEC carries out nothing if its user has lost a right since", async () => {
+test("EXEC executes nothing if its user has lost a permission since queuing", async () => {
   await using live = await LiveServer.start();
   using joe = await RawClient.connect(live.port);
   using admin = await RawClient.connect(live.port);
@@ -215,7 +215,7 @@ test("EXEC carries out nothing if its user has lost a right since", async () => 
   assert.match(JSON.stringify(await joe.call("EXEC")), /^\["OK","-ERR The user executing the script/);
 });
 
-test("a client is disconnected when its user goes, or may no longer hear what it has subscribed to", async () => {
+test("a client is disconnected when its user is deleted or loses access to its subscriptions", async () => {
   await using live = await LiveServer.start();
   await converse(live.port, ["acl setuser joe on nopass ~* &news +@all"]);
   for (const change of ["acl setuser joe resetchannels", "acl deluser joe"]) {

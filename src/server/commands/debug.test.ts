@@ -72,7 +72,7 @@ testBesideRedis({
   ],
 });
 
-test("DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP", async () => {
+test("DEBUG is disabled unless enabled at startup, except for DEBUG SLEEP", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   assert.match(String(await client.call("debug", "digest")), /DEBUG command not allowed/);
@@ -82,7 +82,7 @@ test("DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP", a
   assert.equal(await local.call("debug", "digest"), "0".repeat(40));
 });
 
-test("DEBUG RELOAD finds the state in its snapshot again, and DEBUG OBJECT describes a value", async () => {
+test("DEBUG RELOAD restores the state from its snapshot, and DEBUG OBJECT describes a value", async () => {
   await using node = await LiveServer.start({ debugCommand: "yes" });
   using client = await RawClient.connect(node.port);
   for (let i = 0; i < 300; i++) await client.call("zadd", "z", String(i), `member:${i}`.repeat(20));
@@ -94,7 +94,7 @@ test("DEBUG RELOAD finds the state in its snapshot again, and DEBUG OBJECT descr
   );
 });
 
-test("while one client sleeps the others feel nothing", async () => {
+test("a sleeping client does not affect the others", async () => {
   await using node = await LiveServer.start();
   using sleeper = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
@@ -108,7 +108,7 @@ test("while one client sleeps the others feel nothing", async () => {
   assert.ok(performance.now() - startMs >= 199);
 });
 
-test("a node that stops lets DEBUG SLEEP finish, and ends after the last answer", async () => {
+test("a stopping node lets DEBUG SLEEP finish, and ends after the last reply", async () => {
   const node = await LiveServer.start();
   using sleeper = await RawClient.connect(node.port);
   sleeper.send("*3\r\n$5\r\nDEBUG\r\n$5\r\nSLEEP\r\n$4\r\n0.05\r\n*1\r\n$4\r\nPING\r\n");
@@ -119,7 +119,7 @@ test("a node that stops lets DEBUG SLEEP finish, and ends after the last answer"
   await closed;
 });
 
-test("DEBUG SLEEP is refused where it is too long, or a part of a transaction", async () => {
+test("DEBUG SLEEP is rejected if it is too long or inside a transaction", async () => {
   await using node = await LiveServer.start();
   const tooLong = limits.sleepMsMax / 1000 + 1;
   assert.equal(

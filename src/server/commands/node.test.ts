@@ -35,7 +35,7 @@ testBesideRedis({
   ],
 });
 
-test("TIME tells seconds and microseconds, LASTSAVE when the node began", async () => {
+test("TIME returns seconds and microseconds, and LASTSAVE the node's start time", async () => {
   const before = Date.now();
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
@@ -46,7 +46,7 @@ test("TIME tells seconds and microseconds, LASTSAVE when the node began", async 
   assert.ok(nowMs >= before && nowMs <= Date.now(), String(nowMs));
 });
 
-test("WAITAOF answers as Redis 7.2 does without an append-only file", async () => {
+test("WAITAOF replies as Redis 7.2 does without an append-only file", async () => {
   await using node = await LiveServer.start();
   const cases: readonly (readonly [string, string])[] = [
     ["0 0 0", "*2\r\n:0\r\n:0\r\n"],
@@ -68,7 +68,7 @@ test("WAITAOF answers as Redis 7.2 does without an append-only file", async () =
 });
 
 for (const words of ["", "nosave", "NOSAVE NOW FORCE", "save force"]) {
-  test(`SHUTDOWN ${words} stops the node: no answer, and the others get theirs`, async () => {
+  test(`SHUTDOWN ${words} stops the node without a reply, and other clients get their replies`, async () => {
     await using node = await LiveServer.start();
     using other = await RawClient.connect(node.port);
     assert.equal(await other.call("set", "k", "v"), "OK");
@@ -78,7 +78,7 @@ for (const words of ["", "nosave", "NOSAVE NOW FORCE", "save force"]) {
   });
 }
 
-test("SHUTDOWN SAVE is refused where there is no disk", async () => {
+test("SHUTDOWN SAVE is rejected on a node without a disk", async () => {
   await using node = await LiveServer.start();
   assert.equal(
     await converse(node.port, ["shutdown save", "ping"]),
@@ -86,7 +86,7 @@ test("SHUTDOWN SAVE is refused where there is no disk", async () => {
   );
 });
 
-test("every command that a connection carries out has a handler, and every handler a row", () => {
+test("every command that a connection executes has a handler, and every handler has a definition", () => {
   const containers = commands.filter(({ children }) => children.length > 0 && children[0]!.arity !== 1);
   const wanted = commands
     .filter(({ route }) => route === "local" || route === "transaction")
@@ -114,7 +114,7 @@ test("HELP of every container lists its subcommands", async () => {
   }
 });
 
-test("SAVE and BGSAVE tell that a node in memory has no disk", async () => {
+test("SAVE and BGSAVE report that an in-memory node has no disk", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   for (const words of [["save"], ["bgsave"], ["bgsave", "schedule"]]) {

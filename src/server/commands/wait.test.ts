@@ -21,7 +21,7 @@ async function infoOf(client: RawClient, field: string): Promise<string> {
   return new RegExp(`${field}:(\\S+)`).exec(String(await client.call("info", "clients")))![1]!;
 }
 
-/** Commands of one client while another one waits in WAIT: Redis and kvorum answer them alike. */
+/** Commands of one client while another one waits in WAIT. Redis and kvorum give the same replies. */
 async function watchWaiting(port: number): Promise<void> {
   using waiter = await RawClient.connect(port);
   using other = await RawClient.connect(port);
@@ -65,12 +65,12 @@ async function watchWaiting(port: number): Promise<void> {
   assert.equal(await other.call("get", "behind"), "3");
 }
 
-test("Redis itself lets a client wait so", redis, async () => {
+test("Redis itself blocks a client in WAIT the same way", redis, async () => {
   await using server = await startRedis();
   await watchWaiting(server.port);
 });
 
-test("a client in WAIT is listed, unblocked and killed, and other clients go on", async () => {
+test("a client in WAIT can be listed, unblocked and killed, and other clients continue", async () => {
   await using node = await LiveServer.start();
   await watchWaiting(node.port);
 });
@@ -105,7 +105,7 @@ test("WAITAOF waits for others as WAIT does, and can be unblocked", async () => 
   assert.deepEqual(await waiter.call("exec"), [[0, 0]]);
 });
 
-test("a client that waits may send more, which is kept up to a bound, and leave without being heard", async () => {
+test("a waiting client may send more input, buffered up to a limit, and disconnect without it being executed", async () => {
   await using node = await LiveServer.start();
   using waiter = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);

@@ -18,7 +18,7 @@ function remembered({ all }: Watches): string[] {
   return all.map(({ db, key, revision }) => `${db} ${key.toString("latin1")} ${revision}`);
 }
 
-test("a key is watched once in each database, with what was seen of it first", () => {
+test("a key is watched once per database, with the state that was first seen", () => {
   const watches = new Watches();
   assert.equal(
     watches.add(0, watch("a", "b", "a"), () => 1),
@@ -38,7 +38,7 @@ test("a key is watched once in each database, with what was seen of it first", (
   assert.deepEqual([watches.all, watches.bytes], [[], 0]);
 });
 
-test("a key that is too long to be there is not remembered", () => {
+test("a key over the length limit is not remembered", () => {
   const watches = new Watches();
   const longest = "k".repeat(limits.keyBytesMax);
   assert.equal(watches.add(0, watch(longest, `${longest}k`), absent), "");
@@ -46,7 +46,7 @@ test("a key that is too long to be there is not remembered", () => {
   assert.equal(watches.bytes, limits.keyBytesMax);
 });
 
-test("keys that are too many are refused together, and what was watched stays so", () => {
+test("too many keys are rejected together, and already watched keys stay watched", () => {
   const watches = new Watches();
   assert.equal(watches.add(0, watch(...numbered(0, limits.watchedKeysMax - 1)), absent), "");
   const refusal = `TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`;
@@ -56,7 +56,7 @@ test("keys that are too many are refused together, and what was watched stays so
   assert.equal(watches.add(0, watch("z"), absent), refusal);
 });
 
-test("keys of too many bytes are refused together, and what was watched stays so", () => {
+test("keys with too many bytes are rejected together, and already watched keys stay watched", () => {
   const watches = new Watches();
   const bytes = 65_535;
   const most = Math.floor(limits.watchedBytesMax / bytes);
@@ -77,7 +77,7 @@ function quickestMs(work: () => void): number {
   );
 }
 
-test("a key among thousands is not watched more slowly than among few", () => {
+test("watching a key is no slower with thousands of watched keys than with a few", () => {
   const parts = 64;
   const all = watch(...numbered(0, limits.watchedKeysMax));
   const few = watch(...numbered(0, limits.watchedKeysMax / parts));

@@ -150,7 +150,7 @@ testBesideRedis({
   ],
 });
 
-test("CLIENT LIST has the fields of Redis, and what the client said of itself", async () => {
+test("CLIENT LIST has the Redis fields, and the information that the client set", async () => {
   await using node = await LiveServer.start();
   const said = ["client setinfo lib-name tester", "client setinfo LIB-VER 1.2.3", "hello 3 setname joe"];
   const transcript = await converse(node.port, [
@@ -178,7 +178,7 @@ test("CLIENT LIST has the fields of Redis, and what the client said of itself", 
   assert.match(fields.get("addr")!, /^127\.0\.0\.1:\d+$/);
 });
 
-test("CLIENT LIST shows what others do: MULTI, NO-EVICT, NO-TOUCH, a half command, and since when", async () => {
+test("CLIENT LIST shows other clients' state: MULTI, NO-EVICT, NO-TOUCH, a partial command, and since when", async () => {
   await using node = await LiveServer.start();
   using other = await RawClient.connect(node.port);
   for (const words of ["client no-evict on", "client no-touch on", "multi", "set a b", "get a"]) {
@@ -209,7 +209,7 @@ test("CLIENT SETINFO refuses as Redis 7.2 does", async () => {
   );
 });
 
-test("CLIENT KILL closes the one with the address, or all that fit, and counts them", async () => {
+test("CLIENT KILL closes the client with an address, or all that match, and counts them", async () => {
   await using node = await LiveServer.start();
   const victims = await Promise.all(Array.from({ length: 4 }, () => RawClient.connect(node.port)));
   using me = await RawClient.connect(node.port);
@@ -234,7 +234,7 @@ test("CLIENT KILL closes the one with the address, or all that fit, and counts t
   assert.equal(await me.call("ping"), "PONG");
 });
 
-test("a client that is killed with commands of its own on the way answers none of them", async () => {
+test("a client killed with commands in flight gets no replies to them", async () => {
   await using node = await LiveServer.start();
   using victim = await RawClient.connect(node.port);
   const id = String(await victim.call("client", "id"));
@@ -245,7 +245,7 @@ test("a client that is killed with commands of its own on the way answers none o
   assert.deepEqual((await victim.rest()).replies, []);
 });
 
-test("SKIP drops the one reply that it is for, also when that comes late and others come behind it", async () => {
+test("SKIP drops only the intended reply, even if it is late and others follow it", async () => {
   await using node = await LiveServer.start();
   assert.equal(
     await converse(node.port, [

@@ -109,7 +109,7 @@ testBesideRedis({
   ],
 });
 
-test("QUIT is answered behind what came before it, and nothing behind it is carried out", async () => {
+test("QUIT is answered after earlier commands, and no later command is executed", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   client.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n*1\r\n$4\r\nQUIT\r\n*1\r\n$8\r\nFLUSHALL\r\n");

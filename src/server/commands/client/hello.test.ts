@@ -80,7 +80,7 @@ testBesideRedis({
   "QUIT without a password": ["config set requirepass secret", 'config set requirepass ""', "quit", "ping"],
 });
 
-test("a client that comes after a password was set must say it", async () => {
+test("a client that connects after a password was set must authenticate", async () => {
   await using node = await LiveServer.start({ requirepass: "grün" });
   const key = Buffer.from("grün").toString("latin1");
   assert.equal(
@@ -91,7 +91,7 @@ test("a client that comes after a password was set must say it", async () => {
   );
 });
 
-test("a password of any length is only wrong", async () => {
+test("a wrong password of any length is simply reported as wrong", async () => {
   await using node = await LiveServer.start({ requirepass: "secret" });
   const long = "x".repeat(limits.passwordBytesMax + 1);
   assert.match(await converse(node.port, [`auth ${long}`]), /^-WRONGPASS [^\n]*\n\+OK\r\n$/);

@@ -186,7 +186,7 @@ test("CONFIG GET * shows every parameter with its value", async () => {
   );
 });
 
-test("what CONFIG SET changes is in force at once", async () => {
+test("CONFIG SET takes effect immediately", async () => {
   await using node = await LiveServer.start();
   assert.equal(
     await converse(node.port, [
@@ -209,7 +209,7 @@ test("what CONFIG SET changes is in force at once", async () => {
   await client.rest();
 });
 
-test("values that are possible in Redis and not here are refused with the reason", async () => {
+test("values that Redis supports but kvorum does not are rejected with the reason", async () => {
   await using node = await LiveServer.start();
   const failed = (name: string, reason: string): string =>
     `-ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}\r\n`;
@@ -246,7 +246,7 @@ test("more patterns than the limit are refused, and too long ones match nothing"
   );
 });
 
-test("a node with a data directory keeps a log, as appendonly tells, and takes either word for it", async () => {
+test("a node with a data directory reports its log through appendonly, and accepts either value for it", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startForLong(join(folder.path, "n1"));
   assert.equal(

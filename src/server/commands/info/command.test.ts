@@ -12,7 +12,7 @@ import { encodeRequest } from "../../../protocol/request-encoder.ts";
 import { writeHelp } from "../help.ts";
 import { commandHandlers } from "./command.ts";
 
-test("COMMAND and COMMAND INFO describe every command that has no parent, COMMAND LIST names all", () => {
+test("COMMAND and COMMAND INFO describe every top-level command, and COMMAND LIST names all commands", () => {
   const all = decode(ours(3, "command")) as Reply[];
   assert.equal(all.length, topCommands.length);
   assert.deepEqual(decode(ours(3, "command info")), all);
@@ -24,7 +24,7 @@ test("COMMAND and COMMAND INFO describe every command that has no parent, COMMAN
   );
 });
 
-test("COMMAND DOCS without names is a map of every command that has no parent", () => {
+test("COMMAND DOCS without names returns a map of all top-level commands", () => {
   const docs = decode(ours(3, "command docs")) as ReadonlyMap<Buffer, Reply>;
   assert.deepEqual(
     [...docs.keys()].map(String),
@@ -32,7 +32,7 @@ test("COMMAND DOCS without names is a map of every command that has no parent", 
   );
 });
 
-test("a description is the same when it is asked for again, and another in the other protocol", () => {
+test("a description is the same on repeated requests, and differs between protocols", () => {
   const first = ours(3, "command docs set");
   const older = ours(2, "command docs set");
   assert.notDeepEqual(older, first);
@@ -48,7 +48,7 @@ test("more names than the limit are refused", () => {
   assert.equal(String(ours(3, `command docs ${most} get`)), refused);
 });
 
-test("COMMAND HELP lists the subcommands of the rows", () => {
+test("COMMAND HELP lists the subcommands from the command definitions", () => {
   const out = new ReplyWriter();
   writeHelp(out, commandNamed("command")!);
   const reply = decode(Buffer.from(out.buffer.subarray(0, out.length)));
@@ -65,7 +65,7 @@ test("COMMAND HELP lists the subcommands of the rows", () => {
   );
 });
 
-test("IFEQ and IFREV, which Redis 7.0 has not, have the flags of IFEQ in Redis 8", () => {
+test("IFEQ and IFREV, which Redis 7.0 lacks, have the flags of IFEQ in Redis 8", () => {
   for (const condition of ["ifeq w", "ifrev 7"]) {
     assert.deepEqual(decode(ours(2, `command getkeysandflags set k v ${condition}`)), [
       [Buffer.from("k"), ["RW", "update"]],
@@ -73,7 +73,7 @@ test("IFEQ and IFREV, which Redis 7.0 has not, have the flags of IFEQ in Redis 8
   }
 });
 
-test("COMMAND LIST takes no pattern over the limit", () => {
+test("COMMAND LIST accepts no pattern over the limit", () => {
   const list = (length: number): string =>
     String(ours(2, `command list filterby pattern ${"[".repeat(length)}`));
   assert.equal(list(limits.patternBytesMax), "*0\r\n");
@@ -83,11 +83,11 @@ test("COMMAND LIST takes no pattern over the limit", () => {
   );
 });
 
-/** Commands that Redis 7.0 does not have, beside those of later versions. */
+/** Commands that Redis 7.0 does not have, besides those of later versions. */
 const laterCommands = [
   ...["waitaof", "client|no-touch", "client|setinfo"],
   ...["delex", "delifeq"],
-  ...["zrank", "zrevrank"], // there, but without WITHSCORE
+  ...["zrank", "zrevrank"], // exists, but without WITHSCORE
 ];
 
 /** Commands whose syntax differs from Redis on purpose, with the reason. */
@@ -112,7 +112,7 @@ const otherSyntax = [
   ...["geodist", "geosearch", "geosearchstore", "georadius", "georadius_ro"], // units in capitals
   ...["georadiusbymember", "georadiusbymember_ro"],
   ...["xrange", "xrevrange"], // start-id, end-id: the same
-  "xtrim", // no block around all that comes behind the key
+  "xtrim", // no block around everything after the key
   ...["sort", "sort_ro"], // by-pattern and get-pattern: a name has one type everywhere
   "client|kill", // no brackets around filters of which one is needed
   "psubscribe", // a list of patterns without a block around it
@@ -123,7 +123,7 @@ const otherSyntax = [
   "config|get", // a list of parameters without a block around it
 ];
 
-/** Lines that Redis and kvorum answer with the same bytes. */
+/** Command lines to which Redis and kvorum reply with the same bytes. */
 const sameAnswers = [
   "command info nosuch config|nosuch",
   "command info get GET setex rename del|x lcs",
@@ -159,7 +159,7 @@ const sameAnswers = [
   "command getkeysandflags exists a b",
 ];
 
-describe("beside redis-server", redis, () => {
+describe("compared with redis-server", redis, () => {
   let server: RedisServer;
   before(async () => {
     server = await startRedis();
@@ -172,7 +172,7 @@ describe("beside redis-server", redis, () => {
   );
 
   for (const protocol of [2, 3]) {
-    test(`COMMAND INFO agrees on every row in RESP${protocol}`, async () => {
+    test(`COMMAND INFO agrees on every command in RESP${protocol}`, async () => {
       const line = `command info ${shared.map((command) => command.fullName).join(" ")}`;
       const theirs = decode(await ask(server.port, protocol, line)) as Reply[][];
       const mine = decode(ours(protocol, line)) as Reply[][];
@@ -181,7 +181,7 @@ describe("beside redis-server", redis, () => {
       }
     });
 
-    test(`COMMAND DOCS has the same shape for every row in RESP${protocol}`, async () => {
+    test(`COMMAND DOCS has the same shape for every command in RESP${protocol}`, async () => {
       for (const { fullName } of shared.filter((command) => !otherSyntax.includes(command.fullName))) {
         const line = `command docs ${fullName}`;
         const theirs = shapeOfDocs(await ask(server.port, protocol, line));
@@ -190,7 +190,7 @@ describe("beside redis-server", redis, () => {
     });
 
     for (const line of sameAnswers) {
-      test(`${line.toUpperCase()} answers the same bytes in RESP${protocol}`, async () => {
+      test(`${line.toUpperCase()} returns the same bytes in RESP${protocol}`, async () => {
         assert.equal(String(ours(protocol, line)), String(await ask(server.port, protocol, line)));
       });
     }
@@ -240,7 +240,7 @@ function trees(list: Reply): object[] {
   });
 }
 
-/** A map, or the array that RESP2 has for it. */
+/** A map, or its RESP2 array form. */
 function pairsOf(reply: Reply): { readonly kind: string; readonly pairs: [string, Reply][] } {
   if (reply instanceof Map)
     return { kind: "map", pairs: [...reply].map(([name, value]) => [String(name), value]) };
@@ -251,7 +251,7 @@ function pairsOf(reply: Reply): { readonly kind: string; readonly pairs: [string
   };
 }
 
-/** The handlers' answer to a line. */
+/** The handlers' reply to a command line. */
 function ours(protocol: number, line: string): Buffer {
   const words = line.trim().split(/\s+/);
   const request = encodeRequest(words);
@@ -264,7 +264,7 @@ function ours(protocol: number, line: string): Buffer {
   return Buffer.from(out.buffer.subarray(0, out.length));
 }
 
-/** The raw answer of the server at this port to a line. */
+/** The raw reply to a command line from the server at this port. */
 async function ask(port: number, protocol: number, line: string): Promise<Buffer> {
   const socket = connect(port, "127.0.0.1");
   try {

@@ -36,7 +36,7 @@ function titlesOf(reply: unknown): string[] {
   return [...String(reply).matchAll(/# (\w+)\r\n/g)].map((match) => match[1]!);
 }
 
-test("INFO has its sections in Redis' order, whatever was asked for first", async () => {
+test("INFO returns its sections in Redis' order, regardless of the requested order", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const usual =
@@ -50,7 +50,7 @@ test("INFO has its sections in Redis' order, whatever was asked for first", asyn
   assert.deepEqual(titlesOf(await client.call("info", "memory", "nonsense", "SERVER")), ["Server", "Memory"]);
 });
 
-test("INFO holds what clients and tools read", async () => {
+test("INFO contains the fields that clients and tools read", async () => {
   await using node = await LiveServer.start({ maxclients: 55, maxmemoryBytes: 3 * 1024 ** 3 });
   using client = await RawClient.connect(node.port);
   const fields = fieldsOf(await client.call("info"));
@@ -101,7 +101,7 @@ test("INFO holds what clients and tools read", async () => {
   }
 });
 
-test("INFO counts connections, commands, bytes, errors and expired keys, and RESETSTAT begins anew", async () => {
+test("INFO counts connections, commands, bytes, errors and expired keys, and RESETSTAT resets the counters", async () => {
   await using node = await LiveServer.start({ maxclients: 2 });
   using client = await RawClient.connect(node.port);
   await client.call("get", "k");
@@ -162,7 +162,7 @@ test("INFO counts hashes with fields that expire, and the fields that have expir
   assert.equal(fieldsOf(await client.call("info", "keyspace")).get("db0"), "keys=1,expires=0,avg_ttl=0");
 });
 
-/** INFO's numbers about what clients did and what they were answered. */
+/** The INFO counters for client commands and their replies. */
 const countedConversations: Readonly<Record<string, readonly string[]>> = {
   "commands that succeed, that fail, and that are refused": [
     "set k v",
@@ -279,7 +279,7 @@ for (const [what, lines] of Object.entries(countedConversations)) {
   });
 }
 
-test("keys that a client has read count on when it has left", async () => {
+test("a client's key reads stay counted after it disconnects", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await converse(node.port, ["set k v", "get k", "get k", "get x"]);
@@ -301,7 +301,7 @@ test("INFO shows the rate of the last second and a half, and memory that was in 
   assert.ok(Number(after.get("used_memory_peak")) >= Number(after.get("used_memory")));
 });
 
-test("in RESP3 INFO is a verbatim text", async () => {
+test("in RESP3 INFO is a verbatim string", async () => {
   await using node = await LiveServer.start();
   assert.match(
     await converse(node.port, ["hello 3", "info cluster"]),

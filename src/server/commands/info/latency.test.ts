@@ -21,7 +21,7 @@ testBesideRedis({
   ],
 });
 
-test("a command over the threshold is an event, and one below is none", async () => {
+test("a command over the threshold is an event, and one below it is not", async () => {
   await using node = await LiveServer.start({ latencyThresholdMs: 60_000 });
   using client = await RawClient.connect(node.port);
   const before = Math.floor(Date.now() / 1000);
@@ -49,7 +49,7 @@ test("LATENCY GRAPH draws a bar for each sample, the latest at the right", () =>
   assert.equal(drawing(event), "command: up to 40 ms\n #\n # #\n # #\n####\n");
 });
 
-test("LATENCY DOCTOR tells in words what was slow", async () => {
+test("LATENCY DOCTOR describes what was slow", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const doctor = (): Promise<unknown> => client.call("latency", "doctor");
@@ -66,14 +66,14 @@ test("LATENCY DOCTOR tells in words what was slow", async () => {
   assert.match(String(await client.call("latency", "graph", "command")), /^command: up to \d+ ms\n(#\n){4}$/);
 });
 
-test("without a threshold nothing is noted", async () => {
+test("without a threshold nothing is recorded", async () => {
   await using node = await LiveServer.start({ latencyThresholdMs: 0 });
   using client = await RawClient.connect(node.port);
   await client.call("debug", "sleep", "0.02");
   assert.equal(await client.call("latency", "reset"), 0);
 });
 
-test("an event keeps the worst of each second, the latest of them, and the worst of all", () => {
+test("an event keeps the maximum of each recent second, and the all-time maximum", () => {
   const event = new LatencyEvent("command");
   event.add(1, 900);
   event.add(1, 30);

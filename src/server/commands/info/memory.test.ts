@@ -20,7 +20,7 @@ testBesideRedis({
   ],
 });
 
-test("MEMORY STATS tells the keys, and fields that add up", async () => {
+test("MEMORY STATS reports the keys, and its fields add up", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await client.call("mset", "a", "1", "b", "2");
@@ -31,14 +31,14 @@ test("MEMORY STATS tells the keys, and fields that add up", async () => {
   assert.ok(of("peak.allocated") >= of("total.allocated"));
 });
 
-test("LOLWUT names the release of Redis that INFO names", async () => {
+test("LOLWUT reports the same Redis version as INFO", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const version = /redis_version:(\S+)/.exec(String(await client.call("info", "server")))![1];
   assert.equal(await client.call("lolwut"), `Redis ver. ${version}\n`);
 });
 
-test("MEMORY DOCTOR names what takes too much", () => {
+test("MEMORY DOCTOR names what uses too much memory", () => {
   const MiB = 2 ** 20;
   const calm = { used: 100 * MiB, peak: 100 * MiB, empty: 40 * MiB, resident: 110 * MiB };
   const rest = { dataset: 60 * MiB, clients: 0, keys: 9, most: 0 };

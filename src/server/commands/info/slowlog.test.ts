@@ -46,7 +46,7 @@ testBesideRedis({
   ]),
 });
 
-/** Begins with an empty slow log that notes every command. */
+/** Starts with an empty slow log that records every command. */
 function logged(lines: readonly string[]): readonly string[] {
   return [
     "config set slowlog-log-slower-than 0",
@@ -58,7 +58,7 @@ function logged(lines: readonly string[]): readonly string[] {
   ];
 }
 
-test("the slow log keeps the latest, as many as it is told, and numbers them on", async () => {
+test("the slow log keeps the configured number of latest entries, with increasing IDs", async () => {
   await using node = await LiveServer.start({ slowlogMicros: 0, slowlogEntries: 3 });
   using client = await RawClient.connect(node.port);
   for (const word of ["a", "b", "c", "d"]) await client.call("echo", word);
@@ -77,7 +77,7 @@ test("the slow log keeps the latest, as many as it is told, and numbers them on"
   assert.equal(await client.call("slowlog", "len"), 0);
 });
 
-test("an entry tells when, how long, by whom", async () => {
+test("an entry records the time, duration and client", async () => {
   await using node = await LiveServer.start({ slowlogMicros: 10_000 });
   const before = Math.floor(Date.now() / 1000);
   const transcript = await converse(node.port, [
