@@ -8,7 +8,7 @@ import { strikes } from "./chaos/strikes.ts";
 
 const root = join(import.meta.dirname, "../..");
 
-test("docs/reference/commands.md is what the rows say: if not, run node dist/scripts/docs.js", () => {
+test("docs/reference/commands.md matches the command definitions: if not, run node dist/scripts/docs.js", () => {
   assert.equal(readFileSync(commandsPath, "utf8"), commandsPage());
 });
 
@@ -24,7 +24,7 @@ test("docs/internals/testing.md names each fault of the simulator and of real cl
   assert.deepEqual([missing(stormFaults, 2), missing(Object.keys(strikes), 4)], [[], []]);
 });
 
-test("each name in the table of faults is one of the simulator, of real clusters, or of a test file", () => {
+test("each name in the table of faults is a simulator fault, a chaos fault or a test file", () => {
   const page = readFileSync(join(root, "docs/internals/testing.md"), "utf8");
   const table = page.split("\n## ").find((section) => section.startsWith("Fault coverage"))!;
   const files = ["src", "test"].flatMap((folder) =>

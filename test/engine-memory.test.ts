@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { newKeyspace } from "./support/engine/keyspace.ts";
 
 // This test needs a process, and so a file, of its own: memory that other tests gave back would be counted.
-test("what is accounted agrees with the memory of the process within 15 % at a million keys", () => {
+test("accounted memory is within 15 % of the process memory at a million keys", () => {
   const context = {
     now: 0,
     estimate: 0,

@@ -6,7 +6,7 @@ import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-/** What a client reads of the time that has passed since the keys were written, each in ms. */
+/** The time elapsed since the keys were written, as a client reads it. All values are in ms. */
 async function agesAt(client: RawClient, lease: string): Promise<Record<string, number>> {
   const [pending] = (await client.call("XPENDING", "jobs", "workers", "-", "+", "1")) as unknown[][];
   const [field] = (await client.call("HPTTL", "cart", "FIELDS", "1", "item")) as number[];
@@ -22,7 +22,7 @@ async function agesAt(client: RawClient, lease: string): Promise<Record<string, 
 const lifeMs = 3_600_000;
 const passedMs = 300;
 
-test("time goes on for reads in a cluster that has no writes, in every read mode", async () => {
+test("time advances for reads in a cluster without writes, in every read mode", async () => {
   await using cluster = await Cluster.start(...ids);
   const lease = String(await cluster.call("n1", "LEASE", "GRANT", String(lifeMs)));
   for (const words of [
@@ -64,7 +64,7 @@ test("CLIENT UNBLOCK ends a command that is still on its way through the log", a
   }
 });
 
-test("CLIENT UNBLOCK answers an error while there is no majority, and works when that is back", async () => {
+test("CLIENT UNBLOCK returns an error without a majority, and works when the majority is back", async () => {
   await using cluster = await Cluster.start(...ids);
   using worker = await cluster.client("n1");
   using operator = await cluster.client("n1");
@@ -72,7 +72,7 @@ test("CLIENT UNBLOCK answers an error while there is no majority, and works when
   const popped = worker.call("BLPOP", "jobs", "0");
   while (!/blocked_clients:1/.test(String(await operator.call("INFO", "clients")))) await setImmediate();
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
-  // Once the member knows that it has no leader, it lets no write into a log.
+  // Once the member knows that it has no leader, it appends no write to a log.
   while (!/^-CLUSTERDOWN/.test(String(await operator.call("SET", "probe", "1")))) await setImmediate();
   assert.match(String(await operator.call("CLIENT", "UNBLOCK", id)), /^-CLUSTERDOWN [^\r\n]+$/);
   cluster.start("n2");
@@ -80,7 +80,7 @@ test("CLIENT UNBLOCK answers an error while there is no majority, and works when
   assert.equal(await popped, null);
 });
 
-test("a member that is cut off counts a key's time down to the last ms, and keeps the key", async () => {
+test("a partitioned member counts a key's TTL down to the last ms, and keeps the key", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n1");
   await cluster.call("n1", "SET", "lasting", "1", "PX", String(lifeMs));

@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 
-/** `kvorum recover` at real directories. */
+/** `kvorum recover` on real directories. */
 
 function recover(directory: string, ...options: readonly string[]): Promise<Ending> {
   return runKvorum(["recover", "--data", directory, ...options]);
 }
 
-test("the majority is lost: the survivor goes on as a new cluster, and members of the old one cannot reach it", async () => {
+test("after losing the majority, the survivor continues as a new cluster that old members cannot reach", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   const inUse = await recover(cluster.directoryOf("n3"), "--force-new-cluster", "--yes");
@@ -42,7 +42,7 @@ test("the majority is lost: the survivor goes on as a new cluster, and members o
   cluster.start("n3");
   assert.equal(await cluster.call("n3", "GET", "a"), "1");
   assert.equal(await cluster.call("n3", "SET", "a", "2"), "OK");
-  // Those that were lost come back: they are a cluster of their own, and are told apart.
+  // The lost members come back. They form a separate cluster, which is not confused with the new one.
   cluster.start("n1");
   cluster.start("n2");
   await cluster.logs("n1", /n3 belongs to another cluster than n1/);
@@ -79,7 +79,7 @@ test("a learner whose master is gone becomes the master", async () => {
   assert.equal(await cluster.call("n2", "GET", "a"), "1");
 });
 
-test("what cannot be recovered is said in one line", async () => {
+test("a failed recovery is reported in one line", async () => {
   await using cluster = new Cluster([]);
   const nowhere = await recover(cluster.directoryOf("n9"), "--force-new-cluster", "--yes");
   assert.equal(nowhere.code, 1);

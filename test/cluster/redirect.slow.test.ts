@@ -7,7 +7,7 @@ import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-describe("with redirect: moved, a node that does not lead", () => {
+describe("with redirect: moved, a node that is not the leader", () => {
   let cluster: Cluster;
   let leader: string;
   let client: RawClient;
@@ -23,7 +23,7 @@ describe("with redirect: moved, a node that does not lead", () => {
     return `-MOVED ${keySlot(Buffer.from(key))} ${cluster.clientsOf(leader)}`;
   }
 
-  test("says where the leader is, as CLUSTER SLOTS does, with the slot of the first key", async () => {
+  test("names the leader as CLUSTER SLOTS does, with the slot of the first key", async () => {
     assert.equal(await client.call("SET", "{a}b", "1"), moved("a"));
     assert.equal(await client.call("MSET", "x", "1", "y", "2"), moved("x"));
     assert.equal(await client.call("GET", "k"), moved("k"));
@@ -34,7 +34,7 @@ describe("with redirect: moved, a node that does not lead", () => {
     assert.equal(await cluster.call(leader, "SET", "k", "v"), "OK");
   });
 
-  test("brings what has no key to the leader", async () => {
+  test("forwards keyless commands to the leader", async () => {
     assert.equal(await cluster.call(leader, "SET", "counted", "v"), "OK");
     assert.equal(await client.call("DBSIZE"), await cluster.call(leader, "DBSIZE"));
     assert.equal(await client.call("SWAPDB", "3", "4"), "OK");
@@ -57,7 +57,7 @@ describe("with redirect: moved, a node that does not lead", () => {
     assert.equal(await client.call("GET", "k"), moved("k"));
   });
 
-  test("refuses it also where its commands come at once, behind what the leader has still to answer", async () => {
+  test("also redirects a command that is pipelined after commands that the leader has yet to answer", async () => {
     const behind = [
       ["DBSIZE"],
       ["MULTI"],
@@ -80,7 +80,7 @@ describe("with redirect: moved, a node that does not lead", () => {
     assert.deepEqual(replies.map(String), [...refused, "OK", "", "PONG"]);
   });
 
-  test("refuses a transaction of keys as a whole", async () => {
+  test("redirects a transaction with keys as a whole", async () => {
     assert.equal(await client.call("MULTI"), "OK");
     assert.equal(await client.call("PING"), "QUEUED");
     assert.equal(await client.call("SET", "k", "v"), moved("k"));
@@ -88,7 +88,7 @@ describe("with redirect: moved, a node that does not lead", () => {
     assert.equal(await client.call("EXEC"), "-ERR EXEC without MULTI");
   });
 
-  test("that led when the transaction began refuses EXEC with the way, and nothing is done", async () => {
+  test("redirects EXEC and executes nothing if it was the leader when the transaction began", async () => {
     const old = await cluster.client(leader);
     assert.equal(await old.call("SET", "e", "before"), "OK");
     assert.equal(await old.call("MULTI"), "OK");
@@ -107,8 +107,8 @@ describe("with redirect: moved, a node that does not lead", () => {
   });
 });
 
-test("with redirect: moved, what needs a leader waits for an election and no longer", async () => {
-  // Whoever waits as long as a write may waits in vain.
+test("with redirect: moved, a command that needs a leader waits only until the election ends", async () => {
+  // A command that waited for the full write timeout would wait in vain.
   const options = ["--redirect", "moved", "--write-timeout", "600000"];
   await using cluster = await Cluster.startWith(options, ...ids);
   const leader = await cluster.leader("n1");
@@ -121,7 +121,7 @@ test("with redirect: moved, what needs a leader waits for an election and no lon
   assert.equal(await client.call("READWRITE"), "OK");
   await cluster.kill(leader);
   await cluster.kill(other);
-  // As long as it does not know of the death, it names the dead.
+  // Until it notices the crash, it names the dead leader.
   let reply: unknown;
   do reply = await client.call("GET", "k");
   while (String(reply).startsWith("-MOVED"));
@@ -139,7 +139,7 @@ test("with redirect: moved, what needs a leader waits for an election and no lon
   assert.equal(await cluster.call(next, "GET", "k"), "v");
 });
 
-test("by default every node takes every command", async () => {
+test("by default every node accepts every command", async () => {
   await using cluster = await Cluster.start(...ids);
   for (const id of ids) {
     assert.equal(await cluster.call(id, "SET", id, "v"), "OK");

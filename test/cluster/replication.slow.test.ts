@@ -14,7 +14,7 @@ async function infoOf(client: RawClient): Promise<Map<string, string>> {
   return new Map(lines.map((line) => [line.split(":")[0]!, line.slice(line.indexOf(":") + 1)]));
 }
 
-test("ROLE and INFO tell a leader from those who follow it, learners too, and where they are", async () => {
+test("ROLE and INFO distinguish the leader from followers and learners, and give their addresses", async () => {
   await using cluster = await Cluster.start(...ids);
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   assert.equal(await cluster.call("n4", "SET", "k", "v"), "OK");
@@ -50,13 +50,13 @@ test("ROLE and INFO tell a leader from those who follow it, learners too, and wh
   }
 });
 
-test("a replica whose master lost the end of its log begins anew, in the same process", async () => {
+test("a replica whose master lost the end of its log resyncs, in the same process", async () => {
   await using cluster = new Cluster(["n1"]);
   cluster.start("n1", "--fsync", "interval");
   cluster.start("n2", "--replica-of", cluster.clientsOf("n1"));
   assert.equal(await cluster.call("n1", "SET", "kept", "1"), "OK");
   assert.equal(await cluster.call("n2", "GET", "kept"), "1");
-  // The machine of the master stops a moment later, and has synced nothing of what came in that moment.
+  // The master's machine crashes a moment later, before it has synced any of the writes since.
   await cluster.kill("n1");
   const [log, synced] = [join(cluster.directoryOf("n1"), "wal"), `${cluster.directoryOf("n1")}-synced`];
   cpSync(log, synced, { recursive: true });
@@ -73,7 +73,7 @@ test("a replica whose master lost the end of its log begins anew, in the same pr
   assert.equal(await cluster.call("n1", "GET", "kept"), "2");
 });
 
-test("a replica that its master has forgotten ends, and says why", async () => {
+test("a replica that its master has forgotten exits and reports why", async () => {
   await using cluster = new Cluster(["n1"]);
   cluster.start("n1", "--fsync", "interval");
   assert.equal(await cluster.call("n1", "SET", "k", "v"), "OK");
@@ -93,7 +93,7 @@ test("a replica that its master has forgotten ends, and says why", async () => {
   assert.match(stderr, /n1 has lost the entry that made n2 a member: to come back, start with --replica-of/);
 });
 
-test("without a leader the others say that they have none", async () => {
+test("without a leader, the other members report that they have none", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "k", "v");
   await cluster.kill("n2");
@@ -105,7 +105,7 @@ test("without a leader the others say that they have none", async () => {
   assert.equal(info.get("master_host"), "");
 });
 
-test("WAIT counts the other members that hold a write, at any node, and gives up in time", async () => {
+test("WAIT counts the other members that have a write, on any node, and times out", async () => {
   await using cluster = await Cluster.start(...ids);
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   for (const id of [...ids, "n4"]) {

@@ -17,7 +17,7 @@ const needsRelease = requireRelease(
 const ids = ["n1", "n2", "n3"];
 const longValue = "v".repeat(limits.elementBytesMax + 1);
 
-/** A client that counts, each time on from what it was told, until it is stopped. */
+/** A client that increments a counter, each time from the value in the last reply, until it is stopped. */
 class Counter {
   readonly #client: KvClient;
   readonly #done: Promise<void>;
@@ -37,7 +37,7 @@ class Counter {
     }
   }
 
-  /** Resolves when it has counted on. */
+  /** Resolves when the counter has advanced. */
   async goesOn(): Promise<void> {
     const from = this.count;
     while (this.count < from + 20) await Promise.race([this.#done, new Promise((go) => setTimeout(go, 10))]);

@@ -20,7 +20,7 @@ function bit(w: Words): Word {
   return w.chance.percent(95) ? w.chance.below(2) : w.integer();
 }
 
-/** Never so far that a value would grow beyond sense. */
+/** An offset small enough that the value stays reasonably sized. */
 function bitOffset(w: Words): Word {
   const share = w.chance.below(100);
   if (share < 90) return w.chance.below(400);
@@ -31,7 +31,10 @@ function operation(w: Words): Word {
   return w.word(w.chance.pick(["AND", "OR", "XOR"]));
 }
 
-/** A start and an end with their unit, of which the last ones may be absent; at least `least` of them, or none. */
+/**
+ * A start, an end and a unit, of which trailing ones may be omitted. Returns at least `least` of them, or
+ * none.
+ */
 function range(w: Words, least: number): Word[] {
   const parts = [w.integer(), w.integer(), w.word(w.chance.pick(["BIT", "BIT", "BYTE"]))];
   return w.chance.percent(20) ? [] : parts.slice(0, least + w.chance.below(4 - least));

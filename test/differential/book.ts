@@ -1,23 +1,23 @@
 import { lower, nameOf, type Step, step } from "./conversation.ts";
 
-/** Ends CLIENT REPLY OFF and SKIP wherever a connection stands; in a transaction it would only be queued. */
+/** Cancels CLIENT REPLY OFF and SKIP in any connection state. In a transaction it would only be queued. */
 export const speakAgain: readonly Step[] = [step("DISCARD"), step("CLIENT", "REPLY", "ON")];
 
 /**
- * What a client can know of its connection without reading: whether a reply will come, and whether it
- * stands between MULTI and EXEC. Only what the protocol itself fixes is in here; what servers answer is not.
+ * The connection state that a client can know without reading: whether a reply will come, and whether it is
+ * between MULTI and EXEC. This follows from the protocol alone, not from the servers' replies.
  */
 export class Book {
-  /** Nothing was sent yet: the next command may not be a line, which would mean another protocol. */
+  /** Nothing was sent yet, so the next command must not be inline: that would select another protocol. */
   isFresh = true;
   isInTransaction = false;
   isWatching = false;
   /** CLIENT REPLY OFF. */
   isSilent = false;
   isClosed = false;
-  /** Writes queued by MULTI. The censor counts them, and the next ones. */
+  /** Writes queued after MULTI. The censor maintains this count and the next one. */
   queuedWrites = 0;
-  /** Writes by anybody since WATCH. */
+  /** Writes by any client since WATCH. */
   writesWatched = 0;
   #skipsNext = false;
   #wasAnswered = true;
@@ -27,12 +27,12 @@ export class Book {
     return this.isSilent || this.#skipsNext;
   }
 
-  /** Whether nothing tells that the last command has been carried out. */
+  /** Whether no reply confirms that the last command has been executed. */
   get isUnheard(): boolean {
     return !this.isClosed && (this.isMute || !this.#wasAnswered);
   }
 
-  /** Notes a command that is sent, and tells whether it is answered. */
+  /** Records a sent command and returns whether it gets a reply. */
   send(said: Step): boolean {
     if (this.isClosed) return false;
     this.#wasAnswered = this.#note(said);
@@ -60,7 +60,7 @@ export class Book {
   }
 }
 
-/** The word of a well-formed CLIENT REPLY. */
+/** The mode argument of a well-formed CLIENT REPLY. */
 function replyMode(args: readonly Buffer[]): string | undefined {
   const mode = lower(args[2]);
   if (args.length !== 3 || nameOf(args) !== "client|reply") return undefined;
@@ -93,7 +93,7 @@ function reset(book: Book): void {
   book.isSilent = false;
 }
 
-/** Commands that stand alone and change what a connection is in. */
+/** Commands without arguments that change the connection's state. */
 const changes: ReadonlyMap<string, (book: Book) => void> = new Map([
   ["multi", enter],
   ["exec", leave],

@@ -6,16 +6,16 @@ import { isOmitted } from "./exceptions.ts";
 import type { Probe } from "./probes.ts";
 
 /**
- * Keeps out of conversations what is known to differ or depends on chance (exceptions.ts). Follows each
- * connection to know which command means what.
+ * Filters out commands whose results are known to differ or are random (exceptions.ts). Tracks the state of
+ * each connection to interpret its commands.
  */
 export class Censor {
   readonly #books = new Map<number, Book>();
 
-  /** Whether the command may be said next over this connection; if so, notes that it was. */
+  /** Returns whether the command may be sent next on this connection, and if so records it. */
   admits(connection: number, said: Step): boolean {
     const book = this.#bookOf(connection);
-    // What follows QUIT may make the system throw its reply away together with the connection.
+    // Data sent after QUIT may make the OS discard its reply along with the connection.
     if (book.isClosed) return false;
     const isExec = book.isInTransaction && said.args.length === 1 && lower(said.args[0]) === "exec";
     const writes = isExec ? book.queuedWrites : book.isInTransaction ? 0 : writesOf(said);
@@ -28,7 +28,10 @@ export class Censor {
     return true;
   }
 
-  /** Whether a turn that is more than a pipeline may come next; if so, notes what it does to connections. */
+  /**
+   * Returns whether a turn other than a plain pipeline may come next, and if so records its effect on the
+   * connections.
+   */
   admitsProbe(turn: Probe): boolean {
     if ((turn.kind === "expiry" || turn.kind === "pop") && this.#watching().length > 0) return false;
     this.#bookOf(turn.connection).send(step("DISCARD"));
@@ -36,7 +39,7 @@ export class Censor {
     return true;
   }
 
-  /** A turn is over: whoever was not heard speaks again, and who was closed is new. */
+  /** Ends a turn: silenced connections get replies again, and closed ones are replaced. */
   endTurn(connection: number): void {
     const book = this.#bookOf(connection);
     if (book.isClosed) this.#books.delete(connection);
@@ -54,7 +57,7 @@ export class Censor {
   }
 }
 
-/** Whether a whole conversation could have been made under the censor's eyes. */
+/** Whether the censor would have allowed the whole conversation. */
 export function isAdmitted(conversation: Conversation): boolean {
   const censor = new Censor();
   return conversation.every((turn) => admitsTurn(censor, turn));

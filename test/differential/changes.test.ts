@@ -116,7 +116,7 @@ function sortedSetWrites(chance: Chance): Word[][] {
   ];
 }
 
-test("changes have the names and the order of Redis' keyspace notices", redis, async () => {
+test("changes have the names and the order of Redis' keyspace notifications", redis, async () => {
   await using theirs = await startRedis("--notify-keyspace-events", "EA");
   using writer = await RawClient.connect(theirs.port);
   using listener = await RawClient.connect(theirs.port);
@@ -128,7 +128,7 @@ test("changes have the names and the order of Redis' keyspace notices", redis, a
   const chance = new Chance(3);
   let count = 0;
   for (let i = 0; i < 2_000; i++) {
-    // Time stands still here, and not there: no key may end by itself.
+    // The clock is frozen here but not in Redis, so no key may expire.
     const words = chance.percent(60) ? named(chance) : writeOfKeys(chance);
     if (words.includes("PX") && words[0] === "SET") continue;
     client.run(...words);

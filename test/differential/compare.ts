@@ -15,25 +15,25 @@ import { parseReply, type ReplyTree } from "./reply-tree.ts";
 import { stateDifference, stateOf } from "./state.ts";
 import type { System } from "./system.ts";
 
-/** Where two systems parted. */
+/** The point at which two systems diverged. */
 export interface Difference {
-  /** Number of the turn; behind the last one: what was left in the end. */
+  /** The index of the turn. One past the last turn means the final state. */
   readonly turn: number;
-  /** Number of the command in it. */
+  /** The index of the command in the turn. */
   readonly step: number;
   readonly reference: string;
   readonly subject: string;
 }
 
 export interface Pair {
-  /** The system that is right. */
+  /** The reference system. */
   readonly reference: System;
   readonly subject: System;
 }
 
 /**
- * Holds one conversation with both systems, turn by turn, and says where they first differ. Each turn is
- * answered whole before the next one begins, so that nothing depends on who is faster.
+ * Runs one conversation against both systems, turn by turn, and returns the first difference. Each turn gets
+ * all its replies before the next one begins, so the result does not depend on timing.
  */
 export async function compare(pair: Pair, conversation: Conversation): Promise<Difference | undefined> {
   await both(pair, (system) => system.startOver());
@@ -51,7 +51,7 @@ function both<T>({ reference, subject }: Pair, act: (system: System) => Promise<
   return Promise.all([act(reference), act(subject)]);
 }
 
-/** A reply too many would stay unseen without a last command behind it. */
+/** Without a final command, an extra reply would go unnoticed. */
 function farewells(conversation: Conversation): Pipeline[] {
   const connections = [...new Set(conversation.map(({ connection }) => connection))];
   return connections.map((connection) => ({
@@ -64,7 +64,7 @@ function farewells(conversation: Conversation): Pipeline[] {
 
 type Found = Omit<Difference, "turn">;
 
-/** A question in between that was not answered. The reference always answers. */
+/** An intermediate query got no reply. The reference always replies. */
 function asDifference(error: unknown): Found {
   return { step: 0, reference: "an answer", subject: String(error) };
 }
@@ -74,7 +74,7 @@ class Comparison {
   readonly said = new Set<string>();
   readonly #pair: Pair;
   readonly #books = new Map<number, Book>();
-  /** Commands that each connection has queued by MULTI: EXEC answers them. */
+  /** The commands that each connection has queued after MULTI. EXEC returns their replies. */
   readonly #queued = new Map<number, Step[]>();
 
   constructor(pair: Pair) {
@@ -88,7 +88,7 @@ class Comparison {
   async #pipeline(turn: Pipeline): Promise<Found | undefined> {
     const { connection } = turn;
     const book = this.#bookOf(connection);
-    // A line as the first thing would choose the text protocol.
+    // An inline first command would select the text protocol.
     const first = book.isFresh ? 0 : -1;
     const steps = turn.steps.map((s, i) => (i === first ? { ...s, isInline: false } : s));
     for (const { args } of steps) this.said.add(nameOf(args));
@@ -162,7 +162,7 @@ function endsTransaction({ args }: Step, reply: Buffer): boolean {
 
 const MINUS = 45;
 
-/** What EXEC answers: the reply to each command that was queued. */
+/** The reply to EXEC, which holds the reply to each queued command. */
 function sameResults(
   queued: readonly Step[],
   a: ReplyTree,
@@ -184,7 +184,7 @@ function sameBytes(a: ReplyTree, b: ReplyTree): boolean {
   return isSame && a.elements.every((element, i) => sameBytes(element, b.elements[i]!));
 }
 
-/** Bytes shown before the place where two replies part, and in all. */
+/** How many bytes are shown before the first difference between two replies, and in total. */
 const shownBefore = 60;
 const shownMax = 300;
 

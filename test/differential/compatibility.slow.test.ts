@@ -15,7 +15,7 @@ const document = readFileSync(join(root, "docs/reference/compatibility.md"), "ut
 const limitsPage = readFileSync(join(root, "docs/reference/limits.md"), "utf8");
 const readme = readFileSync(join(root, "test/differential/README.md"), "utf8");
 
-describe("what differs on purpose does so", redis, () => {
+describe("the intentional differences exist", redis, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();
@@ -29,7 +29,7 @@ describe("what differs on purpose does so", redis, () => {
     });
   }
 
-  test("the document lists the commands of Redis that are not there", async () => {
+  test("the document lists the unsupported Redis commands", async () => {
     const { elements } = await pair.reference.ask(0, step("COMMAND", "LIST"));
     const names = elements.map(({ bytes }) => bytes!.toString());
     const missing = names.filter((name) => commandNamed(name) === undefined && isOfKnownFamily(name));
@@ -41,7 +41,7 @@ describe("what differs on purpose does so", redis, () => {
 });
 
 for (const { title, file, test: name } of differencesElsewhere) {
-  test(`a test shows it: ${title}`, () => {
+  test(`a test covers: ${title}`, () => {
     const source = readFileSync(join(root, file), "utf8");
     assert.ok(source.includes(`test("${name}"`), `${file} has no test "${name}"`);
   });
@@ -53,14 +53,14 @@ test("the document has a row for each difference, and no other", () => {
   assert.deepEqual(rows.sort(), titles.sort());
 });
 
-test("the document names everything in which the random conversations look away", () => {
+test("the document lists every exception that the random conversations ignore", () => {
   const compared = rowsOf(section("Replies that are compared loosely", readme));
   assert.deepEqual(compared.sort(), [...new Set(masks.map(({ title }) => title))].sort());
   const omitted = rowsOf(section("Commands that are not generated", readme));
   assert.deepEqual(omitted.sort(), omissions.map(({ title }) => title).sort());
 });
 
-/** Subcommands of a command that is missing itself go without saying. */
+/** Subcommands of a missing command need not be listed. */
 function isOfKnownFamily(name: string): boolean {
   return !name.includes("|") || commandNamed(name.split("|")[0]!) !== undefined;
 }
@@ -79,7 +79,7 @@ function rowsOf(text: string): string[] {
     .filter((cell) => cell !== "Case" && cell !== "---");
 }
 
-/** Names of commands in the list's items, behind their colons. */
+/** Names of commands in the list's items, after their colons. */
 function namesIn(text: string): string[] {
   const items = text.slice(text.indexOf("\n- ")).replaceAll(/^- [^:]+:/gm, "");
   return items

@@ -1,7 +1,7 @@
 import type { Word } from "./conversation.ts";
 import type { Maker, Words } from "./words.ts";
 
-/** Commands about the connection, with those that open and end transactions. */
+/** Connection commands, including those that begin and end transactions. */
 export const connectionCommands: readonly Maker[] = [
   { name: "MULTI", weight: 10, make: () => [] },
   { name: "EXEC", weight: 12, make: () => [] },
@@ -65,7 +65,7 @@ function helloOptions(w: Words): (() => readonly Word[])[] {
   ];
 }
 
-/** The id of no client that ever comes, or no id. */
+/** A client id that is never assigned, or an invalid id. */
 function farId(w: Words): Word {
   return w.chance.pick<Word>([1_000_000_000, 0, -1, "x", "9223372036854775808"]);
 }
@@ -81,7 +81,7 @@ function listOptions(w: Words): (() => readonly Word[])[] {
   ];
 }
 
-/** Filters that fit no client: whom one server closes, the other one would have to close too. */
+/** Filters that match no client. Otherwise both servers would have to close the same client. */
 function killFilters(w: Words): readonly Word[] {
   const { chance } = w;
   if (chance.percent(20)) return [chance.pick(["1.2.3.4:5", "nonsense", ""])];

@@ -3,7 +3,7 @@ import { Chance } from "../support/chance.ts";
 /** One command. */
 export interface Step {
   readonly args: readonly Buffer[];
-  /** Whether it is sent as a line, as a person at a terminal would. */
+  /** Whether it is sent as an inline command, as typed at a terminal. */
   readonly isInline: boolean;
 }
 
@@ -12,18 +12,18 @@ export interface Pipeline {
   readonly kind: "pipeline";
   readonly connection: number;
   readonly steps: readonly Step[];
-  /** Seed of the places where the bytes are cut into writes; 0: one write. */
+  /** The seed for the offsets at which the bytes are split into writes. 0 means one write. */
   readonly cuts: number;
 }
 
-/** Bytes that are no command; a PING follows them, for a server that bears them. */
+/** Bytes that are not a command. A PING follows, in case the server tolerates them. */
 export interface Garbage {
   readonly kind: "garbage";
   readonly connection: number;
   readonly bytes: Buffer;
 }
 
-/** SCAN to its end. Two servers have different cursors: what they found is compared. */
+/** A full SCAN. Cursors differ between servers, so only the keys found are compared. */
 export interface Walk {
   readonly kind: "walk";
   readonly connection: number;
@@ -36,7 +36,7 @@ export interface Draw {
   readonly connection: number;
 }
 
-/** SPOP of some members, which are then put back. What must hold for random members is compared. */
+/** SPOP of some members, which are then put back. Only the invariants of a random choice are compared. */
 export interface Pop {
   readonly kind: "pop";
   readonly connection: number;
@@ -50,7 +50,7 @@ export interface Kill {
   readonly connection: number;
 }
 
-/** Gives keys deadlines that come soon, and waits until none of the keys exists any more. */
+/** Gives keys short TTLs and waits until all of them have expired. */
 export interface Expiry {
   readonly kind: "expiry";
   readonly connection: number;
@@ -60,7 +60,7 @@ export interface Expiry {
 
 export type Turn = Pipeline | Garbage | Walk | Draw | Pop | Kill | Expiry;
 
-/** What several clients say to one server, one after another. */
+/** The commands that several clients send to one server, in order. */
 export type Conversation = readonly Turn[];
 
 export type Word = string | number | bigint | Buffer;
@@ -77,7 +77,7 @@ export function toBytes(word: Word): Buffer {
   return Buffer.isBuffer(word) ? word : Buffer.from(String(word), "latin1");
 }
 
-/** The name in lower case; for a command of a family with its second word: "client|reply". */
+/** The command name in lower case, including the subcommand if there is one: "client|reply". */
 export function nameOf(args: readonly Buffer[]): string {
   const name = lower(args[0]);
   return families.has(name) && args.length > 1 ? `${name}|${lower(args[1])}` : name;
@@ -92,14 +92,14 @@ export function lower(arg: Buffer | undefined): string {
   return (arg ?? Buffer.alloc(0)).toString("latin1").toLowerCase();
 }
 
-/** A command as its bytes on the wire. */
+/** Encodes a command for the wire. */
 export function encodeStep({ args, isInline }: Step): Buffer {
   if (isInline) return Buffer.from(`${args.map(quoted).join(" ")}\r\n`, "latin1");
   const parts = args.flatMap((arg) => [Buffer.from(`$${arg.length}\r\n`), arg, Buffer.from("\r\n")]);
   return Buffer.concat([Buffer.from(`*${args.length}\r\n`), ...parts]);
 }
 
-/** A word as redis-cli and inline commands take it: bare where that is safe. */
+/** Quotes an argument for redis-cli and inline commands, unless it is safe without quotes. */
 export function quoted(word: Buffer): string {
   const text = word.toString("latin1");
   if (/^[\w:.+*-]+$/.test(text)) return text;
@@ -109,11 +109,11 @@ export function quoted(word: Buffer): string {
   return `"${escaped}"`;
 }
 
-/** Cuts bytes at random places; seed 0 cuts nothing. */
+/** Splits bytes at random offsets. Seed 0 does not split. */
 export function cut(bytes: Buffer, seed: number): Buffer[] {
   if (seed === 0) return [bytes];
   const chance = new Chance(seed);
-  // A short turn also byte by byte: every place where a decoder can be interrupted comes up.
+  // A short turn may be sent byte by byte, which interrupts the decoder at every possible point.
   const chunkMax = chance.pick(bytes.length < 400 ? [1, 7, 50] : [50, 500, 5_000, 50_000]);
   const chunks: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -8,7 +8,7 @@ interface GivenTime {
 
 /** Farther from now than any conversation lasts. */
 const clearanceMs = 100_000;
-/** Redis takes deadlines up to 2^63, kvorum up to 2^53: what lies between is not compared. */
+/** Redis accepts deadlines up to 2^63, and kvorum up to 2^53. Values in between are not compared. */
 const exactMax = 2 ** 53;
 const redisMax = 2 ** 63;
 
@@ -70,7 +70,7 @@ const places: ReadonlyMap<string, Unit> = new Map([
   ["psetex", milliseconds],
 ]);
 
-/** Options of SET and GETEX that a time follows. */
+/** Options of SET and GETEX that take a time. */
 const options: ReadonlyMap<string, Unit> = new Map([
   ["ex", seconds],
   ["px", milliseconds],

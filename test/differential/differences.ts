@@ -3,12 +3,15 @@ import { mergedPerLookup } from "../../src/engine/commands/set/merged-sets.ts";
 import { type Conversation, pipeline, type Step, step } from "./conversation.ts";
 import { readScript } from "./script.ts";
 
-/** Something in which kvorum differs from Redis 7.0 on purpose. compatibility.md or limits.md in docs/reference has a row for each. */
+/**
+ * An intentional difference between kvorum and Redis 7.0. Each has a row in compatibility.md or limits.md in
+ * docs/reference.
+ */
 export interface KnownDifference {
   /** First column of its row. */
   readonly title: string;
   readonly conversation: Conversation;
-  /** The first line of the last reply, or of what a probe tells. */
+  /** The first line of the last reply, or of a probe's result. */
   readonly redis: string;
   readonly kvorum: string;
 }
@@ -108,7 +111,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     title: `\`SINTERSTORE\`, \`ZUNIONSTORE\` and similar commands that read more than ${count(limits.setMembersMax)} members`,
     conversation: says(
       step("SADD", "s", ...words(1_000)),
-      // Sets that are gone through side by side count less.
+      // Sets that are iterated in parallel count as less work.
       step(
         "SINTERSTORE",
         "s",
@@ -283,7 +286,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
 ];
 
-/** Differences that no such conversation shows: each has a test somewhere else. */
+/** Differences that such a conversation cannot show. Each is tested elsewhere. */
 export interface DifferenceElsewhere {
   readonly title: string;
   readonly file: string;

@@ -9,14 +9,14 @@ import { freshSeed, runSeed, runSeeds, shrinkMs } from "./run.ts";
 import { showConversation, showDifference } from "./show.ts";
 import { shrink } from "./shrink.ts";
 
-/** Conversations that every run of all tests holds, and those with a seed of its own. */
+/** The number of conversations with fixed seeds, and with a fresh seed, in each full test run. */
 const fixedSeeds = 60;
 const freshSeeds = 40;
 const durableSeeds = 25;
 const clusterSeeds = 20;
 const ids = ["n1", "n2", "n3"];
 
-describe("kvorum and Redis answer the same bytes", redis, () => {
+describe("kvorum and Redis reply with the same bytes", redis, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();
@@ -25,14 +25,14 @@ describe("kvorum and Redis answer the same bytes", redis, () => {
 
   test("in random conversations that are always the same", () => runSeeds(pair, 1, fixedSeeds));
 
-  test("in random conversations that nobody has held before", async (t) => {
+  test("in random conversations with a fresh seed", async (t) => {
     const first = freshSeed();
     t.diagnostic(`seeds ${first} to ${first + freshSeeds - 1}`);
     await runSeeds(pair, first, freshSeeds);
   });
 });
 
-describe("so does a node that has every write on its disk before it answers", redis, () => {
+describe("so does a node that syncs every write before it replies", redis, () => {
   const folder = new TemporaryFolder();
   let pair: OpenPair;
   before(async () => {
@@ -55,7 +55,7 @@ describe("so does a cluster, whose members serve every client", redis, () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  test("through a member that follows", async () => {
+  test("through a follower", async () => {
     const follower = ids.find((id) => id !== leader)!;
     await using pair = await openPair({ subject: [cluster.addressOf(follower)] });
     await runSeeds(pair, 2001, clusterSeeds);
@@ -67,21 +67,17 @@ describe("so does a cluster, whose members serve every client", redis, () => {
   });
 });
 
-test(
-  "two servers that differ are told apart, and the difference is boiled down to one command",
-  redis,
-  async () => {
-    await using few = await startRedis("--enable-debug-command", "yes", "--databases", "3");
-    await using pair = await openPair({ subject: [{ host: "127.0.0.1", port: few.port }] });
-    let seed = 1;
-    let failure = await runSeed(pair, seed);
-    while (failure === undefined) failure = await runSeed(pair, ++seed);
-    const { conversation, difference } = await shrink(pair, failure, shrinkMs);
-    const commands = conversation.flatMap((turn) => (turn.kind === "pipeline" ? turn.steps : []));
-    assert.deepEqual(
-      [conversation.length, commands.length],
-      [1, 1],
-      `${showDifference(difference)}\n${showConversation(conversation)}`,
-    );
-  },
-);
+test("a difference between two servers is detected and shrunk to one command", redis, async () => {
+  await using few = await startRedis("--enable-debug-command", "yes", "--databases", "3");
+  await using pair = await openPair({ subject: [{ host: "127.0.0.1", port: few.port }] });
+  let seed = 1;
+  let failure = await runSeed(pair, seed);
+  while (failure === undefined) failure = await runSeed(pair, ++seed);
+  const { conversation, difference } = await shrink(pair, failure, shrinkMs);
+  const commands = conversation.flatMap((turn) => (turn.kind === "pipeline" ? turn.steps : []));
+  assert.deepEqual(
+    [conversation.length, commands.length],
+    [1, 1],
+    `${showDifference(difference)}\n${showConversation(conversation)}`,
+  );
+});

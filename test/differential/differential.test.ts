@@ -10,7 +10,7 @@ import { runSeeds } from "./run.ts";
 import { readScript } from "./script.ts";
 import { showConversation, showDifference } from "./show.ts";
 
-describe("kvorum and Redis answer the same bytes", redis, () => {
+describe("kvorum and Redis reply with the same bytes", redis, () => {
   let pair: OpenPair;
   before(async () => {
     pair = await openPair();
@@ -33,11 +33,11 @@ describe("kvorum and Redis answer the same bytes", redis, () => {
     assert.ok(difference === undefined, difference && showDifference(difference));
   });
 
-  // differential.slow.test.ts holds many more, also with durable nodes and clusters.
+  // differential.slow.test.ts runs many more, also with durable nodes and clusters.
   test("in a few random conversations", () => runSeeds(pair, 1, 5));
 });
 
-test("a seed repeats its conversation", () => {
+test("a seed reproduces its conversation", () => {
   assert.deepEqual(generate(7), generate(7));
   assert.notDeepEqual(generate(7), generate(8));
 });

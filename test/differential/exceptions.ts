@@ -26,8 +26,8 @@ import {
 } from "./sameness.ts";
 
 /**
- * Everything in which the differential test looks away. This is the one place: README.md names
- * each of these, and a test compares the two lists.
+ * Everything that the differential test ignores. This is the only such list in code: README.md names each
+ * entry, and a test compares the two lists.
  */
 export interface Mask {
   /** As the document names it. */
@@ -39,7 +39,7 @@ export interface Mask {
 
 export interface Omission {
   readonly title: string;
-  /** `writes`: how many some watching connection would then have seen since its WATCH. */
+  /** `writes` is how many writes a watching connection would then have seen since its WATCH. */
   readonly omits: (step: Step, book: Book, writes: number) => boolean;
 }
 
@@ -154,7 +154,7 @@ export const omissions: readonly Omission[] = [
         : /getkeys/.test(nameOf(args)) && lower(args[2]) === "debug",
   },
   {
-    // With long values the transaction takes too much work, and is undone.
+    // With long values the transaction exceeds the work limit and is rolled back.
     title: "`LCS` inside MULTI",
     omits: ({ args }, { isInTransaction }) => isInTransaction && nameOf(args) === "lcs",
   },
@@ -187,14 +187,17 @@ export const omissions: readonly Omission[] = [
     omits: ({ args }) => nameOf(args) === "pfcount" && args.length === 2,
   },
   {
-    // A key that comes and goes again, or databases that are swapped and swapped back, make Redis refuse an
-    // EXEC although the keys are as they were. A SET whose deadline has passed counts for two.
+    // A key that is created and deleted again, or databases that are swapped and swapped back, make Redis
+    // refuse an EXEC although the keys are as they were. A SET whose deadline has passed counts for two.
     title: "A second write while keys are watched",
     omits: (_step, _book, writes) => writes > 1,
   },
 ];
 
-/** Whether SPOP with this count leaves it to chance which members stay: no set of a conversation has a thousand. */
+/**
+ * Whether SPOP with this count leaves a random subset of members. No set in a conversation has a thousand
+ * members.
+ */
 function isSome(count: number): boolean {
   return count > 0 && count < 1_000;
 }
@@ -203,7 +206,7 @@ const masksByCommand: ReadonlyMap<string, Same> = new Map(
   masks.flatMap(({ commands, same }) => commands.map((name) => [name, same] as const)),
 );
 
-/** Whether two replies to a command that differ in their bytes are as good as the same. */
+/** Whether two replies to a command are equivalent although their bytes differ. */
 export function isMasked({ args }: Step, a: ReplyTree, b: ReplyTree, said: ReadonlySet<string>): boolean {
   return masksByCommand.get(nameOf(args))?.(a, b, args, said) ?? false;
 }

@@ -46,7 +46,7 @@ const everything: readonly Maker[] = [...data, ...connectionCommands, ...serverC
 const turns = 60;
 const connections = 3;
 
-/** A conversation of a few hundred commands; the same for the same seed. */
+/** Generates a conversation of a few hundred commands, deterministically from the seed. */
 export function generate(seed: number): Conversation {
   return new Generator(new Chance(seed)).conversation();
 }
@@ -88,7 +88,7 @@ class Generator {
     );
   }
 
-  /** One turn over a connection, without what the censor takes out. */
+  /** One turn on a connection, without the commands that the censor removes. */
   #say(connection: number, steps: readonly Step[]): Pipeline {
     const said = steps.filter((one) => this.#censor.admits(connection, one));
     this.#censor.endTurn(connection);
@@ -96,12 +96,12 @@ class Generator {
     return { kind: "pipeline", connection, steps: said, cuts };
   }
 
-  /** WATCH, somebody else who may come between, and EXEC. */
+  /** WATCH, possibly an interfering client, and EXEC. */
   #transaction(connection: number): Turn[] {
     const other = (connection + 1 + this.#chance.below(connections - 1)) % connections;
     const said: Turn[] = [];
     if (this.#chance.percent(70)) {
-      // Both in one database: they have to do with each other.
+      // Both use the same database, so that they interact.
       const begin = [step("DISCARD"), step("SELECT", this.#chance.below(2))];
       said.push(this.#say(connection, [...begin, step("WATCH", ...this.#words.keys(3))]));
       if (this.#chance.percent(70)) said.push(this.#say(other, [...begin, this.#command(data)]));
@@ -138,7 +138,7 @@ class Generator {
     return { ...said, isInline: isInline && fitsLine(said) };
   }
 
-  /** Seldom: one argument too many or too few, or in the wrong place. */
+  /** Occasionally adds, drops or misplaces an argument. */
   #spoil(args: readonly Word[]): readonly Word[] {
     const chance = this.#chance;
     if (!chance.percent(4)) return args;
@@ -158,19 +158,22 @@ class Generator {
 }
 
 /**
- * SORT of Redis takes every number for a wrong one if the number that the server has read last was too large, whoever sent it. A command
- * that reads a fine one comes before it.
+ * Redis' SORT rejects every number if the last number that the server parsed, from any client, was out of
+ * range. So a command with a valid number is sent first.
  */
 function freshForSort(said: Step): Step[] {
   return /^sort(_ro)?$/.test(nameOf(said.args)) ? [step("GEORADIUS_RO", "none", 0, 0, 1, "m"), said] : [said];
 }
 
-/** Whether a command may be a line. Redis takes longer ones if they arrive in one piece. In quotes a byte may take four. */
+/**
+ * Whether a command may be sent inline. Redis accepts longer ones if they arrive in one piece. A quoted byte
+ * may take four bytes.
+ */
 function fitsLine({ args }: Step): boolean {
   return args.reduce((sum, { length }) => sum + 4 * length + 3, 0) < limits.textLineBytesMax;
 }
 
-/** Bytes that stand where a command should. */
+/** Invalid bytes in place of a command. */
 const garbage: readonly Word[] = [
   "\r\n\r\n",
   "*0\r\n",

@@ -60,14 +60,14 @@ export const geoCommands: readonly Maker[] = [
   })),
 ];
 
-/** Some of these have members with other scores than places have. */
+/** Some of these keys have members whose scores are not geospatial positions. */
 function key(w: Words): Word {
   return w.chance.percent(93) ? searched(w) : w.keyOf("zset");
 }
 
 /**
- * Redis keeps the order of members at one distance where it sorts fewer than seven, and promises none for more. These keys
- * have at most the six members that `places` adds.
+ * Redis keeps the order of equidistant members when it sorts fewer than seven, and guarantees no order for
+ * more. These keys have at most the six members that `places` adds.
  */
 function searched(w: Words): Word {
   return `geo:${w.chance.below(3)}`;
@@ -95,7 +95,7 @@ const latitudes: readonly Word[] = [
   ),
 ];
 
-/** Mostly a place near to others, so that searches find some and leave some out. */
+/** Usually a position near the others, so that searches match some and miss some. */
 function place(w: Words): Word[] {
   const { chance } = w;
   if (chance.percent(35)) return [chance.pick(longitudes), chance.pick(latitudes)];

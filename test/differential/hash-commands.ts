@@ -45,7 +45,10 @@ export const hashCommands: readonly Maker[] = [
   { name: "OBJECT", weight: 8, make: (w) => [w.word("ENCODING"), w.keyOf("hash")] },
 ];
 
-/** Few, so that they meet; none so long that Redis 7.0 and later releases would store its hash in different ways. */
+/**
+ * Few fields, so that commands collide. None is long enough for Redis 7.0 and later releases to encode its
+ * hash differently.
+ */
 const names: readonly Word[] = [
   "f",
   "g",
@@ -70,7 +73,7 @@ function pairs(w: Words): Word[] {
   return fields(w).flatMap((name) => [name, w.value()]);
 }
 
-/** A count of HRANDFIELD. Redis would draw as often as a large negative one says. */
+/** A count for HRANDFIELD. With a large negative count, Redis would draw that many times. */
 function draws(w: Words): Word {
   return w.chance.percent(85)
     ? w.chance.below(40) - 20

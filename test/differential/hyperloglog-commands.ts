@@ -3,8 +3,8 @@ import { type Conversation, pipeline, step, type Word } from "./conversation.ts"
 import { type Maker, Words } from "./words.ts";
 
 /**
- * HyperLogLogs have keys of their own: else other commands would mostly destroy them. PFCOUNT names two keys or more, since Redis
- * writes the estimate of a single one into its value.
+ * HyperLogLogs have their own keys, because other commands would usually destroy them. PFCOUNT takes at least
+ * two keys, because Redis caches the estimate of a single key in its value.
  */
 export const hyperloglogCommands: readonly Maker[] = [
   { name: "PFADD", weight: 30, make: (w) => [sketch(w), ...elements(w, 8)] },
@@ -31,7 +31,7 @@ function sketches(w: Words): Word[] {
   return Array.from({ length: w.chance.below(3) }, () => sketch(w));
 }
 
-/** Some elements of a few thousand, so that registers meet themselves. */
+/** A few elements out of some thousands, so that registers collide. */
 function elements(w: Words, most: number): Word[] {
   const prefix = w.chance.pick(["", "e", "a longer element "]);
   return Array.from({ length: w.chance.below(most + 1) }, () => `${prefix}${w.chance.below(4_000)}`);
@@ -49,7 +49,7 @@ export function corruptedSketches(seed: number): Conversation {
       step("SETRANGE", "broken", chance.below(chance.pick([16, 40, 200, 900])), chance.bytes(1)),
       step("PFCOUNT", "broken", "broken"),
       step("PFMERGE", "merged", "broken"),
-      // One element: where Redis refuses a later one, it has changed the value by the earlier ones.
+      // Only one element: if Redis rejects a later element, the earlier ones have already changed the value.
       step("PFADD", "broken", chance.below(4_000)),
       step("GET", "broken"),
       step("PFCOUNT", "broken"),

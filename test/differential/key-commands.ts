@@ -54,7 +54,7 @@ export const keyCommands: readonly Maker[] = [
   },
 ];
 
-/** SCAN's options, also for walks. */
+/** Options for SCAN, also used for full scans. */
 export function scanOptions(w: Words): (() => readonly Word[])[] {
   return [
     () => [w.word("MATCH"), w.pattern()],
@@ -96,8 +96,8 @@ function small(w: Words): Word[] {
 }
 
 /**
- * What SORT is to do. Where it has no order, that of Redis is chance: so sets and sorted sets have only numbers here, and only lists are
- * sorted by texts that BY names, without LIMIT.
+ * Options for SORT. Where the order is undefined, Redis' order is arbitrary. So sets and sorted sets hold
+ * only numbers here, and only lists are sorted by strings named with BY, without LIMIT.
  */
 function sorting(w: Words, more: readonly (() => readonly Word[])[]): Word[] {
   const kind = w.chance.pick(["number", "number", "list", "set", "zset"]);

@@ -3,7 +3,7 @@ import type { Conversation, Turn } from "./conversation.ts";
 import { probe } from "./probes.ts";
 import type { System } from "./system.ts";
 
-/** Holds a conversation with one system, and gives the first line of its last reply. */
+/** Runs a conversation against one system and returns the first line of the last reply. */
 export async function lastWordOf(system: System, conversation: Conversation): Promise<string> {
   await system.startOver();
   let last = "";

@@ -7,7 +7,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** What a server answered to one turn. */
+/** A server's replies to one turn. */
 export interface Answer {
   /** Raw replies in the order in which they came. */
   readonly replies: readonly Buffer[];
@@ -15,10 +15,10 @@ export interface Answer {
   readonly end: "open" | "closed" | "stalled";
 }
 
-/** Nothing in a conversation takes longer, by far. */
+/** Far longer than anything in a conversation takes. */
 const patienceMs = 5_000;
 
-/** One connection to a server, as raw as a client can be. */
+/** A raw connection to a server. */
 export class Link {
   readonly #socket: net.Socket;
   readonly #frames = new ReplyFrames();
@@ -50,7 +50,7 @@ export class Link {
     return this.#isClosed;
   }
 
-  /** Writes chunk by chunk, with a turn of the event loop between them. */
+  /** Writes chunk by chunk, with one event loop iteration between chunks. */
   async send(chunks: readonly Buffer[]): Promise<void> {
     for (const chunk of chunks) {
       if (this.#isClosed) return;
@@ -59,14 +59,14 @@ export class Link {
     }
   }
 
-  /** Waits for so many replies, or for the end of the connection. */
+  /** Waits for the given number of replies, or until the connection closes. */
   async take(count: number): Promise<Answer> {
     const inTime = await this.#until(() => this.#replies.length >= count || this.#isClosed);
     const end = this.#isClosed ? "closed" : inTime ? "open" : "stalled";
     return { replies: this.#replies.splice(0, end === "open" ? count : this.#replies.length), end };
   }
 
-  /** Waits for the end of the connection, and takes everything that came before it. */
+  /** Waits until the connection closes, and returns everything received before that. */
   async takeAll(): Promise<Answer> {
     const inTime = await this.#until(() => this.#isClosed);
     return { replies: this.#replies.splice(0), end: inTime ? "closed" : "stalled" };
@@ -76,7 +76,10 @@ export class Link {
     this.#socket.destroy();
   }
 
-  /** What is no reply is shown as it is: it differs from whatever the other server says. */
+  /**
+   * Bytes that are not a valid reply are returned as they are, so they differ from any reply of the other
+   * server.
+   */
   #framesOf(chunk: Buffer): Buffer[] {
     try {
       return this.#frames.push(chunk);

@@ -30,7 +30,7 @@ export const listCommands: readonly Maker[] = [
   { name: "DEL", weight: 4, make: (w) => [w.keyOf("list")] },
 ];
 
-/** Few, so that they meet. */
+/** Few values, so that commands collide. */
 const texts: readonly Word[] = [
   "a",
   "b",
@@ -62,7 +62,7 @@ function searches(w: Words): (() => readonly Word[])[] {
   });
 }
 
-/** As a RANK it means something else to Redis 7.0 than to later releases: differences.ts. */
+/** As a RANK, this means something different in Redis 7.0 than in later releases: see differences.ts. */
 const leastInteger = "-9223372036854775808";
 
 function popFirst(w: Words): Word[] {

@@ -4,7 +4,7 @@ import { openPair } from "./pair.ts";
 import { explain, freshSeed, runSeed } from "./run.ts";
 
 /**
- * Holds random conversations with a real Redis and with kvorum, and stops at the first one in which their
+ * Runs random conversations against a real Redis and kvorum, and stops at the first one in which their
  * replies differ:
  *
  *     node dist/test/differential/main.js                        100 conversations with a fresh seed
@@ -15,12 +15,15 @@ const { values: options } = parseArgs({
   options: {
     seed: { type: "string" },
     runs: { type: "string", default: "100" },
-    /** Running servers instead of new ones. Connections are dealt out to several addresses in turn. */
+    /**
+     * Uses running servers instead of starting new ones. Connections are assigned to the addresses
+     * round-robin.
+     */
     reference: { type: "string" },
     subject: { type: "string" },
-    /** Seconds for making the first failure smaller. */
+    /** The time in seconds for shrinking the first failure. */
     shrink: { type: "string", default: "60" },
-    /** Goes on to the other seeds after a failure. */
+    /** Continues with the other seeds after a failure. */
     "keep-going": { type: "boolean", default: false },
   },
 });

@@ -1,15 +1,15 @@
 import { type Step, step, toBytes, type Word } from "./conversation.ts";
 import type { Words } from "./words.ts";
 
-/** Longer than a pipeline takes, shorter than anybody wants to wait. */
+/** Longer than a pipeline takes, but short enough to wait for. */
 const spanMs = 30;
 
-/** Commands after which all the keys will soon be gone, whatever they were before. */
+/** Commands that make all the keys expire soon, whatever their previous state. */
 export function mortals(words: Words): { readonly steps: readonly Step[]; readonly keys: readonly Buffer[] } {
   const names = [...new Set(words.keys(3))];
   const steps = names.flatMap((key) => words.chance.pick(ways)(key, words));
   if (!words.chance.percent(40)) return { steps, keys: names.map(toBytes) };
-  // A copy and a new name keep the deadline.
+  // COPY and RENAME keep the TTL.
   const [from, other] = [names[0]!, "another name"];
   const moved = words.chance.percent(50) ? step("COPY", from, other, "REPLACE") : step("RENAME", from, other);
   return { steps: [...steps, moved], keys: [...names, other].map(toBytes) };

@@ -4,16 +4,16 @@ import type { Pair } from "./compare.ts";
 import type { Address } from "./link.ts";
 import { System } from "./system.ts";
 
-/** Where both sides are; started here where no addresses are given. */
+/** The addresses of both systems. A system without addresses is started here. */
 export interface Sides {
   readonly reference?: readonly Address[] | undefined;
   readonly subject?: readonly Address[] | undefined;
-  /** Where the node that is started here keeps its data; nowhere by default. */
+  /** The data directory of the node that is started here. By default the node is in-memory. */
   readonly data?: string;
 }
 
 export interface OpenPair extends Pair, AsyncDisposable {
-  /** How the node that was started here has ended, and its last words; "" while it runs. */
+  /** The exit status and last output of the node that was started here, or "" while it runs. */
   lastWords(): string;
 }
 

@@ -13,8 +13,8 @@ import type { ReplyTree } from "./reply-tree.ts";
 import type { System } from "./system.ts";
 
 /**
- * Turns in which more is asked than sent and compared: each asks one system and says in lines of text what
- * must be the same everywhere. A connection that is asked is led out of its transaction first.
+ * Turns that need more than sending and comparing. Each probe queries one system and returns lines of text
+ * that must be equal for all systems. It first ends any open transaction on the connection that it uses.
  */
 export type Probe = Walk | Draw | Pop | Kill | Expiry | Garbage;
 
@@ -35,7 +35,7 @@ export function probe(system: System, turn: Probe): Promise<string[]> {
   }
 }
 
-/** More calls than any walk over a few keys takes. */
+/** More calls than any scan of a few keys needs. */
 const callsMax = 10_000;
 
 async function walk(system: System, { connection, options }: Walk): Promise<string[]> {
@@ -102,7 +102,7 @@ async function expiry(system: System, { connection, steps, keys }: Expiry): Prom
 
 async function garbage(system: System, { connection, bytes }: Garbage): Promise<string[]> {
   const link = await system.link(connection);
-  // The first byte of a connection chooses its protocol: this makes it RESP.
+  // The first byte of a connection selects its protocol. This selects RESP.
   await system.ask(connection, step("DISCARD"));
   await link.send([Buffer.concat([bytes, encodeStep(step("PING", stillThere))])]);
   const lines: string[] = [];

@@ -4,7 +4,7 @@ import type { Maker, Words } from "./words.ts";
 const hashes = ["h1", "h2"];
 const names: readonly Word[] = ["f", "g", "7", "", Buffer.from([0, 255])];
 
-/** Commands for fields that expire, and older ones that keep, drop or carry the deadlines of fields. */
+/** Commands for field expiry, and older commands that keep, drop or copy field TTLs. */
 export const fieldCommands: readonly Maker[] = [
   expiring("HEXPIRE", (w) => w.span(1_000)),
   expiring("HPEXPIRE", (w) => w.span(1)),
@@ -37,7 +37,7 @@ export const fieldCommands: readonly Maker[] = [
   { name: "RENAME", weight: 1, make: () => ["h2", "h1"] },
 ];
 
-/** Questions that show what the hashes hold. */
+/** Queries that show the contents of the hashes. */
 export const fieldQuestions: readonly (readonly Word[])[] = hashes.flatMap((key) => [
   ["HLEN", key],
   ["HMGET", key, ...names],
@@ -76,7 +76,7 @@ function lastIdOptions(w: Words): (() => readonly Word[])[] {
   return [() => ["ENTRIESADDED", w.chance.below(40) - 2], () => ["MAXDELETEDID", id(w)]];
 }
 
-/** Questions that show what the stream and its groups hold. */
+/** Queries that show the contents of the stream and its groups. */
 export const deletionQuestions: readonly (readonly Word[])[] = [
   ["XLEN", "s"],
   ["XRANGE", "s", "-", "+"],
@@ -88,7 +88,7 @@ function expiring(name: string, time: (w: Words) => Word): Maker {
   return { name, weight: 10, make: (w) => [hash(w), time(w), ...around(w, conditions(w), fields(w))] };
 }
 
-/** Puts options before the fields, or behind them. Seldom the fields come twice. */
+/** Puts options before or after the fields. Occasionally the fields appear twice. */
 function around({ chance }: Words, chosen: readonly Word[], list: readonly Word[]): Word[] {
   if (chance.percent(80)) return [...chosen, ...list];
   return [...list, ...chosen, ...(chance.percent(10) ? list : [])];
@@ -115,7 +115,7 @@ function deletion(w: Words): Word[] {
   return [...options(w, references), ...ids(), ...behind];
 }
 
-/** Options that exclude each other: seldom more than one. */
+/** Mutually exclusive options. Occasionally picks more than one. */
 function options(w: Words, choices: readonly (() => readonly Word[])[]): Word[] {
   return w.options(w.chance.percent(15) ? 2 : 1, choices);
 }
@@ -136,7 +136,10 @@ const wrongCounts: readonly Word[] = [
   "9223372036854775808",
 ];
 
-/** A keyword, a number, and so many items. Seldom the keyword or the number is wrong, or the end is cut off. */
+/**
+ * A keyword, a count, and that many items. Occasionally the keyword or the count is wrong, or the end is cut
+ * off.
+ */
 function counted(w: Words, keyword: string, item: () => Word[]): Word[] {
   const { chance } = w;
   const items = Array.from({ length: 1 + chance.below(3) }, item);
@@ -166,7 +169,7 @@ function pairs(w: Words): Word[] {
   return counted(w, "FIELDS", () => [...left.splice(w.chance.below(left.length), 1), value(w)]);
 }
 
-/** A long value makes both servers store the hash in another way. */
+/** A long value makes both servers switch the hash's encoding. */
 function value({ chance }: Words): Word {
   return chance.percent(2) ? "long".repeat(500) : chance.below(100);
 }

@@ -14,7 +14,7 @@ import {
 } from "./redis-8-commands.ts";
 
 const program = process.env.KVORUM_TESTS_REDIS_8 ?? "";
-/** Debian has no such package, so a machine may lack the program without anybody's fault. */
+/** Debian has no such package, so the program may legitimately be missing. */
 const redis8 = requireRight(
   existsSync(program),
   "compare with Redis 8.6 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",

@@ -8,7 +8,7 @@ import { messagesOf } from "./subscribers.ts";
 import { System } from "./system.ts";
 import { type Maker, Words } from "./words.ts";
 
-/** Commands that belong together, and the questions that show their effects. */
+/** Related commands, and the queries that show their effects. */
 export interface Family {
   readonly makers: readonly Maker[];
   readonly questions: readonly (readonly Word[])[];
@@ -16,7 +16,10 @@ export interface Family {
 
 const commands = 400;
 
-/** A span of time begins when its command arrives. Points in time, which lie behind the year 2090, must be equal. */
+/**
+ * A relative time starts when its command arrives. Absolute times, which are after the year 2090, must be
+ * equal.
+ */
 const sameTimes: Readonly<Record<string, Same>> = {
   httl: near(5),
   hpttl: near(5_000),
@@ -25,8 +28,8 @@ const sameTimes: Readonly<Record<string, Same>> = {
 };
 
 /**
- * Sends random commands to the servers at both ports. Compares each reply, the events of keys, and the answers to the questions.
- * Returns how the servers differ; undefined: they do not.
+ * Sends random commands to the servers at both ports. Compares each reply, the keyspace events and the
+ * results of the queries. Returns the difference, or undefined if there is none.
  */
 export async function compareWithRedis8(
   reference: number,

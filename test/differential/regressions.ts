@@ -1,7 +1,7 @@
 /** One conversation in which kvorum once differed from Redis, or easily could. */
 export interface Regression {
   readonly about: string;
-  /** As script.ts reads it. */
+  /** In the syntax of script.ts. */
   readonly says: string;
 }
 

@@ -1,15 +1,15 @@
 /**
- * One reply as its bytes stand on the wire. It knows no more of RESP than where each part ends, so that
- * nothing of what a server wrote is lost before it is compared.
+ * One reply as raw wire bytes. The parser only finds where each part ends, so that nothing that a server
+ * wrote is lost before the comparison.
  */
 export interface ReplyTree {
-  /** The byte that tells the kind: "+", "-", ":", "$", "*", "%" … */
+  /** The type byte: "+", "-", ":", "$", "*", "%" … */
   readonly kind: string;
-  /** The first line without its kind and its end. */
+  /** The first line, without its type byte and line ending. */
   readonly head: string;
-  /** Of a string with an announced length; null where it is none. */
+  /** The contents of a length-prefixed string, or null for other replies. */
   readonly bytes: Buffer | null;
-  /** Elements of an aggregate; a map's keys and values in turn. */
+  /** The elements of an aggregate. For a map, keys and values alternate. */
   readonly elements: readonly ReplyTree[];
 }
 
@@ -21,7 +21,9 @@ interface Found {
 const strings = "$=!";
 const aggregates = "*%~>";
 
-/** The reply that begins at `at`, or undefined where it is not whole yet. Throws where there is none. */
+/**
+ * Parses the reply that begins at `at`. Returns undefined if it is incomplete, and throws if it is invalid.
+ */
 function readReply(bytes: Buffer, at: number): Found | undefined {
   const lineEnd = bytes.indexOf("\r\n", at);
   if (lineEnd < 0) return undefined;
@@ -52,7 +54,7 @@ function readElements(bytes: Buffer, kind: string, head: string, start: number):
   return { tree: { kind, head, bytes: null, elements }, end };
 }
 
-/** What is no reply becomes a tree of no kind, which is like nothing else. */
+/** Invalid bytes become a tree without a type, which equals no other tree. */
 export function parseReply(frame: Buffer): ReplyTree {
   const nothing = { kind: "", head: frame.toString("latin1"), bytes: null, elements: [] };
   try {
@@ -62,11 +64,11 @@ export function parseReply(frame: Buffer): ReplyTree {
   }
 }
 
-/** Cuts what arrives into whole replies. */
+/** Splits incoming bytes into complete replies. */
 export class ReplyFrames {
   #bytes: Buffer = Buffer.alloc(0);
 
-  /** Whole replies, each as its raw bytes. */
+  /** The complete replies, each as raw bytes. */
   push(chunk: Buffer): Buffer[] {
     this.#bytes = this.#bytes.length === 0 ? chunk : Buffer.concat([this.#bytes, chunk]);
     const frames: Buffer[] = [];
@@ -81,7 +83,7 @@ export class ReplyFrames {
     return frames;
   }
 
-  /** Bytes of a reply that is not whole. */
+  /** The bytes of an incomplete reply. */
   get rest(): Buffer {
     return this.#bytes;
   }

@@ -8,7 +8,7 @@ import { type Failure, shrink } from "./shrink.ts";
 /** How long a test looks for a shorter conversation that shows the same difference. */
 export const shrinkMs = 20_000;
 
-/** Holds the conversation of a seed; its failure where the systems differ. */
+/** Runs the conversation of a seed. Returns the failure if the systems differ. */
 export async function runSeed(pair: Pair, seed: number): Promise<Failure | undefined> {
   const conversation = generate(seed);
   const difference = await compare(pair, conversation).catch((cause: unknown) => {
@@ -17,7 +17,7 @@ export async function runSeed(pair: Pair, seed: number): Promise<Failure | undef
   return difference && { conversation, difference };
 }
 
-/** Holds the conversations of many seeds for a test, which fails at the first difference and explains it. */
+/** Runs the conversations of many seeds, and fails the test with an explanation at the first difference. */
 export async function runSeeds(pair: OpenPair, first: number, count: number): Promise<void> {
   for (let seed = first; seed < first + count; seed++) {
     const failure = await runSeed(pair, seed);
@@ -30,7 +30,10 @@ export function freshSeed(): number {
   return Number(process.env.KVORUM_FRESH_SEED ?? Math.floor(Math.random() * 1_000_000_000));
 }
 
-/** What a person needs to find the fault: both replies, the shortest way there, and how to see it again. */
+/**
+ * Describes a failure for debugging: both replies, the shortest conversation that shows it, and how to
+ * reproduce it.
+ */
 export async function explain(
   pair: OpenPair,
   seed: number,

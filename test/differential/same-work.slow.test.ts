@@ -8,7 +8,10 @@ import { newestClient } from "../support/engine/harness.ts";
 import { step } from "./conversation.ts";
 import { generate } from "./generator.ts";
 
-/** Only one member writes the reply, in the client's version of RESP. If work depended on that, one member alone could undo a transaction. */
+/**
+ * Only one member writes the reply, in the client's version of RESP. If work depended on that, one member
+ * alone could roll back a transaction.
+ */
 const writers: readonly object[] = [{ protocol: 2 }, { protocol: 3 }, { muted: true }];
 const ownSteps = ["RANGE FROM a", "RANGE FROM a FULL"].map((line) => step(...line.split(" ")));
 

@@ -2,7 +2,7 @@ import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { lower } from "./conversation.ts";
 import type { ReplyTree } from "./reply-tree.ts";
 
-/** Whether two replies, the reference's and the subject's, that are not the same bytes are as good as the same. */
+/** Whether the reference's reply and the subject's reply are equivalent although their bytes differ. */
 export type Same = (
   a: ReplyTree,
   b: ReplyTree,
@@ -11,7 +11,7 @@ export type Same = (
   said: ReadonlySet<string>,
 ) => boolean;
 
-/** Two numbers above zero that do not lie far apart: the two servers were asked one after the other. */
+/** Two positive numbers that are close together, since the two servers were queried one after the other. */
 export function near(distance: number): Same {
   return (a, b) => {
     const [left, right] = [Number(a.head), Number(b.head)];
@@ -19,7 +19,7 @@ export function near(distance: number): Same {
   };
 }
 
-/** As near, for points in time before the one from which on all are given as such. */
+/** Like `near`, for timestamps before the threshold from which all deadlines are given as absolute times. */
 export function nearBefore(distance: number, end: number): Same {
   const isNear = near(distance);
   return (a, b, args, said) => isNear(a, b, args, said) && Number(a.head) < end && Number(b.head) < end;
@@ -31,24 +31,25 @@ export function atMost(a: ReplyTree, b: ReplyTree): boolean {
 }
 
 /**
- * A whole number that INCRBYFLOAT has left is text in Redis. A value that a command of bits wanted to change is "raw" in Redis,
- * even if the command left it as it was.
+ * Redis stores an integer produced by INCRBYFLOAT as a string. In Redis, the target of a bit write is "raw"
+ * even if the command did not change it.
  */
 export function isSameEncoding(reference: string, subject: string, said: ReadonlySet<string>): boolean {
   if (reference === subject || (reference === "embstr" && subject === "int")) return true;
-  // SORT leaves a small sorted set in the large form.
+  // SORT converts a small sorted set to the large encoding.
   if (reference === "skiplist" && subject === "listpack") return said.has("sort") || said.has("sort_ro");
   return reference === "raw" && (said.has("setbit") || said.has("bitfield"));
 }
 
 export const sameEncoding: Same = (a, b, _args, said) => {
   const [reference, subject] = [textOf(a), textOf(b)];
-  // Of a list, or of a set: Redis 7.0 has no packs for them, which 7.2 has. In the end state.ts looks at the types, too.
+  // The encoding of a list or a set: Redis 7.0 has no listpacks for them, but 7.2 does. state.ts also checks
+  // the types at the end.
   const isPack = subject === "listpack" && ["quicklist", "hashtable"].includes(reference);
   return sameKind(a, b) && (isPack || isSameEncoding(reference, subject, said));
 };
 
-/** Two errors that begin in the same way, and go on in the words of two releases. */
+/** Two errors with the same prefix, whose remaining text differs between releases. */
 export function bothRefuse(beginning: string): Same {
   return (a, b) => [a, b].every(({ kind, head }) => kind === "-" && head.startsWith(beginning));
 }
@@ -57,12 +58,12 @@ export function tooLarge(_a: ReplyTree, b: ReplyTree): boolean {
   return b.kind === "-" && b.head.startsWith("TOO_LARGE LCS");
 }
 
-/** Redis still sees a key that has expired where nothing has removed it yet. */
+/** Redis still sees an expired key that has not been removed yet. */
 export function noError(a: ReplyTree, b: ReplyTree): boolean {
   return a.kind !== "-" && b.kind !== "-";
 }
 
-/** The same kind of reply, and no error. A null stands out by its length of -1. */
+/** The same reply type, and not an error. A null is recognized by its length of -1. */
 export function sameKind(a: ReplyTree, b: ReplyTree): boolean {
   return a.kind === b.kind && a.kind !== "-" && (a.head === "-1") === (b.head === "-1");
 }
@@ -79,8 +80,8 @@ export function sameElements(a: ReplyTree, b: ReplyTree): boolean {
 }
 
 /**
- * Replies that are the same, or as good as that, where numbers may be written in different ways: Redis 7.0 writes scores with
- * 17 digits, and Redis 7.2 as short as it can.
+ * Replies that are equivalent apart from number formatting: Redis 7.0 prints scores with 17 digits, and Redis
+ * 7.2 uses the shortest form.
  */
 export function withNumbers(same: Same): Same {
   return (a, b, ...rest) => same(withShortNumbers(a), withShortNumbers(b), ...rest);
@@ -94,7 +95,7 @@ function withShortNumbers(tree: ReplyTree): ReplyTree {
   return { ...tree, head: String(text.length), bytes: Buffer.from(text, "latin1") };
 }
 
-/** The shortest way to write a number; any other text as it is. */
+/** Returns the shortest form of a number. Other text is returned unchanged. */
 export function shortNumber(text: string): string {
   return /^-?\d+(\.\d+)?(e[+-]\d+)?$/.test(text) ? String(Number(text)) : text;
 }
@@ -118,7 +119,7 @@ export function samePending(a: ReplyTree, b: ReplyTree): boolean {
   return sameShape(a, b) && left!.join("\n") === right!.join("\n");
 }
 
-/** Names in any order, of the commands that both can have. */
+/** Command names in any order, restricted to the commands that both servers can have. */
 export function sameNames(a: ReplyTree, b: ReplyTree): boolean {
   const [left, right] = [a, b].map(({ elements }) => elements.map(textOf).filter(isShared).sort().join());
   return sameKind(a, b) && left === right;
@@ -137,7 +138,7 @@ const arityField = 1;
 /** Fields of a command's description that are compared: tips and subcommands are not. */
 const comparedFields: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 8];
 
-/** Descriptions of the commands that were asked for; without names, of all that both can have. */
+/** Descriptions of the requested commands or, without names, of all commands that both servers can have. */
 export function sameInfo(a: ReplyTree, b: ReplyTree, args: readonly Buffer[]): boolean {
   const isWhole = args.length < 3;
   const [left, right] = [a, b].map(({ elements }) => {
@@ -154,7 +155,7 @@ function infoOf(info: ReplyTree): string {
   return fields.map((field) => unordered(info.elements[field]!)).join();
 }
 
-/** A tree as text: the parts of each level in one order, and without the notes that Redis adds to some keys. */
+/** Renders a tree as text, with each level sorted and without the notes that Redis adds to some keys. */
 function unordered({ kind, head, bytes, elements }: ReplyTree): string {
   if (elements.length === 0) return `${kind}${bytes === null ? head : bytes.toString("latin1")}`;
   const notes = elements.findIndex((element) => textOf(element) === "notes");
@@ -162,7 +163,9 @@ function unordered({ kind, head, bytes, elements }: ReplyTree): string {
   return `${kind}(${parts.map(unordered).sort().join()})`;
 }
 
-/** A cursor and keys of the server's own choice; but what is found from 0 to the end is everything. */
+/**
+ * The server chooses the cursor and the keys, but a scan that goes from 0 to the end must return everything.
+ */
 export function sameScan(a: ReplyTree, b: ReplyTree, args: readonly Buffer[]): boolean {
   if (!sameKind(a, b) || a.elements.length !== 2 || b.elements.length !== 2) return false;
   const cursor = args[lower(args[0]) === "scan" ? 1 : 2]!;
@@ -172,7 +175,10 @@ export function sameScan(a: ReplyTree, b: ReplyTree, args: readonly Buffer[]): b
   );
 }
 
-/** Names and values in turn: the subject has no names that the reference does not have, but for some that are known. */
+/**
+ * Alternating names and values. Apart from known exceptions, the subject has no names that the reference
+ * lacks.
+ */
 export function fewerFields(a: ReplyTree, b: ReplyTree): boolean {
   const [known, found] = [a, b].map(({ elements }) => elements.filter((_, i) => i % 2 === 0).map(textOf));
   return (
@@ -182,7 +188,7 @@ export function fewerFields(a: ReplyTree, b: ReplyTree): boolean {
   );
 }
 
-/** Settings of Redis 7.2, and of kvorum alone. */
+/** Settings from Redis 7.2, and settings that only kvorum has. */
 const otherSettings: readonly string[] = [
   ...["set-max-listpack-entries", "set-max-listpack-value"],
   ...["clients-per-address", "login-timeout"],

@@ -71,7 +71,7 @@ function commandName(w: Words): Word {
   return w.chance.percent(85) ? w.word(w.chance.pick(names)) : w.odd();
 }
 
-/** A command behind COMMAND GETKEYS. */
+/** A command as the argument of COMMAND GETKEYS. */
 function inner(w: Words): readonly Word[] {
   if (w.chance.percent(10)) return [commandName(w), ...w.keys(2)];
   const { name, make } = w.chance.pickWeighted([...stringCommands, ...keyCommands]);

@@ -13,7 +13,8 @@ export const setCommands: readonly Maker[] = [
   { name: "SCARD", weight: 8, make: (w) => [w.keyOf("set")] },
   { name: "SMEMBERS", weight: 12, make: (w) => [w.keyOf("set")] },
   { name: "SMOVE", weight: 20, make: (w) => [w.keyOf("set"), w.keyOf("set"), member(w)] },
-  // More than any set has: which members would be left is a matter of chance. The probe "pop" takes fewer.
+  // More members than any set has, because otherwise the remaining members would be random. The "pop" probe
+  // takes fewer.
   { name: "SPOP", weight: 5, make: (w) => [w.keyOf("set"), w.chance.pick([1_000, 0, -1, "x"])] },
   { name: "SRANDMEMBER", weight: 5, make: (w) => [w.keyOf("set")] },
   { name: "SRANDMEMBER", weight: 10, make: (w) => [w.keyOf("set"), draws(w)] },
@@ -32,7 +33,7 @@ export const setCommands: readonly Maker[] = [
   { name: "DEL", weight: 4, make: (w) => [w.keyOf("set")] },
 ];
 
-/** Few, so that they meet. */
+/** Few members, so that commands collide. */
 const texts: readonly Word[] = [
   "a",
   "b",
@@ -68,7 +69,7 @@ function countCommon(w: Words): Word[] {
   return [count, ...keys, ...w.options(1, [() => [w.word("LIMIT"), w.integer()]])];
 }
 
-/** A count of SRANDMEMBER. Redis would draw as often as a large negative one says. */
+/** A count for SRANDMEMBER. With a large negative count, Redis would draw that many times. */
 function draws(w: Words): Word {
   return w.chance.percent(85)
     ? w.chance.below(40) - 20

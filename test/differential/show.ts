@@ -1,7 +1,7 @@
 import type { Difference } from "./compare.ts";
 import { type Conversation, quoted, type Step, type Turn } from "./conversation.ts";
 
-/** A conversation as one would type it into redis-cli, with a comment where there is no word for it. */
+/** Formats a conversation as redis-cli input, with a comment for each step that has no command. */
 export function showConversation(conversation: Conversation): string {
   let last = -1;
   return conversation

@@ -9,8 +9,8 @@ export interface Failure {
 }
 
 /**
- * Drops from a conversation what the difference does not need: turns, then commands, then how they were
- * sent, then arguments. Stops in time with what it has got so far.
+ * Shrinks a conversation to what the difference needs: it drops turns, then commands, then the way they were
+ * sent, then arguments. At the time limit it returns the best result so far.
  */
 export async function shrink(pair: Pair, failure: Failure, budgetMs: number): Promise<Failure> {
   const shrinker = new Shrinker(pair, failure, performance.now() + budgetMs);
@@ -82,7 +82,7 @@ class Shrinker {
   async #try(conversation: Conversation): Promise<boolean> {
     if (sizeOf(conversation) > sizeOf(this.best.conversation) || !isAdmitted(conversation)) return false;
     const difference = await compare(this.#pair, conversation).catch(() => {
-      // A system that has gone cannot be asked any more: what there is must do.
+      // A system that has died cannot be queried any more, so keep the current result.
       this.#endMs = 0;
     });
     if (difference === undefined) return false;
@@ -95,7 +95,7 @@ function plain({ args }: Step): Step {
   return { args, isInline: false };
 }
 
-/** Turns, commands and arguments, all in all. */
+/** The total number of turns, commands and arguments. */
 function sizeOf(conversation: Conversation): number {
   return conversation.reduce((sum, turn) => sum + 1 + (turn.kind === "pipeline" ? stepsSize(turn) : 0), 0);
 }

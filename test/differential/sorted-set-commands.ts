@@ -112,7 +112,7 @@ function even(w: Words): Word {
   return `even:${w.chance.below(2)}`;
 }
 
-/** Few, so that they meet. */
+/** Few members, so that commands collide. */
 const names: readonly Word[] = [
   ..."a b c aa ab n:3 n:7 n:40 7".split(" "),
   "",
@@ -196,7 +196,7 @@ function sources(w: Words): Word[] {
   return [...keys, ...w.options(2, [() => weights, () => aggregate])];
 }
 
-/** A count of ZRANDMEMBER. Redis would draw as often as a large negative one says. */
+/** A count for ZRANDMEMBER. With a large negative count, Redis would draw that many times. */
 function draws(w: Words): Word {
   return w.chance.percent(85)
     ? w.chance.below(40) - 20

@@ -6,7 +6,7 @@ import type { System } from "./system.ts";
 interface KeyState {
   readonly value: string;
   readonly encoding: string;
-  /** -1: none. */
+  /** -1 if there is none. */
   readonly deadlineMs: number;
 }
 
@@ -14,7 +14,7 @@ interface KeyState {
 interface State {
   /** By database and name. */
   readonly keys: ReadonlyMap<string, KeyState>;
-  /** What DBSIZE said, in all. */
+  /** The sum of DBSIZE over all databases. */
   readonly size: number;
 }
 
@@ -51,7 +51,10 @@ function questions(key: Buffer, type: string): Step[] {
   return [value, step("OBJECT", "ENCODING", key), step("PEXPIRETIME", key)];
 }
 
-/** How a type that is no string is read, and how many elements of the reply belong together in any order; 0: in this order. */
+/**
+ * How to read each non-string type, and the size of the groups of reply elements that may come in any order.
+ * 0 means that the order matters.
+ */
 interface Type {
   readonly read: (key: Buffer) => Step;
   readonly unordered: 0 | 1 | 2;
@@ -79,7 +82,10 @@ function textOf({ bytes, elements }: ReplyTree): string {
   return `[${elements.map(textOf).join(" ")}]`;
 }
 
-/** A number without its last digits: stored distances of places may differ there. Replies are compared with all digits. */
+/**
+ * Drops the last digits of a number, where stored geospatial distances may differ. Replies are compared with
+ * all digits.
+ */
 function roughNumber(text: string): string {
   const short = shortNumber(text);
   return /^-?\d+\.\d{9,}$/.test(short) ? Number(short).toPrecision(15) : short;
@@ -93,7 +99,7 @@ function keyState(type: string, [value, encoding, deadline]: readonly ReplyTree[
   };
 }
 
-/** Redis 7.0 has no packs for lists and sets, which 7.2 has. */
+/** Redis 7.0 has no listpacks for lists and sets, but 7.2 does. */
 function olderEncoding(type: string, encoding: string): string {
   if (encoding !== "listpack") return encoding;
   return type === "list" ? "quicklist" : type === "set" ? "hashtable" : encoding;
@@ -112,12 +118,15 @@ export function stateDifference(
       return { reference: shown(name, a), subject: shown(name, b) };
     }
   }
-  // The reference may count keys that have expired: its size says nothing.
+  // The reference may count expired keys, so its size is not meaningful.
   if (subject.size === names.length) return undefined;
   return { reference: `in the end ${names.length} keys`, subject: `in the end ${subject.size} keys` };
 }
 
-/** Between these two all deadlines are given as points in time; others may be spans, and are as far apart as the clocks. */
+/**
+ * Between these two values, all deadlines are absolute times. Others may come from relative TTLs, and differ
+ * as much as the clocks do.
+ */
 const exactFromMs = 3_786_912_000_000;
 const exactToMs = 4_200_000_000_000;
 const distanceMs = 5_000;

@@ -1,7 +1,7 @@
 import type { Word } from "./conversation.ts";
 import type { Maker, Words } from "./words.ts";
 
-/** Ids are given, since the clocks of two servers are not the same. */
+/** Ids are explicit, because the clocks of the two servers differ. */
 export const streamCommands: readonly Maker[] = [
   {
     name: "XADD",
@@ -23,7 +23,7 @@ export function stream(w: Words): Word {
   return w.keyOf("stream");
 }
 
-/** Few, so that they meet. */
+/** Few values, so that commands collide. */
 export function id(w: Words): Word {
   const { chance } = w;
   const share = chance.below(100);
@@ -59,7 +59,7 @@ const noIds: readonly Word[] = [
 
 function newId(w: Words): Word {
   const { chance } = w;
-  // Mostly later ones than before.
+  // Usually higher than the previous ids.
   if (chance.percent(50)) return `${chance.below(30)}-*`;
   return chance.percent(85) ? `${chance.below(30)}-${chance.below(60)}` : id(w);
 }

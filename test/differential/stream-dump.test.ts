@@ -10,7 +10,7 @@ import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-test("streams with groups go from kvorum to Redis and back", redis, async () => {
+test("streams with groups round-trip between kvorum and Redis", redis, async () => {
   await using reference = await startRedis();
   await using live = await LiveServer.start();
   using theirs = await RawClient.connect(reference.port, "127.0.0.1");
@@ -48,7 +48,10 @@ test("streams with groups go from kvorum to Redis and back", redis, async () => 
   }
 });
 
-/** A payload with wrong bytes and a right checksum is refused, or taken as another stream; the server goes on. */
+/**
+ * A corrupt payload with a valid checksum is rejected or read as a different stream. The server keeps
+ * running.
+ */
 async function refuseDamaged(client: RawClient, payload: Buffer): Promise<void> {
   let refused = 0;
   for (let at = 1; at < payload.length - dumpFooterBytes; at += 23) {

@@ -68,7 +68,7 @@ function start(w: Words): Word {
   return share < 70 ? "$" : id(w);
 }
 
-/** Either nothing was left alone for so long, or everything. */
+/** Either no entry has been idle that long, or all have. */
 function idle(w: Words): Word {
   return w.chance.percent(90) ? w.chance.pick([0, 0, 0, 100_000]) : w.odd();
 }

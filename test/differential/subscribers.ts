@@ -5,7 +5,7 @@ import type { Address } from "./link.ts";
 /** One for each member of a cluster. */
 const subscribers = 3;
 
-/** Clients that listen to a channel and to the shard channel of the same name. */
+/** Clients that subscribe to a channel and to the shard channel of the same name. */
 export class Subscribers {
   readonly #clients: readonly RawClient[];
 
@@ -31,7 +31,9 @@ export class Subscribers {
     return new Subscribers(clients);
   }
 
-  /** The new messages of each subscriber. Waits for `least` of them, which may be on their way between members. */
+  /**
+   * The new messages of each subscriber. Waits for `least` of them, which may be in flight between members.
+   */
   heard(least: number): Promise<Reply[][]> {
     return Promise.all(
       this.#clients.map(async (client) => [...(await client.replies(least)), ...(await messagesOf(client))]),

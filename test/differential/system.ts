@@ -3,8 +3,8 @@ import { type Address, type Answer, Link } from "./link.ts";
 import { parseReply, type ReplyTree } from "./reply-tree.ts";
 
 /**
- * One side of the comparison: a server, or several that claim to be one. Connection i of a conversation
- * goes to address i, beginning anew where there are fewer.
+ * One side of the comparison: a server, or several that act as one. Connection i of a conversation goes to
+ * address i, wrapping around if there are fewer addresses.
  */
 export class System {
   readonly name: string;
@@ -20,20 +20,20 @@ export class System {
     return `${this.name} at ${this.#addresses.map(({ host, port }) => `${host}:${port}`).join(", ")}`;
   }
 
-  /** Sends a pipeline and takes so many replies, or all until the connection is closed. */
+  /** Sends a pipeline and reads the given number of replies, or all replies until the connection closes. */
   async send({ connection, steps, cuts }: Pipeline, replies: number | "all"): Promise<Answer> {
     const link = await this.link(connection);
     await link.send(cut(Buffer.concat(steps.map(encodeStep)), cuts));
     return replies === "all" ? link.takeAll() : link.take(replies);
   }
 
-  /** Asks one question. */
+  /** Sends one command and returns its reply. */
   async ask(connection: number, question: Step): Promise<ReplyTree> {
     const [reply] = await this.askAll(connection, [question]);
     return reply!;
   }
 
-  /** Asks several questions at once; throws where not all are answered. */
+  /** Sends several commands at once. Throws unless all of them get a reply. */
   async askAll(connection: number, questions: readonly Step[]): Promise<ReplyTree[]> {
     const turn: Pipeline = { kind: "pipeline", connection, steps: questions, cuts: 0 };
     const { replies, end } = await this.send(turn, questions.length);
@@ -49,7 +49,7 @@ export class System {
     return link;
   }
 
-  /** New connections and no keys. */
+  /** Reconnects and deletes all keys. */
   async startOver(): Promise<void> {
     this.close();
     await this.ask(0, step("FLUSHALL"));

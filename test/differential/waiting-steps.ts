@@ -1,6 +1,6 @@
 import { Chance } from "../support/chance.ts";
 
-/** Commands that a client sends at once, or the end of another client's waiting. */
+/** Commands that a client sends at once, or the unblocking of another client. */
 export type Step =
   | { readonly client: number; readonly commands: readonly string[] }
   | { readonly unblocks: number; readonly how: "TIMEOUT" | "ERROR" };
@@ -14,7 +14,10 @@ export const groups: readonly string[] = ["g", "h"];
 const allKeys = [...lists, ...sets, ...streams, "text"];
 const consumers = ["ann", "bob"];
 
-/** Some clients that wait, push, pop, publish and run scripts at random. The first one never waits, so that all goes on. */
+/**
+ * Clients that block, push, pop, publish and run scripts at random. The first client never blocks, which
+ * guarantees progress.
+ */
 export function generate(seed: number, channel: string): Step[] {
   const chance = new Chance(seed);
   const pick = <T>(from: readonly T[]): T => chance.pick(from);
@@ -63,7 +66,10 @@ export function generate(seed: number, channel: string): Step[] {
     () => `DEL ${pick([...lists, ...sets])}`,
   ];
   const publish = (): string => `${pick(["PUBLISH", "SPUBLISH"])} ${channel} ${++messages}`;
-  /** A script of several commands. Clients that wait are served after the whole script, also after one that fails halfway. */
+  /**
+   * A script of several commands. Blocked clients are served after the whole script, also after one that
+   * fails halfway.
+   */
   const script = (): string => {
     const commands = Array.from({ length: 1 + chance.below(4) }, () =>
       chance.percent(35) ? pick(pushes)() : pick([...others, ...inScripts])(),
@@ -72,7 +78,7 @@ export function generate(seed: number, channel: string): Step[] {
       (command) => `redis.${pick(["call", "pcall"])}('${command.replaceAll(" ", "','")}')`,
     );
     if (chance.percent(30)) {
-      // Only the type of the reply is compared: a script is not told how many listen.
+      // Only the reply type is compared, because a script is not told the number of subscribers.
       const call = `type(redis.call('${publish().replaceAll(" ", "','")}'))`;
       calls.splice(chance.below(calls.length + 1), 0, call);
     }

@@ -7,7 +7,7 @@ import { compareSeeds } from "./waiting.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-describe("clients that wait get the same as from Redis", redis, () => {
+describe("blocked clients get the same replies as from Redis", redis, () => {
   let reference: RedisServer;
   let cluster: Cluster;
   before(async () => {
@@ -15,14 +15,14 @@ describe("clients that wait get the same as from Redis", redis, () => {
   });
   after(() => Promise.all([reference[Symbol.asyncDispose](), cluster[Symbol.asyncDispose]()]));
 
-  test("in conversations that nobody has held before", async (t) => {
+  test("in conversations with a fresh seed", async (t) => {
     await using live = await LiveServer.start();
     const first = freshSeed();
     t.diagnostic(`seeds from ${first} on`);
     await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], first, 20);
   });
 
-  test("through a member that follows", async () => {
+  test("through a follower", async () => {
     const leader = await cluster.leader("n1");
     const follower = ids.find((id) => id !== leader)!;
     await compareSeeds(reference.port, [cluster.addressOf(follower)], 101, 8);

@@ -3,14 +3,14 @@ import { type RedisServer, redis, startRedis } from "../support/redis-server.ts"
 import { LiveServer } from "../support/server/live-server.ts";
 import { compareSeeds } from "./waiting.ts";
 
-describe("clients that wait get the same as from Redis", redis, () => {
+describe("blocked clients get the same replies as from Redis", redis, () => {
   let reference: RedisServer;
   before(async () => {
     reference = await startRedis();
   });
   after(() => reference[Symbol.asyncDispose]());
 
-  // waiting.slow.test.ts holds more of them, with a cluster.
+  // waiting.slow.test.ts runs more of them, with a cluster.
   test("in random conversations", async () => {
     await using live = await LiveServer.start();
     await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], 1, 5);

@@ -5,10 +5,10 @@ import type { Address } from "./link.ts";
 import { Subscribers } from "./subscribers.ts";
 import { clients, generate, groups, lists, type Step, sets, streams } from "./waiting-steps.ts";
 
-/** One server, or several that claim to be one, with the clients of a conversation. */
+/** One server, or several that act as one, with the clients of a conversation. */
 class Side {
   readonly #clients: readonly RawClient[];
-  /** Ask each server how many clients wait. */
+  /** Connections that ask each server how many clients are blocked. */
   readonly #observers: readonly RawClient[];
   readonly #ids: readonly string[];
   /** Replies that each client should have got in the end. */
@@ -38,7 +38,10 @@ class Side {
     return new Side(all, observers, ids);
   }
 
-  /** Takes a step, and shows all replies to which it leads, and who waits then. A client that waits sends nothing. */
+  /**
+   * Runs a step, and returns all resulting replies and the clients that are then blocked. A blocked client
+   * sends nothing.
+   */
   async take(step: Step): Promise<string> {
     let answer = "";
     if ("unblocks" in step) {
@@ -69,12 +72,13 @@ class Side {
     return this.#clients[client]!.buffered < this.#due[client]!;
   }
 
-  /** Resolves when everyone without a reply waits for a key. */
+  /** Resolves when every client without a reply is blocked on a key. */
   async #rest(): Promise<void> {
     for (;;) {
       let blocked = 0;
       for (const observer of this.#observers) {
-        // A server answers this when it has applied all that others have answered.
+        // A server replies to this only after it has applied everything that the other servers have
+        // acknowledged.
         await observer.call("GET", "text");
         const info = String(await observer.call("INFO", "clients"));
         blocked += Number(/blocked_clients:(\d+)/.exec(info)![1]);
@@ -83,7 +87,7 @@ class Side {
     }
   }
 
-  /** All that the keys hold. */
+  /** The contents of all keys. */
   async state(): Promise<string> {
     const client = this.#observers[0]!;
     const shown: unknown[] = [];
@@ -99,7 +103,10 @@ class Side {
   }
 }
 
-/** Holds the conversations of many seeds with a Redis at this port and with kvorum. Fails where a client gets something else. */
+/**
+ * Runs the conversations of many seeds against the Redis at this port and against kvorum. Fails if a client
+ * gets different replies.
+ */
 export async function compareSeeds(
   reference: number,
   subject: readonly Address[],
@@ -112,7 +119,7 @@ export async function compareSeeds(
   }
 }
 
-/** Holds a conversation with both. Returns how they differ; undefined: they do not. */
+/** Runs a conversation against both systems. Returns the difference, or undefined if there is none. */
 async function compare(
   reference: readonly Address[],
   subject: readonly Address[],

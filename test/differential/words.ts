@@ -51,18 +51,18 @@ const patterns: readonly Word[] = [
   ...["[]]", "[c-a]", "[a-", "h?llo", "*long*", "[\\^]"],
 ];
 
-/** Few, so that a deadline often meets itself; some between two seconds. */
+/** Few values, so that deadlines are often equal. Some are not whole seconds. */
 const points: readonly number[] = [
   4_102_444_800_000, 4_102_444_800_000, 4_102_531_200_000, 4_102_444_800_499, 4_102_444_800_500,
 ];
 
-/** Arguments that stand nowhere in particular. */
+/** Arbitrary arguments for any position. */
 const odd: readonly Word[] = ["", "x", "*", "0", "-1", "NX", "GET", "nonsense", Buffer.from([0xff, 0x00])];
 
-/** Makes the words of commands. */
+/** Generates command arguments. */
 export class Words {
   readonly chance: Chance;
-  /** The keys that most of a conversation is about, so that its commands have to do with each other. */
+  /** The keys that most of a conversation uses, so that its commands interact. */
   readonly #hotKeys: readonly Word[];
   #lastSpan = 0;
 
@@ -75,7 +75,7 @@ export class Words {
     return this.chance.pick(this.chance.percent(85) ? this.#hotKeys : keys);
   }
 
-  /** Mostly one of a few keys that commands of one type share, so that these meet values of their type. */
+  /** Usually one of a few keys shared by the commands of one type, so that they find values of that type. */
   keyOf(type: string): Word {
     return this.chance.percent(93) ? `${type}:${this.chance.below(4)}` : this.key();
   }
@@ -84,7 +84,7 @@ export class Words {
     return Array.from({ length: 1 + this.chance.below(most) }, () => this.key());
   }
 
-  /** Many keys: tables grow by them, and shrink. */
+  /** Many keys, so that hash tables grow and shrink. */
   crowd(): Word[] {
     const first = this.chance.below(50);
     return Array.from({ length: 1 + this.chance.below(150) }, (_, i) => `n:${first + i}`);
@@ -114,7 +114,7 @@ export class Words {
     return this.chance.pick(share < 82 ? integers : noIntegers);
   }
 
-  /** A position in a value, never so far that a value would grow beyond sense. */
+  /** An offset in a value, small enough that the value stays reasonably sized. */
   offset(): Word {
     const share = this.chance.below(100);
     if (share < 80) return this.chance.below(90) - 5;
@@ -137,8 +137,8 @@ export class Words {
   }
 
   /**
-   * A span of time, at least twenty seconds away from any other one: which of two deadlines is later does
-   * not depend on when their commands came.
+   * A duration at least twenty seconds away from any other, so that the order of two deadlines does not
+   * depend on when their commands arrived.
    */
   span(unitMs: number): Word {
     const share = this.chance.below(100);
@@ -160,7 +160,7 @@ export class Words {
     return this.chance.pick(noIntegers);
   }
 
-  /** A word of the protocol, in any case. */
+  /** A keyword, in random letter case. */
   word(text: string): string {
     const share = this.chance.below(100);
     if (share < 70) return text;
@@ -190,7 +190,7 @@ export class Words {
     );
   }
 
-  /** Up to `most` of the options, each a list of words; seldom something that is none. */
+  /** Up to `most` of the options, each a list of arguments. Occasionally adds an invalid option. */
   options(most: number, choices: readonly (() => readonly Word[])[]): Word[] {
     const { chance } = this;
     const count = chance.below(most + 1);

@@ -7,10 +7,10 @@ import { dump } from "../support/engine/dump.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
 
 /**
- * A run is recorded, and the machine crashes after each of its disk calls, in every way it can. What a start
- * finds then must be the state after some of the writes, in their order, with all that were acknowledged.
+ * Records a run and simulates every kind of crash after each of its disk calls. The recovered state must be
+ * the result of a prefix of the writes that includes all acknowledged ones.
  */
-/** So short that the log begins new ones under way. */
+/** Segments are small enough that the log rotates during the run. */
 const segmentBytes = 8_192;
 
 const writes: readonly (readonly string[])[] = [
@@ -29,7 +29,7 @@ const writes: readonly (readonly string[])[] = [
   ["SAVE"],
   ["APPEND", "a", "\0\0\0\u0001"],
   ["INCR", "n"],
-  // Long ones: segments are begun, and dropped behind the next snapshot but one.
+  // Long values: new segments are created, and are dropped two snapshots later.
   ["SET", "big", "y".repeat(6_000)],
   ["SET", "big", "z".repeat(6_000)],
   ["SAVE"],
@@ -38,7 +38,7 @@ const writes: readonly (readonly string[])[] = [
   ["INCR", "n"],
 ];
 
-/** What must come about in a run, or its crashes would show too little. */
+/** Events that must occur in a run for its crashes to cover enough. */
 const reached: readonly RegExp[] = [
   /^makeDirectory \/data$/,
   /^rename \/data\/identity.json.new$/,
@@ -54,7 +54,7 @@ const reached: readonly RegExp[] = [
   /^remove \/data\/snapshots\/0.*.snapshot$/,
 ];
 
-/** A moment at which the machine stopped: what is on the disk, and how many writes may and must be there. */
+/** A crash point: the disk contents, and how many writes may and must have survived. */
 interface Moment {
   readonly disk: SimDisk;
   readonly what: string;
@@ -62,7 +62,7 @@ interface Moment {
   readonly begun: number;
 }
 
-/** Carries out the writes, one behind the other, and stops the machine in every way at every disk call. */
+/** Executes the writes in order, and simulates every kind of crash at every disk call. */
 async function record(disk: SimDisk): Promise<{ moments: Moment[]; states: string[] }> {
   const moments: Moment[] = [];
   const states: string[] = [await stateOf(disk.fork())];
@@ -97,15 +97,15 @@ async function record(disk: SimDisk): Promise<{ moments: Moment[]; states: strin
   return { moments, states };
 }
 
-/** Everything: keys, values, deadlines, revisions, time. */
+/** The full state: keys, values, deadlines, revisions and time. */
 function stateIn({ engine }: DurableRun): string {
   return dump(engine).join("\n");
 }
 
-/** States that starts have found, by the contents of their disks. Most crashes leave what another one has left too. */
+/** Caches recovered states by disk contents. Most crashes leave the same contents as another crash. */
 const found = new Map<string, string>();
 
-/** What a start finds on a disk, which may have been started from already in another moment with the same contents. */
+/** The state recovered from a disk. It may be cached from another crash point with the same contents. */
 async function foundOn(disk: SimDisk): Promise<string> {
   const hash = createHash("sha256");
   for (const [path, bytes] of disk.snapshotFiles()) hash.update(`${path} ${bytes.length} `).update(bytes);
@@ -115,7 +115,7 @@ async function foundOn(disk: SimDisk): Promise<string> {
   return state;
 }
 
-/** Starts from a disk, which changes it. */
+/** Starts from a disk, which modifies the disk. */
 async function stateOf(disk: SimDisk): Promise<string> {
   const run = await DurableRun.start(disk, { segmentBytes });
   const state = stateIn(run);
@@ -128,16 +128,16 @@ function checkState({ what, acknowledged, begun }: Moment, states: readonly stri
   assert.ok(possible.includes(state), `${what}: found ${state.slice(0, 200)}`);
 }
 
-test("wherever the machine stops, a start finds all that was acknowledged", async () => {
+test("after a crash at any point, recovery finds every acknowledged write", async () => {
   const { moments, states } = await record(new SimDisk({ seed: 1 }));
   assert.ok(moments.length > 500, `${moments.length} crashes were tried`);
   for (const moment of moments) checkState(moment, states, await foundOn(moment.disk));
 });
 
-test("and so it does where it stops again, anywhere within that start", async () => {
+test("a second crash at any point during recovery loses no acknowledged write", async () => {
   const { moments, states } = await record(new SimDisk({ seed: 2 }));
   let tried = 0;
-  // Every 13th: all kinds and all calls take their turn.
+  // Every 13th crash point, which cycles through all kinds and all calls.
   for (let i = 0; i < moments.length; i += 13) {
     const moment = moments[i]!;
     const again: Moment[] = [];
@@ -154,7 +154,7 @@ test("and so it does where it stops again, anywhere within that start", async ()
   assert.ok(tried > 300, `${tried} crashes within a start were tried`);
 });
 
-test("what one start has shown, the next one shows, whatever was lost in between", async () => {
+test("state that one start has exposed survives the next start, whatever was lost in between", async () => {
   const { moments } = await record(new SimDisk({ seed: 3 }));
   for (let i = 0; i < moments.length; i += 7) {
     const { disk, what } = moments[i]!;

@@ -34,15 +34,19 @@ test("containers exclude each other, and a killed one leaves nothing behind", co
   assert.deepEqual(readdirSync(root), []);
 });
 
-test("of many containers that start at once one has the directory, again and again", containers, async () => {
-  const root = emptyDirectory();
-  for (let round = 0; round < 4; round++) {
-    const holders = Array.from({ length: 6 }, (_, i) => new Holder(root, i % 3 === 0 ? [] : container));
-    const words = await Promise.all(holders.map((holder) => holder.says()));
-    assert.equal(words.filter((word) => word === "locked").length, 1, words.join("\n"));
-    await Promise.all(holders.map((holder) => holder.kill()));
-  }
-});
+test(
+  "exactly one of many containers that start at once gets the directory, every time",
+  containers,
+  async () => {
+    const root = emptyDirectory();
+    for (let round = 0; round < 4; round++) {
+      const holders = Array.from({ length: 6 }, (_, i) => new Holder(root, i % 3 === 0 ? [] : container));
+      const words = await Promise.all(holders.map((holder) => holder.says()));
+      assert.equal(words.filter((word) => word === "locked").length, 1, words.join("\n"));
+      await Promise.all(holders.map((holder) => holder.kill()));
+    }
+  },
+);
 
 /** A container whose image has no program `flock`. */
 const withoutFlock = [
@@ -69,19 +73,23 @@ test(
   },
 );
 
-test("of many containers without flock that start at once one has the directory", containers, async () => {
-  const root = emptyDirectory();
-  for (let round = 0; round < 4; round++) {
-    const holders = Array.from({ length: 5 }, () => new Holder(root, withoutFlock));
-    const words = await Promise.all(holders.map((holder) => holder.says()));
-    assert.equal(words.filter((word) => word === "locked").length, 1, words.join("\n"));
-    await Promise.all(holders.map((holder) => holder.kill()));
-  }
-});
+test(
+  "exactly one of many containers without flock that start at once gets the directory",
+  containers,
+  async () => {
+    const root = emptyDirectory();
+    for (let round = 0; round < 4; round++) {
+      const holders = Array.from({ length: 5 }, () => new Holder(root, withoutFlock));
+      const words = await Promise.all(holders.map((holder) => holder.says()));
+      assert.equal(words.filter((word) => word === "locked").length, 1, words.join("\n"));
+      await Promise.all(holders.map((holder) => holder.kill()));
+    }
+  },
+);
 
-test("where neither flock nor a socket can be had, a node runs and says so", containers, async () => {
+test("if neither flock nor a socket is available, a node runs and warns", containers, async () => {
   const root = emptyDirectory();
-  // A file system that takes no file.
+  // A file system on which no file can be created.
   const full = 'mount -t tmpfs -o nr_inodes=1 tmpfs "$2" && exec "$0" "$@"';
   const holder = new Holder(root, [...withoutFlock, "sh", "-c", full]);
   assert.match(await holder.says(), /^locked, but .*flock.*; no socket can be used in the directory/);
@@ -113,7 +121,7 @@ if (process.platform === "linux") {
       text.replace(/started (\d+)/, (_, ticks) => `started ${Number(ticks) + 1}`),
       text.replace(/boot \S+/, "boot 0"),
       text.replace("pid", "pod"),
-      // Who had the lock of the directory has it no more, whatever runs under that id now.
+      // The former holder has released the lock, whatever process now has its id.
       ownText,
       "",
     ]) {
@@ -122,7 +130,7 @@ if (process.platform === "linux") {
     }
   });
 
-  test("a process that has ended and was not waited for holds nothing", async () => {
+  test("a zombie process holds no lock", async () => {
     const root = emptyDirectory();
     const parent = spawn("sh", ["-c", "sleep 1000 & echo $!; exec sleep 1000"], {
       stdio: ["pipe", "pipe", "inherit"],
@@ -171,7 +179,7 @@ test("two processes exclude each other, until one is released or killed", async 
   await (await systemDisk.lock(root)).release();
 });
 
-test("of many processes that want a lock at once, one has it", async () => {
+test("exactly one of many processes that race for a lock gets it", async () => {
   const root = emptyDirectory();
   const holders = Array.from({ length: 6 }, () => new Holder(root));
   const words = await Promise.all(holders.map((holder) => holder.says()));

@@ -23,7 +23,7 @@ diskSuite("simulated", async () => {
   return { disk, root: "/data/root" };
 });
 
-test("files and directories are their owner's alone", async () => {
+test("files and directories are accessible only to their owner", async () => {
   const root = emptyDirectory();
   await systemDisk.makeDirectory(`${root}/a`);
   await systemDisk.open(`${root}/a/file`, { mode: "create" });
@@ -31,7 +31,7 @@ test("files and directories are their owner's alone", async () => {
   assert.equal(statSync(`${root}/a/file`).mode & 0o777, 0o600);
 });
 
-test("a write that the system takes only in part goes on, and fails with the reason it then gives", () => {
+test("a partial write is continued, and fails with the error that the system then returns", () => {
   const path = join(emptyDirectory(), "file");
   const program = join(import.meta.dirname, "../support/disk/limited-writer.js");
   // Eight blocks of 512 bytes.
@@ -42,7 +42,7 @@ test("a write that the system takes only in part goes on, and fails with the rea
 });
 
 if (process.platform === "linux") {
-  test("a synchronous file is one for the operating system too", async () => {
+  test("a synchronous file is opened as synchronous at the OS level", async () => {
     const root = emptyDirectory();
     const dsync = 0o10000;
     for (const mode of ["create", "write"] as const) {
@@ -60,7 +60,7 @@ if (process.platform === "linux") {
   });
 }
 
-/** How this process has opened a file, once for each time it has. */
+/** The open flags of each descriptor that this process has for a file. */
 function flagsOf(path: string): number[] {
   return readdirSync("/proc/self/fd").flatMap((fd) => {
     try {

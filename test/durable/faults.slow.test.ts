@@ -8,22 +8,22 @@ import { DiskError } from "../../src/platform/disk/disk.ts";
 import { DurableRun, type TestClient } from "../support/replica/durable-run.ts";
 
 /**
- * One disk call fails, each in its turn, and the disk works again behind it. Whatever the node makes of that, what it
- * acknowledged is there after the machine stopped, and what it refused is not.
+ * Each disk call in turn fails once, and the disk then works again. However the node reacts, acknowledged
+ * writes survive a crash, and refused writes are absent.
  */
 const segmentBytes = 8_192;
 const codes: readonly string[] = ["EIO", "ENOSPC"];
 const passing: readonly string[] = ["EMFILE", "ENFILE", "ENOMEM", "EINTR", "EAGAIN"];
 const crashes: readonly CrashKind[] = ["process", "all-lost", "all-kept"];
 
-/** A node that waits for room keeps no process alive by that. */
+/** A node that is waiting for disk space does not keep the process alive. */
 const alive = setInterval(() => {}, 1_000);
 after(() => clearInterval(alive));
 
 const count = 8;
 const saves: readonly number[] = [3, 6];
 
-/** What a client was told of its increments. */
+/** The replies that a client got for its increments. */
 class Told {
   acknowledged = 0;
   unknown = 0;
@@ -50,7 +50,7 @@ async function live(disk: SimDisk): Promise<Told> {
   return told;
 }
 
-/** A disk that fails is no corruption: whoever hears that would throw good data away. */
+/** A disk failure must not be reported as corruption, or the operator would discard good data. */
 function refusedByDisk(error: unknown): undefined {
   if (error instanceof DiskError) return undefined;
   assert.ok(error instanceof KvorumError, String(error));
@@ -66,7 +66,7 @@ async function valueAfter(disk: SimDisk): Promise<number> {
 }
 
 for (const code of codes) {
-  test(`a disk that fails once with ${code}, at any call, takes nothing back that was acknowledged`, async () => {
+  test(`a single ${code} failure at any disk call loses no acknowledged write`, async () => {
     let acknowledged = 0;
     let unknown = 0;
     for (let nth = 1; ; nth++) {
@@ -88,7 +88,7 @@ for (const code of codes) {
     assert.ok(acknowledged > 100 && unknown > 5, `${acknowledged} acknowledged, ${unknown} unknown`);
   });
 
-  test(`a start during which the disk fails once with ${code} serves everything or is refused, and the next serves`, async () => {
+  test(`a start with a single ${code} failure serves all data or fails, and the next start succeeds`, async () => {
     const before = new SimDisk();
     const { acknowledged } = await live(before);
     assert.equal(acknowledged, count);
@@ -99,7 +99,7 @@ for (const code of codes) {
       const run = await DurableRun.start(disk, { segmentBytes }).catch(refusedByDisk);
       if (disk.calls < nth) break;
       const reply = await run?.client().call("GET", "n");
-      // Who could not write its term cannot know that nobody else leads.
+      // A node that could not persist its term cannot know that there is no other leader.
       if (reply === undefined || reply.startsWith("-CLUSTERDOWN the disk of this node failed")) refused++;
       else assert.match(reply, new RegExp(`\r\n${count}\r\n$`), `call ${nth}`);
       for (const kind of crashes)
@@ -113,13 +113,13 @@ for (const code of codes) {
 const awake = stayAwake();
 after(() => awake.cancel());
 
-test("what passes by itself is noticed by nobody, whatever call of the disk it strikes", async () => {
+test("a transient error at any disk call is invisible to clients", async () => {
   for (let nth = 1; ; nth++) {
     const disk = new SimDisk({ seed: nth });
     const code = passing[nth % passing.length]!;
     const struck: string[] = [];
     disk.onCall = (number, call, path) => {
-      // A failed sync is final, whatever the reason, and without the lock there is no node.
+      // A failed sync is fatal whatever the reason, and a node cannot start without the lock.
       if (number === nth && call !== "sync" && call !== "lock")
         disk.inject({ times: 3, code, call, path, isDone: code === "EINTR" });
       if (number === nth) struck.push(`${call} ${path}`);

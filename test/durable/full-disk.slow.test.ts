@@ -9,7 +9,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** A file system in memory of a few MB, where there is the right to make one (root on Linux). */
+/** An in-memory file system of a few MB. Requires permission to mount (root on Linux). */
 class SmallFileSystem {
   readonly path: string;
   readonly #folder = new TemporaryFolder();
@@ -25,7 +25,7 @@ class SmallFileSystem {
     }
   }
 
-  /** Undefined where nobody may mount. */
+  /** Undefined if mounting is not permitted. */
   static make(megabytes: number): SmallFileSystem | undefined {
     try {
       return new SmallFileSystem(megabytes);
@@ -59,7 +59,7 @@ const mounted = requireRight(
 );
 
 test(
-  "a node whose real disk runs full refuses growth, loses nothing, and goes on when there is room",
+  "a node whose real disk fills up refuses growth, loses nothing, and resumes when space is freed",
   mounted,
   async () => {
     const data = join(small!.path, "n1");
@@ -93,7 +93,7 @@ test(
   },
 );
 
-test("deleting keys makes room on a full disk", mounted, async () => {
+test("deleting keys frees space on a full disk", mounted, async () => {
   small!.resize(48);
   await using node = await SpawnedNode.startIn(join(small!.path, "n2"));
   using client = await RawClient.connect(node.port);

@@ -13,18 +13,18 @@ import { dump } from "../support/engine/dump.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
 /**
- * Whole data directories as nodes left them, and the state that they held: what the commands of a log mean, and how records
- * stand in a snapshot. Every later version must come to the same state. A folder has the number of the engine version by which
- * its node went; a new one is made by
+ * Complete data directories as nodes left them, with the state that they held. They pin the meaning of logged
+ * commands and the layout of records in a snapshot. Every later version must reach the same state. A folder
+ * is named after the engine version of its node. To create one, run
  *
  *     KVORUM_WRITE_GOLDEN=node-6 npm test -- durable/golden
  *
- * Write the newest one anew as long as no release has its engine version; never touch the others.
+ * Regenerate the newest one only while no release has its engine version. Never change the others.
  */
 const root = join(import.meta.dirname, "../../../test/durable/golden");
 const stateFile = "state.json";
 
-/** A whole number in Protocol Buffers. */
+/** An integer in Protocol Buffers encoding. */
 function varint(value: number): number[] {
   return value < 128 ? [value] : [(value % 128) + 128, ...varint(Math.floor(value / 128))];
 }
@@ -33,7 +33,7 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `element ${i}`);
 }
 
-/** Records of every kind: [database, words]. */
+/** Records of every kind: [database, arguments]. */
 const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [0, ["SET", "plain", "v"]],
   [0, ["SET", Buffer.from([0, 255, 10, 13]), Buffer.from([0, 1, 2, 254, 255])]],
@@ -60,7 +60,7 @@ const inSnapshot: readonly (readonly [number, readonly (string | Buffer)[]])[] =
   [0, ["SET", "leased twice", "before"]],
   [0, ["SET", "leased twice", "behind"]],
 ];
-/** Commands of a client at another member, which has no answer yet. */
+/** Commands from a client of another member that has not got its reply yet. */
 const waiting: readonly (readonly string[])[] = [
   ["KVORUM", "WAIT", "n9", "0", "BLPOP", "awaited", "awaited, too", "0"],
   ["KVORUM", "WAIT", "n9", "4000000000000", "BZPOPMIN", "awaited", "1"],
@@ -99,14 +99,17 @@ const inLog: readonly (readonly [number, readonly (string | Buffer)[]])[] = [
   [7, ["INCRBYFLOAT", "float", "0.1"]],
   [7, ["SET", "due", "v", "PX", "1"]],
 ];
-/** Takes more work than a transaction may: since engine version 3 it changes nothing. */
+/** Exceeds the work limit of a transaction. Since engine version 3 it changes nothing. */
 const tooMuchWork: readonly string[] = [
   ...["EXEC", "0"],
   ...["15", "*3\r\n$3\r\nSET\r\n$6\r\nundone\r\n$1\r\nv\r\n"],
   ...Array.from({ length: 3 }, () => ["15", "*3\r\n$3\r\nLCS\r\n$5\r\nlarge\r\n$5\r\nlarge\r\n"]).flat(),
 ];
 
-/** Large collections lie in trees of many records, so their elements are compared instead of their bytes. */
+/**
+ * Large collections are stored in trees of many records, so their elements are compared instead of their
+ * bytes.
+ */
 const large: readonly (readonly string[])[] = [
   ["HGETALL", "large hash"],
   ["SMEMBERS", "large set"],
@@ -205,7 +208,7 @@ for (const folder of folders) {
   });
 }
 
-test("records stand in a snapshot as they did", async () => {
+test("the layout of records in a snapshot is unchanged", async () => {
   const { files } = readGolden(folders.at(-1)!);
   const path = [...files.keys()].find((each) => each.endsWith(".snapshot"))!;
   const chunks: Buffer[] = [];

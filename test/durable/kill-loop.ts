@@ -16,15 +16,15 @@ export interface KillRounds {
 const clients = 3;
 /** Commands that one client sends in one piece. */
 const pipeline = 40;
-/** A node is killed at a moment up to so long after its load began. */
+/** The maximum delay between the start of the load and the kill. */
 const lifeMsMax = 60;
-/** Before one in so many rounds a node is killed that is still starting, up to so long after its process began. */
+/** Once in this many rounds, a node is killed during startup, at most this long after its process began. */
 const killedStarts = 6;
 const startMsMax = 300;
 
 /**
- * Kills a node under pipelined load, again and again, at moments by chance, and looks after each kill whether
- * everything is there that was acknowledged: in the round before, and at the end in all of them.
+ * Repeatedly kills a node under pipelined load at random moments. After each kill it checks the writes
+ * acknowledged in that round, and at the end those of all rounds.
  */
 export async function killAgainAndAgain(seed: number, loop: readonly KillRounds[]): Promise<number> {
   using folder = new TemporaryFolder();
@@ -48,7 +48,10 @@ export async function killAgainAndAgain(seed: number, loop: readonly KillRounds[
   return acknowledged.reduce((sum, { sets }) => sum + sets, 0);
 }
 
-/** Kills a node that is on its way: while it recovers, cuts a torn tail, raises its term, or just behind that. */
+/**
+ * Kills a node during startup: while it recovers, truncates a torn tail or raises its term, or just after
+ * that.
+ */
 async function killStarting(data: string, afterMs: number, options: readonly string[]): Promise<void> {
   const starting = startKvorum(["start", "--listen", "127.0.0.1:0", "--data", data, ...options]);
   await new Promise((resolve) => setTimeout(resolve, afterMs));
@@ -57,7 +60,7 @@ async function killStarting(data: string, afterMs: number, options: readonly str
   assert.doesNotMatch(stderr, /kvorum: /, "no start is refused");
 }
 
-/** What one client was told. */
+/** The replies that one client got. */
 interface Acknowledged {
   readonly name: string;
   readonly sets: number;
@@ -78,7 +81,7 @@ class Load {
     this.#name = name;
     this.#client = client;
     this.#work = this.#go();
-    // Told when it has ended.
+    // Notified when the node has exited.
     this.#work.catch(() => {});
   }
 
@@ -86,7 +89,7 @@ class Load {
     return new Load(name, await RawClient.connect(port));
   }
 
-  /** What was acknowledged until the node was gone. */
+  /** The writes acknowledged before the node died. */
   async ended(): Promise<Acknowledged> {
     await assert.rejects(this.#work, /waited in vain/);
     this.#count(this.#client.take());

@@ -11,7 +11,7 @@ test("a node that is killed 110 times under load keeps all that it acknowledged"
     { rounds: 50, options: [] },
     // The node takes snapshots and drops its log all the time.
     { rounds: 45, options: ["--snapshot-log-size", "100kb"] },
-    // What the process wrote is in the hands of the system, so the end of the process loses nothing.
+    // The OS already has everything that the process wrote, so killing the process loses nothing.
     { rounds: 15, options: ["--fsync", "interval"] },
   ]);
   assert.ok(sets > 2_000, `${sets} acknowledged writes`);

@@ -11,12 +11,12 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
-/** What is seen of a start that takes its time. */
+/** The observable behaviour of a slow start. */
 const folder = new TemporaryFolder();
 after(() => folder[Symbol.dispose]());
 
 const data = join(folder.path, "n1");
-/** Some seconds of work for a start. */
+/** Takes a few seconds to load. */
 const entries = 60;
 /** 400 MB. */
 const largeEntries = 400;
@@ -40,7 +40,7 @@ async function connected(port: number): Promise<RawClient> {
   }
 }
 
-test("while a node loads it answers LOADING, tells how far it is, and then serves everything", async () => {
+test("a loading node replies LOADING, reports its progress, and then serves everything", async () => {
   await written;
   const port = await freePort();
   const running = starting(port);
@@ -67,7 +67,7 @@ test("while a node loads it answers LOADING, tells how far it is, and then serve
   await running.ended;
 });
 
-test("a node that loads hears the signal to stop", async () => {
+test("a loading node handles the stop signal", async () => {
   await written;
   const port = await freePort();
   const running = starting(port);
@@ -80,7 +80,7 @@ test("a node that loads hears the signal to stop", async () => {
   assert.match(stderr, /stopped/);
 });
 
-test("a start takes no more memory for a log that is far larger than the data", async () => {
+test("startup memory does not grow with a log that is far larger than the data", async () => {
   const large = join(folder.path, "large");
   const entry = batchOf([["SET", "key", Buffer.alloc(1_000_000, "v")]]);
   await writeLog(large, new Array<Buffer>(largeEntries).fill(entry));
@@ -89,7 +89,7 @@ test("a start takes no more memory for a log that is far larger than the data", 
   assert.ok(peakBytes < (largeEntries * entry.length) / 2, `${peakBytes} bytes at most`);
 });
 
-/** Time that flies: seconds between any two looks. */
+/** A fast clock: seconds pass between any two readings. */
 class FastClock extends MortalClock {
   #ms = 0;
 
@@ -99,7 +99,7 @@ class FastClock extends MortalClock {
   }
 }
 
-/** What a logger was told. */
+/** The messages that a logger received. */
 class Lines implements Logger {
   readonly lines: string[] = [];
 
@@ -108,7 +108,7 @@ class Lines implements Logger {
   readonly error = (line: string): void => void this.lines.push(line);
 }
 
-/** What the machine leaves of a node that took a snapshot and wrote on, when it stops. */
+/** The disk after a crash of a node that took a snapshot and kept writing. */
 async function usedDisk(fsync: "always" | "interval"): Promise<SimDisk> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { fsync });
@@ -120,7 +120,7 @@ async function usedDisk(fsync: "always" | "interval"): Promise<SimDisk> {
   return left;
 }
 
-test("a long start tells every few seconds how far it is", async () => {
+test("a long start reports its progress every few seconds", async () => {
   const logger = new Lines();
   const run = await DurableRun.start(await usedDisk("always"), { logger, clock: new FastClock() });
   await run.close();
@@ -132,7 +132,7 @@ test("a long start tells every few seconds how far it is", async () => {
   assert.match(logger.lines.at(-1)!, /^recovered up to entry \d+ \(snapshot \d+\) in [\d.]+ s$/);
 });
 
-test("a start says what fsync interval may have lost, and with always nothing of the kind", async () => {
+test("a start warns about possible loss with fsync interval, but not with always", async () => {
   for (const [fsync, isSaid] of [
     ["interval", true],
     ["always", false],

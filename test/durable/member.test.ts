@@ -10,7 +10,7 @@ import type { Timer } from "../../src/platform/clock.ts";
 import { silentLogger } from "../../src/platform/logger.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 
-/** A clock whose monotonic time can be moved, and whose repeated tasks can be done at once. */
+/** A clock whose monotonic time can be advanced, and whose periodic tasks can be run immediately. */
 class JumpClock extends MortalClock {
   aheadMs = 0;
   readonly #tasks: (() => void)[] = [];
@@ -29,15 +29,15 @@ class JumpClock extends MortalClock {
   }
 }
 
-/** One durable voter, without a server above it: what it answers, when, and what it keeps. */
+/** One durable voter without a server: what it replies, when, and what it persists. */
 
-test("a write is answered when the disk has it, and not before", async () => {
+test("a write is acknowledged only once it is on disk", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
   let answered = "";
   disk.onCall = (_number, call, path) => {
-    // The write of the entry is on its way now: a crash at this point may lose it.
+    // The entry is now being written, so a crash at this point may lose it.
     if (call === "write" && path.endsWith(".log")) assert.equal(answered, "");
   };
   answered = await client.call("SET", "a", "1");
@@ -48,7 +48,7 @@ test("a write is answered when the disk has it, and not before", async () => {
   await after.close();
 });
 
-test("nobody sees a write before it is durable", async () => {
+test("no client sees a write before it is durable", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const [writer, reader] = [run.client(), run.client()];
@@ -60,7 +60,7 @@ test("nobody sees a write before it is durable", async () => {
   await run.close();
 });
 
-test("what came while the disk was at work goes with the next entry, all of it", async () => {
+test("all writes that arrive while the disk is busy are batched into the next entry", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const clients = Array.from({ length: 50 }, () => run.client());
@@ -71,7 +71,7 @@ test("what came while the disk was at work goes with the next entry, all of it",
   await run.close();
 });
 
-test("a key with a deadline goes at its deadline, for good, and a restart does not bring it back", async () => {
+test("a key expires at its deadline, and a restart does not bring it back", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
@@ -85,7 +85,7 @@ test("a key with a deadline goes at its deadline, for good, and a restart does n
   await after.close();
 });
 
-test("a wall clock that jumps back or forth neither brings a key back nor ends it early", async () => {
+test("a wall clock jump in either direction neither revives a key nor expires it early", async () => {
   const disk = new SimDisk();
   const clock = new MortalClock();
   const run = await DurableRun.start(disk, { clock });
@@ -100,7 +100,7 @@ test("a wall clock that jumps back or forth neither brings a key back nor ends i
   await run.close();
 });
 
-test("a failed write answers UNKNOWN_OUTCOME to whom it concerns, MISCONF from then on, and reads go on", async () => {
+test("a failed write returns UNKNOWN_OUTCOME to its callers and MISCONF afterwards, and reads continue", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const [one, two] = [run.client(), run.client()];
@@ -114,7 +114,7 @@ test("a failed write answers UNKNOWN_OUTCOME to whom it concerns, MISCONF from t
   await run.close();
 });
 
-test("after a failed write nothing is written any more, also where the disk works again", async () => {
+test("nothing is written after a failed write, even if the disk recovers", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
@@ -135,7 +135,7 @@ test("each start raises term and boot number", async () => {
   for (let start = 1; start <= 3; start++) {
     const run = await DurableRun.start(disk);
     await run.client().call("INCR", "starts");
-    // At least: an election that the machine keeps waiting is repeated.
+    // This is a lower bound: an election is repeated if the machine delays it.
     assert.ok(run.durable.member.appliedTerm > term);
     term = run.durable.member.appliedTerm;
     await run.close();
@@ -145,7 +145,7 @@ test("each start raises term and boot number", async () => {
   await run.close();
 });
 
-test("a disk on which the next segment has no room refuses growth, lets data shrink, and clears without a restart", async () => {
+test("a disk without space for the next segment refuses growth, lets data shrink, and recovers without a restart", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
@@ -169,7 +169,7 @@ test("a disk on which the next segment has no room refuses growth, lets data shr
   await run.close();
 });
 
-test("a snapshot and the log behind it give the state back, and the log in front of it is dropped", async () => {
+test("a snapshot and the log after it restore the state, and the log before it is dropped", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 16_384 });
   const client = run.client();
@@ -188,7 +188,7 @@ test("a snapshot and the log behind it give the state back, and the log in front
   await after.close();
 });
 
-test("a newest snapshot that the disk has damaged is no loss: the one before it is loaded, and more of the log", async () => {
+test("if the newest snapshot is damaged, the previous one and more of the log are loaded", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 16_384 });
   const client = run.client();
@@ -210,7 +210,7 @@ test("a newest snapshot that the disk has damaged is no loss: the one before it 
   await after.close();
 });
 
-test("writes go on while a snapshot is taken, and are not in it", async () => {
+test("writes continue during a snapshot, and are not in it", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
@@ -253,7 +253,7 @@ test("a snapshot of another cluster is refused", async () => {
   await assert.rejects(DurableRun.start(SimDisk.fromFiles(files)), /belongs to cluster .* restore a backup/);
 });
 
-test("a node that stops without a snapshot lets go of its directory when the one under way is done", async () => {
+test("a node that stops without a snapshot releases its directory when the running snapshot is done", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   await run.client().call("SET", "a", "1");
@@ -269,7 +269,7 @@ test("a node that stops without a snapshot lets go of its directory when the one
   await after.close();
 });
 
-test("entries to which only a later version gives a meaning are refused, and not passed over", async () => {
+test("entries that only a later version understands are rejected, not skipped", async () => {
   for (const kind of [entryKinds.system]) {
     const disk = new SimDisk();
     const run = await DurableRun.start(disk);
@@ -297,7 +297,7 @@ test("entries to which only a later version gives a meaning are refused, and not
   }
 });
 
-test("a snapshot that the disk cannot read is no loss: what is before it is loaded, and more of the log", async () => {
+test("if a snapshot is unreadable, the previous state and more of the log are loaded", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 16_384 });
   for (let i = 1; i <= 2; i++) {
@@ -317,7 +317,7 @@ test("a snapshot that the disk cannot read is no loss: what is before it is load
   await run.close();
 });
 
-test("where the log does not reach back, a damaged snapshot is why a node does not start, and stays", async () => {
+test("if the log does not reach back far enough, a damaged snapshot prevents the start and is kept", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk, { segmentBytes: 16_384 });
   for (let i = 1; i <= 3; i++) {
@@ -334,7 +334,7 @@ test("where the log does not reach back, a damaged snapshot is why a node does n
   );
 });
 
-test("a log that the disk cannot read is no corruption: the start is refused with what failed, and changes nothing", async () => {
+test("an unreadable log is not corruption: the start fails with the I/O error and changes nothing", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   await run.client().call("SET", "a", "1");
@@ -350,7 +350,7 @@ test("a log that the disk cannot read is no corruption: the start is refused wit
   await after.close();
 });
 
-test("a snapshot that failed is not tried again and again, and is once some time has passed", async () => {
+test("a failed snapshot is retried only after a delay", async () => {
   const disk = new SimDisk();
   const clock = new JumpClock();
   const run = await DurableRun.start(disk, { clock, snapshotLogBytes: 1 });

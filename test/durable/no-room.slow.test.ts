@@ -5,7 +5,7 @@ import { SimDisk } from "../../sim/disk/disk.ts";
 import { limits } from "../../src/base/limits.ts";
 import { DurableRun } from "../support/replica/durable-run.ts";
 
-/** What a volume refuses when it is full. */
+/** The calls that fail on a full volume. */
 const volumes = {
   "that writes in place": {},
   "that copies on write": { copiesOnWrite: true },
@@ -14,12 +14,12 @@ const volumes = {
 
 const keys = 40;
 
-/** Another program takes all that is free at this moment. */
+/** Another program takes all the space that is currently free. */
 function fillUp(disk: SimDisk): void {
   disk.capacityBytes = disk.usedBytes;
 }
 
-/** A node with some keys, all of whose room is in place. */
+/** A node with some keys, whose disk space is fully preallocated. */
 async function filled(): Promise<readonly [SimDisk, DurableRun]> {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
@@ -66,7 +66,7 @@ for (const [kind, refusals] of Object.entries(volumes)) {
     }
   });
 
-  test(`growth is refused with one error when a volume ${kind} runs full, and goes on when there is room`, async () => {
+  test(`growth is refused with one error when a volume ${kind} fills up, and resumes when space is freed`, async () => {
     const [disk, run] = await filled();
     Object.assign(disk, refusals);
     disk.capacityBytes = disk.usedBytes + 1_000_000;

@@ -10,16 +10,22 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
-/** A durable node that takes all the pages there are, and one that grows and shrinks: neither loses count. */
+/**
+ * A durable node that uses all available pages, and one that grows and shrinks. Both must keep their page
+ * accounting correct.
+ */
 const mib = 1024 * 1024;
-/** Of no keys: 64 empty pages for who needs some next, and tables that shrink with the next writes. */
+/** The memory use without keys: 64 spare empty pages, and tables that shrink with the next writes. */
 const leftBytesMax = 80 * mib;
 
-/** So few pages that a test can fill them, and again with what several clients have under way. */
+/**
+ * Few enough pages that a test can fill them, and fill them again with the in-flight writes of several
+ * clients.
+ */
 const pages = 32;
 const clients = 6;
 
-/** Any write, most of them such that change a value's size. */
+/** A random write. Most of them change the size of a value. */
 function write(chance: Chance): (string | Buffer)[] {
   const key = `k${chance.below(80)}`;
   const value = Buffer.alloc(chance.pick([5, 3_000, 60_000, 200_000, 263_000, 263_000]), "v");
@@ -63,7 +69,7 @@ test("pages run out under several clients of a durable member: growth is refused
 });
 
 for (const kind of ["durable", "in memory"] as const) {
-  test(`a node that grew by values of all sizes gives memory back when nobody writes any more: ${kind}`, async () => {
+  test(`a node that grew with values of all sizes releases memory when writes stop: ${kind}`, async () => {
     using folder = new TemporaryFolder();
     await using node =
       kind === "durable"

@@ -9,17 +9,17 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { batchOf, batchOfMany, manyCommands, writeLog } from "./write-log.ts";
 
 /**
- * Neither a snapshot nor a start keeps the others waiting, whatever the data is like. On the real disk. What is promised
- * are 20 ms, which the benchmark `pause` judges; ten times as much shows, on any machine, that the work is cut into pieces.
+ * Neither a snapshot nor a start blocks the event loop, whatever the data. Uses the real disk. The target is
+ * 20 ms, which the `pause` benchmark checks. Ten times that shows on any machine that the work is sliced.
  */
 const turnMsMax = 200;
-/** The best one counts: whatever else the machine does comes and goes. */
+/** The best attempt counts, because other load on the machine varies. */
 const tries = 8;
 
 const folder = new TemporaryFolder();
 after(() => folder[Symbol.dispose]());
 
-/** `work` is done again and again until no turn was too long, a few times at most. */
+/** Repeats `work`, a few times at most, until no event loop iteration was too long. */
 async function bounded(work: () => Promise<unknown>): Promise<void> {
   const longest: string[] = [];
   for (let i = 0; i < tries; i++) {
@@ -50,7 +50,7 @@ async function fill(run: DurableRun): Promise<void> {
     assert.equal(await client.call("SET", `large ${i}`, large), "+OK\r\n");
 }
 
-test("a snapshot in a hurry is taken in pieces, and so does a start load it", async () => {
+test("an urgent snapshot is written in slices, and a start loads it in slices", async () => {
   const directory = join(folder.path, "saved");
   const run = await start(directory);
   await fill(run);
@@ -64,9 +64,9 @@ test("a snapshot in a hurry is taken in pieces, and so does a start load it", as
   });
 });
 
-test("a start replays the largest entries in pieces", async () => {
+test("a start replays the largest entries in slices", async () => {
   const directory = join(folder.path, "logged");
-  // What a command itself takes is bounded elsewhere: this one finds that there is nothing to do.
+  // The cost of a command itself is limited elsewhere. This command has nothing to do.
   const large = batchOf([["SETNX", "a:0", Buffer.alloc(limits.elementBytesMax, "large")]]);
   const entries = ["a", "b", "c", "d"].map(batchOfMany);
   await writeLog(directory, [...entries, large]);

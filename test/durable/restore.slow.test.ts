@@ -70,13 +70,13 @@ function restore(disk: SimDisk, clock: Clock = new MortalClock()): Promise<Snaps
   });
 }
 
-/** What a node holds that starts with this disk, without revision and time of the whole. */
+/** The state of a node that starts from this disk, without the global revision and time. */
 async function stateOf(disk: SimDisk): Promise<{ state: readonly string[]; run: DurableRun }> {
   const run = await DurableRun.start(disk);
   return { state: dump(run.engine), run };
 }
 
-test("what was backed up is what a restored node serves, to the last byte, deadline and revision", async () => {
+test("a restored node serves exactly the backup's data, deadlines and revisions", async () => {
   const { bytes, state, clusterId } = await original();
   const disk = diskWith(bytes);
   const meta = await restore(disk);
@@ -88,7 +88,7 @@ test("what was backed up is what a restored node serves, to the last byte, deadl
   await run.close();
 });
 
-test("a restored node goes on: its writes survive, and its revisions and time are behind the old ones", async () => {
+test("a restored node's writes survive, and its revisions and time continue after the old ones", async () => {
   const { bytes } = await original();
   const disk = diskWith(bytes);
   const before = (await checkedMeta(bytes))!;
@@ -109,7 +109,7 @@ test("a restored node goes on: its writes survive, and its revisions and time ar
   await again.close();
 });
 
-test("a backup that is not exactly what was written is refused, and nothing is begun", async () => {
+test("a modified backup is rejected before anything is written", async () => {
   const { bytes } = await original();
   const small = bytes.length;
   const spoiled: Buffer[] = [
@@ -131,7 +131,7 @@ test("a backup that is not exactly what was written is refused, and nothing is b
   assert.ok(spoiled.length > 1000, String(spoiled.length));
 });
 
-test("a directory in which anything is stays as it is", async () => {
+test("a non-empty directory is left unchanged", async () => {
   const { bytes } = await original();
   const disk = diskWith(bytes, new Map([["/data/notes", Buffer.from("mine")]]));
   await assert.rejects(restore(disk), {

@@ -19,7 +19,7 @@ async function full(options: RunOptions): Promise<readonly [SimDisk, DurableRun]
   return [disk, run];
 }
 
-/** Writes values of 50 kB to one key until so many are acknowledged. */
+/** Writes values of 50 kB to one key until the given number is acknowledged. */
 async function overwrite(run: DurableRun, count: number): Promise<void> {
   let written = 0;
   const write = async (): Promise<void> => {
@@ -27,14 +27,14 @@ async function overwrite(run: DurableRun, count: number): Promise<void> {
     while (written < count) {
       const reply = await client.call("SET", "key", Buffer.alloc(50_000, written));
       if (reply === "+OK\r\n") written++;
-      // A busy machine may need longer to make room than a write waits.
+      // On a busy machine, freeing space may take longer than the write timeout.
       else assert.match(reply, /^-(?:MISCONF|UNKNOWN_OUTCOME) /);
     }
   };
   await Promise.all(Array.from({ length: 80 }, write));
 }
 
-test("on a full disk many clients can go on writing one key, since snapshots take the place of the log", async () => {
+test("on a full disk many clients can keep writing one key, because snapshots replace the log", async () => {
   const [disk, run] = await full({ snapshotLogBytes: 1 });
   // Three times what the disk holds.
   await overwrite(run, 800);
@@ -42,7 +42,7 @@ test("on a full disk many clients can go on writing one key, since snapshots tak
   run.die();
 });
 
-test("room that comes back is used while a snapshot is still being checked", async () => {
+test("freed space is used while a snapshot is still being verified", async () => {
   const [disk, run] = await full({ snapshotLogBytes: 1 });
   // The check of the first snapshot hangs.
   disk.inject({ call: "read", path: ".snapshot", delayMs: 2 ** 30 });

@@ -52,7 +52,7 @@ for (const saves of ["the log", "a snapshot", "a snapshot and the log"] as const
   });
 }
 
-test("a session that nobody uses expires by itself, and a restart does not bring it back", async () => {
+test("an idle session expires, and a restart does not bring it back", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   await run.client().call("SESSION", "OPEN", "30");
@@ -92,7 +92,7 @@ class Entries {
     this.#applier.applyEntry({ term: 1, index: ++this.#index, kind, payload });
   }
 
-  /** Commands at a time, behind a number where there is one. */
+  /** Commands with a timestamp, preceded by a sequence number if there is one. */
   batch(
     timeMs: number,
     number: readonly [session: number, sequence: number] | undefined,
@@ -113,7 +113,7 @@ class Entries {
   }
 }
 
-test("of a batch that is not the next one of its session nothing is applied but the time", () => {
+test("a batch that is out of sequence for its session applies only its timestamp", () => {
   const entries = new Entries();
   entries.batch(1000, undefined, "SESSION OPEN 500");
   const { engine } = entries;
@@ -151,7 +151,7 @@ test("an entry that asks for a known engine version changes nothing, one that as
   assert.equal(engine.version, 1);
 });
 
-test("a node that is running applies nothing from an entry of a later engine version on", async () => {
+test("a running node stops applying at the first entry of a later engine version", async () => {
   const log = await TestLog.open(new SimDisk());
   const { engine } = new Entries();
   const kinds = [entryKinds.noop, entryKinds.engineVersion, entryKinds.engineVersion, entryKinds.noop];

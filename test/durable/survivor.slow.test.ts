@@ -29,7 +29,7 @@ async function recover(disk: SimDisk): Promise<Found> {
   }
 }
 
-/** Of a cluster of three, two of which are gone for good: the disk of the third, and what it had applied. */
+/** The survivor of a cluster of three that lost two members for good: its disk, and what it had applied. */
 async function leftOver(): Promise<{
   readonly disk: SimDisk;
   readonly state: readonly string[];
@@ -79,7 +79,7 @@ test("a sole survivor becomes the only voter of a new cluster, with all that it 
   await run.close();
 });
 
-test("revisions and sessions go on behind all that can have been given by those that are lost", async () => {
+test("revisions and session ids continue after any that the lost members could have issued", async () => {
   const { disk, state, id } = await leftOver();
   const revision = Number(/^revision (\d+)/.exec(state[0]!)![1]);
   const { facts, meta } = await recover(disk);
@@ -117,7 +117,7 @@ test("a learner whose master is gone is recovered in the same way", async () => 
   await run.close();
 });
 
-test("wherever the machine stops, a node has all of its old life or of its new one, or none starts before it is done", async () => {
+test("after a crash at any point, a node has either its old or its new identity, or does not start until recovery is done", async () => {
   const { disk, state, id } = await leftOver();
   const moments: { readonly disk: SimDisk; readonly what: string }[] = [];
   const before = disk.fork();
@@ -154,7 +154,7 @@ test("wherever the machine stops, a node has all of its old life or of its new o
   for (const [end, count] of Object.entries(ends)) assert.ok(count > 3, `${end}: ${count}`);
 });
 
-test("what is no survivor is refused: an only voter, an empty directory, one in use", async () => {
+test("recovery rejects a sole voter, an empty directory and a directory in use", async () => {
   const { disk, id } = await leftOver();
   const run = await DurableRun.start(disk, {
     nodeId: id,

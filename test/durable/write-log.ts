@@ -30,7 +30,7 @@ export async function writeLog(directory: string, payloads: Iterable<Buffer>): P
   await node.close();
 }
 
-/** An entry of these commands, as a node makes it that is offered all of them at once. */
+/** Builds the entry that a node would create if it received all these commands at once. */
 export function batchOf(commands: Iterable<Words>): Buffer {
   const time = Buffer.alloc(8);
   writeBatchTime(time, 1_700_000_000_000);

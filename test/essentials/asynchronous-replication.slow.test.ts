@@ -8,7 +8,7 @@ import { becomes, say } from "./text.ts";
  * reads with what they have (read mode stale).
  */
 
-/** A master and replicas of it, none of which has to have come yet. */
+/** A master and its replicas, which need not have joined yet. */
 function start(...replicas: readonly string[]): Cluster {
   const cluster = new Cluster(["n1"]);
   cluster.start("n1", "--fsync", "interval");
@@ -51,7 +51,7 @@ test("multiple replicas", async () => {
 test("replica failure doesn't block master", async () => {
   await using cluster = start("n2");
   await cluster.serving("n2");
-  // One that never comes, and one that is gone.
+  // One replica never starts, and one is down.
   assert.equal(await cluster.call("n1", "KVORUM", "ADD", "n9", cluster.clientsOf("n9"), "LEARNER"), "OK");
   await cluster.kill("n2");
   assert.equal(await say(cluster, "n1", "SET key value"), "OK");

@@ -5,7 +5,7 @@ import type { Lease } from "../../src/client/api/lease.ts";
 import { Cluster } from "../support/cluster.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** KvClient: connections that are lent and kept, and requests that find the leader, or any member, by themselves. */
+/** KvClient: connection pooling, and automatic routing of requests to the leader or to any member. */
 
 const ids = ["n1", "n2", "n3"];
 

@@ -27,7 +27,7 @@ test("follower starts election on timeout, and a majority elects", async () => {
   const old = await cluster.leader("n1");
   const [one, other] = ids.filter((id) => id !== old) as [string, string];
   const term = await termOf(one);
-  // It says nothing any more, and no connection of its breaks: only time tells.
+  // The leader stops sending, but none of its connections breaks, so only a timeout detects it.
   cluster.pause(old);
   const next = await cluster.leader(one, old);
   const voter = next === one ? other : one;

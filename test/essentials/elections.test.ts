@@ -76,7 +76,7 @@ test("majority election", () => {
 test("split vote retry", () => {
   const cluster = new Cluster({ voters: 4 });
   for (const id of ["n1", "n2"]) cluster.act(id, (node) => node.campaign());
-  // They do not hear of each other, or one would give way.
+  // They cannot reach each other. Otherwise one would yield.
   cluster.deliver(({ type, to }) => type === "preVote" && to !== "n1" && to !== "n2");
   cluster.deliver(({ type }) => type === "preVoteReply");
   // Each gets two votes, its own and another one; three are needed.

@@ -32,7 +32,8 @@ test("quorum write failure", async () => {
   await using _ = cluster;
   assert.equal(await say(cluster, master, "SET key value"), "OK");
   await cluster.kill(others[0]!);
-  // Until the leader has missed the dead voter, a write is applied and the reply says so. Then writes are refused.
+  // Until the leader notices the dead voter, a write is applied and the reply says so. Then writes are
+  // refused.
   let reply = await say(cluster, master, "SET key other");
   while (!reply.includes("NOREPLICAS")) {
     assert.match(reply, /^ERROR UNDER_REPLICATED/);
@@ -46,7 +47,7 @@ test("quorum write failure", async () => {
 test("quorum with slow replica", async () => {
   const { cluster, master, others } = await startWith({ totalReplicas: 3, writeQuorum: 2, readQuorum: 2 });
   await using _ = cluster;
-  // As slow as can be: it does nothing at all until all is over, so whoever waits for it waits in vain.
+  // The slowest possible replica: it does nothing until the test ends, so waiting for it would never succeed.
   cluster.pause(others[0]!);
   assert.equal(await say(cluster, master, "SET key value"), "OK");
   assert.equal(await say(cluster, others[1]!, "GET key"), "VALUE value");

@@ -28,7 +28,7 @@ function openLog(directory: string): Promise<Wal> {
   });
 }
 
-/** Starts a node on a directory, has it carry out lines of the text protocol, and stops it. */
+/** Starts a node on a directory, has it execute lines of the text protocol, and stops it. */
 async function inOneLife(data: string, ...lines: readonly string[]): Promise<string[]> {
   await using node = await SpawnedNode.startIn(data);
   const replies: string[] = [];

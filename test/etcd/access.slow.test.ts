@@ -9,7 +9,7 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { requireProgram } from "../support/programs.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** What strangers and users with few rights get at etcd's port. */
+/** What unauthenticated clients and users with limited permissions can do on the etcd port. */
 const password = "secret";
 const front = await Front.start({ requirepass: password });
 const url = `http://127.0.0.1:${front.port}`;
@@ -35,7 +35,7 @@ async function logIn(at: GrpcClient, name: string, word: string): Promise<{ toke
   return { token };
 }
 
-/** Logs a new user in, whose role of the same name opens the keys that begin with "a". */
+/** Logs in a new user whose role, of the same name, grants the keys that begin with "a". */
 async function newUser(name: string): Promise<{ token: string }> {
   const perm = { permType: 2, key, range_end: Buffer.from("b") };
   await admin.call("ACL", "SETUSER", name, "on", "nopass");
@@ -55,7 +55,7 @@ async function newUser(name: string): Promise<{ token: string }> {
   return logIn(client, name, "");
 }
 
-test("members, status and figures are for users", async () => {
+test("members, status and metrics require authentication", async () => {
   const user = await newUser("viewer");
   for (const method of ["Cluster/MemberList", "Maintenance/Status"]) {
     await rejects(client.call(method, ["Nothing", {}], "HeaderOnly"), { code: 3 });
@@ -112,7 +112,7 @@ test("Patroni finds the members, and then logs in", requireProgram("patroni"), a
   equal(await admin.call("GET", "/service/shop/leader"), "p1");
 });
 
-test("wrong passwords are logged, and hold up the logins behind them", async () => {
+test("wrong passwords are logged, and delay subsequent logins", async () => {
   const answered: string[] = [];
   await Promise.allSettled([..."123456"].map((word) => logIn(client, "root", word)));
   match(
@@ -127,7 +127,7 @@ test("wrong passwords are logged, and hold up the logins behind them", async () 
   deepEqual(answered, ["7", password]);
 });
 
-test("the password alone makes no token", async () => {
+test("a token cannot be derived from the password alone", async () => {
   const ask = (at: GrpcClient, token: string) =>
     at.call("KV/Range", ["RangeRequest", { key }], "HeaderOnly", { token });
   await rejects(ask(client, `${root.token.split(".")[0]}.1.${hmac(password, "1")}`), { code: 16 });
@@ -136,7 +136,7 @@ test("the password alone makes no token", async () => {
   await rejects(ask(there, root.token), { code: 16 });
 });
 
-test("a watch ends when its user or its role goes, and others go on", async () => {
+test("a watch ends when its user or role is removed, and other watches continue", async () => {
   const watches = [];
   for (const name of ["removed", "narrowed", "kept"]) {
     const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse", await newUser(name));
@@ -160,7 +160,7 @@ test("a request that was begun before its user was removed is refused", async ()
   await rejects(put.next(), { code: 14 });
 });
 
-test("a lease with the keys of others is refused in transactions and for locks", async () => {
+test("a lease that holds other users' keys is refused in transactions and for locks", async () => {
   const user = await newUser("tenant");
   const lease = BigInt(String(await admin.call("LEASE", "GRANT", "600000")));
   const request = { success: [{ request_txn: { failure: [{ request_put: { key, lease } }] } }] };
@@ -173,7 +173,7 @@ test("a lease with the keys of others is refused in transactions and for locks",
   );
 });
 
-test("of an operation with two puts, the one that was checked is carried out", async () => {
+test("if an operation has two puts, the one that was checked is executed", async () => {
   const put = (name: string): Buffer => Buffer.from([0x12, 3, 0x0a, 1, name.charCodeAt(0)]);
   // The value of a PutRequest has the field number of a transaction's operations.
   await client.call(
@@ -185,7 +185,7 @@ test("of an operation with two puts, the one that was checked is carried out", a
   deepEqual(await admin.call("MGET", "a", "z"), ["", null]);
 });
 
-test("a stranger's requests are short and few", async () => {
+test("an unauthenticated client's requests are limited in size and number", async () => {
   await using guarded = await Front.start({ requirepass: password });
   await using stranger = await GrpcClient.connect(guarded.port);
   const long = "x".repeat(2 * limits.unauthenticatedRequestBytesMax);

@@ -4,7 +4,7 @@ import { endpoints, startMembers } from "../support/etcd/members.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { type Answer, ApiServer, apiServer, type WatchEvent } from "./api-server.ts";
 
-/** Kubernetes' API server on three members, beside one on a real etcd. */
+/** Kubernetes' API server on three members, compared with one on a real etcd. */
 
 const maps = "/api/v1/namespaces/default/configmaps";
 const events = "/api/v1/namespaces/default/events";
@@ -27,7 +27,10 @@ async function take(watch: AsyncGenerator<WatchEvent, void>, count: number): Pro
   return taken;
 }
 
-/** Everything that an API server asks of its store. Returns what does not depend on the time and on chance. */
+/**
+ * Exercises everything that an API server needs from its store. Returns the results that do not depend on
+ * time or randomness.
+ */
 async function converse(server: ApiServer): Promise<unknown[]> {
   const said: unknown[] = [];
   const say = async (answer: Promise<Answer>): Promise<Answer> => {
@@ -53,7 +56,7 @@ async function converse(server: ApiServer): Promise<unknown[]> {
   await say(server.call("GET", `${maps}?${rest}`));
   const now = await say(server.call("GET", selected));
 
-  // A watch goes on behind the list.
+  // A watch continues from the end of the list.
   const version = now.metadata.resourceVersion!;
   const watch = server.watch(`${selected}&watch=1&resourceVersion=${version}`);
   const changes = take(watch, 3);
@@ -63,7 +66,7 @@ async function converse(server: ApiServer): Promise<unknown[]> {
   for (const { type, object } of await changes) said.push([type, object.metadata.name, object.data]);
   await watch.return();
 
-  // Events are gone with their lease.
+  // Events expire with their lease.
   const about = { kind: "ConfigMap", namespace: "default", name: "a" };
   await say(server.call("POST", events, { metadata: { name: "told" }, involvedObject: about }));
   while ((await server.call("GET", `${events}/told`)).code !== 404);
@@ -74,7 +77,7 @@ async function converse(server: ApiServer): Promise<unknown[]> {
   return said;
 }
 
-test("Kubernetes' API server finds in three members what it finds in etcd", {
+test("Kubernetes' API server behaves the same on three members as on etcd", {
   skip: apiServer.skip || etcd.skip,
 }, async () => {
   await using real = await startEtcd();
@@ -96,7 +99,7 @@ test("Kubernetes' API server misses nothing while the leader of its store is kil
   const leader = await cluster.leader("n1");
   for (const name of names) {
     if (name === "m20") void cluster.kill(leader);
-    // After an error nobody knows whether the object was created; then it is there already.
+    // After an error it is unknown whether the object was created. If it was, it already exists.
     for (let code = 0, tries = 0; code !== 201 && !(code === 409 && tries > 1); tries++) {
       ({ code } = await server.call("POST", maps, map(name, "1")));
       ok(code === 201 || tries > 0 || code >= 500, `${code}: ${server.log}`);
@@ -108,7 +111,8 @@ test("Kubernetes' API server misses nothing while the leader of its store is kil
   );
   await watch.return();
 
-  // The watch begins with what is there. For the mark behind it the store must say how far its watches have come.
+  // The watch begins with the existing objects. The bookmark that follows needs a progress notification from
+  // the store.
   const initial = "sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan";
   const beginning = server.watch(`${maps}?watch=1&${initial}`);
   const types = (await take(beginning, names.length + 1)).map(({ type }) => type);

@@ -10,7 +10,7 @@ import { findProgram, requireRight } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 
 const program = findProgram("kube-apiserver");
-/** Debian has no such package, so a machine may lack the program without anybody's fault. */
+/** Debian has no such package, so the program may legitimately be missing. */
 export const apiServer: { readonly skip: string | false } = requireRight(
   program !== undefined,
   "install kube-apiserver here",
@@ -40,7 +40,10 @@ export interface WatchEvent {
   readonly object: Answer;
 }
 
-/** Kubernetes' real API server, which keeps its objects in a store that speaks etcd's API. Dispose of it to end it. */
+/**
+ * Kubernetes' real API server, which keeps its objects in a store that speaks etcd's API. Dispose of it to
+ * stop it.
+ */
 export class ApiServer implements AsyncDisposable {
   readonly #host: string;
   readonly #folder = new TemporaryFolder();
@@ -106,7 +109,7 @@ export class ApiServer implements AsyncDisposable {
     return { ...JSON.parse(text), code: response.statusCode };
   }
 
-  /** The changes that a watch tells, without an end. */
+  /** The endless stream of changes that a watch reports. */
   async *watch(path: string): AsyncGenerator<WatchEvent, void> {
     const response = await this.#send("GET", path);
     try {

@@ -15,7 +15,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { until } from "../support/until.ts";
 
-/** While a node does something for one client, all others wait. */
+/** While a node works for one client, all others wait. */
 const pauseMsMax = 10;
 const keys = 1_000_000;
 const leases = 100_000;
@@ -35,7 +35,7 @@ function range(client: EngineClient, request: Draft<"RangeRequest">): Message<"R
   return decode("RangeResponse", client.reply("ETCD", "RANGE", bytesOf(request)) as Buffer, revisionBytes);
 }
 
-/** Processor time of work, in ms: other programs do not make it longer. */
+/** The CPU time of `work` in ms, which other programs do not inflate. */
 function cpuMsOf(work: () => void): number {
   const before = process.cpuUsage();
   work();
@@ -70,19 +70,19 @@ function listAll(client: EngineClient, revision: number): number {
   return longestMs;
 }
 
-test("a million keys under one prefix are listed in pages, and none is a pause", () => {
+test("a million keys under one prefix are listed in pages, none of which stalls the node", () => {
   const client = newestClient();
   for (let from = 0; from < keys; from += pageKeys) {
     const pairs = Array.from({ length: pageKeys }, (_, i) => [keyOf(from + i), "value"]).flat();
     client.run("MSET", ...pairs);
   }
-  // The first range of all brings the keys into order, and lets others in meanwhile.
+  // The very first range sorts the keys, and yields to other clients meanwhile.
   range(client, { ...all, limit: 1n });
   ok(client.turns > keys / limits.keysPerSlice, `${client.turns} turns`);
   const nowMs = listAll(client, 0);
   ok(nowMs < pauseMsMax, `${nowMs} ms`);
 
-  // Pages go on at the revision of the first one while others write.
+  // Pages continue at the revision of the first one while others write.
   client.run("ETCD", "KEEP", "");
   const { revision } = client.engine;
   equal(range(client, { ...all, limit: 1n }).count, BigInt(keys));
@@ -94,7 +94,7 @@ test("a million keys under one prefix are listed in pages, and none is a pause",
   ok(thenMs < pauseMsMax, `${thenMs} ms`);
 });
 
-test("leases that end in the same second do so in parts, and none is a pause", () => {
+test("leases that expire in the same second do so in batches, none of which stalls the node", () => {
   const client = newestClient();
   for (let i = 0; i < leases; i++) {
     const lease = client.run("LEASE", "GRANT", 10_000).replace(":", "");
@@ -110,26 +110,26 @@ test("leases that end in the same second do so in parts, and none is a pause", (
       }),
     );
   equal(client.run("DBSIZE").replace(":", ""), "0");
-  // Some parts have garbage to collect.
+  // Some batches include a garbage collection.
   const usualMs = parts.sort((a, b) => a - b)[Math.floor(parts.length * 0.9)]!;
   ok(usualMs < pauseMsMax * slowness(), `${usualMs} ms`);
 });
 
-test("leases that end all at once cause no election", async (t) => {
+test("leases that all expire at once cause no election", async (t) => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], {}, patientRaft);
   t.after(() => cluster.close());
   const nodes = [...cluster.nodes.values()];
   const client = cluster.nodes.get(await cluster.leader())!.client();
   match(await client.call("LEASE", "GRANT", "600000"), /^:/);
   await cluster.settled();
-  // Granted through the log, the leases would end as far apart as the machine is slow.
+  // If they were granted through the log, their expiry times would spread out on a slow machine.
   for (let i = 0; i < leases; i++) {
     if (i % 100 === 0) await new Promise(setImmediate);
     const key = Buffer.from(keyOf(i));
     const id = key.subarray(-8);
     for (const { engine } of nodes) {
       engine.leases.grant(id, 1);
-      // Hides the end from the member until all leases are there.
+      // Hides the expiry from the member until all leases exist.
       engine.leases.earliest = Number.POSITIVE_INFINITY;
       engine.keyspaces[0]!.put(key, 0, key.length, key, 0, 0, 0);
       engine.leases.attach(0, new Span().set(key, 0, key.length), id);
@@ -143,16 +143,17 @@ test("leases that end all at once cause no election", async (t) => {
     until(() => nodes.every(({ engine }) => engine.keyspaces[0]!.records === 0)),
   );
   equal(terms(), before);
-  // These members are patient, and pause together. The processor time shows that usual ones would have heard their leader too.
+  // These members have long timeouts and pause together. The CPU time shows that members with default
+  // timeouts would also have heard from their leader.
   const electionMs = 500;
   ok(turnMs < electionMs, `${turnMs} ms`);
 });
 
-test("changes are forgotten after history-age", { timeout: 60_000 }, async () => {
+test("changes are compacted after history-age", { timeout: 60_000 }, async () => {
   await using node = await SpawnedNode.start("--history-age", "1");
   using client = await RawClient.connect(node.port);
   await client.call("ETCD", "KEEP", "");
-  // Fewer changes are not worth an entry that forgets them.
+  // Fewer changes would not justify a compaction entry.
   const writes = 2_000;
   client.send(Buffer.concat(Array(writes).fill(encodeRequest(["INCR", "count"]))));
   await client.replies(writes);

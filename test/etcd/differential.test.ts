@@ -6,4 +6,4 @@ test("answers random requests as etcd does, field by field", etcd, () => compare
 
 test("the gateway answers them with the same text", etcd, () => compareGateways(1, 250));
 
-test("random watches tell what those of etcd tell", etcd, () => compareWatches(1, 4));
+test("random watches report the same events as etcd's", etcd, () => compareWatches(1, 4));

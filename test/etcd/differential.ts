@@ -8,7 +8,7 @@ import { GrpcClient, GrpcError } from "../support/etcd/grpc.ts";
 import { startEtcd } from "../support/etcd/real-etcd.ts";
 import { type AnyRequest, allKeys, RandomRequests } from "./random-requests.ts";
 
-/** Sends a request, and resolves with what is to be the same at both servers. */
+/** Sends a request and resolves with the part of the response that must be equal on both servers. */
 type Ask = (request: AnyRequest) => Promise<Readonly<Record<string, unknown>>>;
 
 /** Sends the same random requests to a real etcd and to kvorum, and fails at the first answer that differs. */
@@ -35,7 +35,10 @@ export async function compareGateways(seed: number, requests: number): Promise<v
   );
 }
 
-/** Begins random watches at both servers, between random requests, and compares what they tell up to the end of each round. */
+/**
+ * Starts random watches on both servers between random requests, and compares their events up to the end of
+ * each round.
+ */
 export async function compareWatches(seed: number, rounds: number): Promise<void> {
   await using real = await startEtcd();
   await using front = await Front.start();
@@ -60,12 +63,12 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
     const calls = await Promise.all(
       watches.map((watch) => Promise.all(both.map((client) => begin(client, watch)))),
     );
-    // etcd ends a watch that a compaction overtakes, which depends on time.
+    // etcd cancels a watch that a compaction overtakes, which depends on timing.
     for (let i = 0; i < 10; i++) {
       const request = random.next();
       if (request.method !== "KV/Compact") await send(request);
     }
-    // Each watch tells of one of these, whatever its filter and its first revision.
+    // Every watch reports one of these, whatever its filter and start revision.
     const success = allKeys.map((key) => ({ request_put: { key, value: key } }));
     const put = {
       method: "KV/Txn",
@@ -94,7 +97,10 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
 
 const noDelete = 1;
 
-/** Begins a watch. The result reads its events up to a revision, however the server divides them into answers. */
+/**
+ * Starts a watch. The result reads its events up to a revision, however the server splits them into
+ * responses.
+ */
 async function begin(client: GrpcClient, create_request: Draft<"WatchCreateRequest">) {
   const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
   call.send({ create_request });
@@ -125,7 +131,7 @@ async function compare(seed: number, requests: number, reference: Ask, subject: 
   }
 }
 
-/** The text of an answer, without what must differ. */
+/** The text of a response, without the parts that must differ. */
 async function post(port: number, { method, request, draft }: AnyRequest) {
   const path = [...methodPaths].find(([, name]) => name.endsWith(method))![0];
   const url = `http://127.0.0.1:${port}/v3/${path}`;
@@ -143,7 +149,10 @@ async function post(port: number, { method, request, draft }: AnyRequest) {
   };
 }
 
-/** What a server answers, without what must differ: who it is, its term, and how many seconds exactly a lease has left. */
+/**
+ * A server's response without the parts that must differ: its identity, its term, and the exact remaining
+ * seconds of a lease.
+ */
 async function ask(client: GrpcClient, { method, request, draft, response }: AnyRequest) {
   try {
     const answer = await client.call(method, [request, draft as never], response);
@@ -153,7 +162,8 @@ async function ask(client: GrpcClient, { method, request, draft, response }: Any
     return {
       ...{ ...fields, revision: Number(header?.revision) },
       TTL: TTL === undefined || TTL < 100n ? TTL : (TTL + 50n) / 100n,
-      // etcd lists leases by the time that they have left, which differs by ms, and their keys as they come.
+      // etcd orders leases by remaining time, which differs by milliseconds, and lists their keys in
+      // arbitrary order.
       leases: leases?.map(({ ID }) => ID).sort((a, b) => Number(a - b)),
       keys: keys?.map(String).sort(),
     };
@@ -163,7 +173,7 @@ async function ask(client: GrpcClient, { method, request, draft, response }: Any
   }
 }
 
-/** Where two answers differ first, and how; "" if they do not. */
+/** Describes the first difference between two responses, or returns "" if they are equal. */
 function firstDifference(answered: unknown, expected: unknown, place = "answer"): string {
   const [a, b] = [answered, expected].map((one) => (Buffer.isBuffer(one) ? one.toString("latin1") : one));
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null)

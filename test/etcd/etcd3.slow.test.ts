@@ -30,7 +30,7 @@ test("etcd3 keeps its watch, lock and election while the leader is killed", asyn
     written.push(await write(client, "w/end"));
     await killed;
     await isComplete;
-    // A write whose answer was lost with the leader is made again, and then told twice.
+    // A write whose response was lost with the leader is retried, and then reported twice.
     deepEqual(
       told.filter((key, i) => key !== told[i - 1]),
       written,
@@ -48,7 +48,7 @@ test("etcd3 keeps its watch, lock and election while the leader is killed", asyn
   }
 });
 
-/** The client leaves it to its user to repeat a write whose fate it does not know. */
+/** The client leaves it to its user to retry a write whose outcome is unknown. */
 async function write(client: Etcd3, key: string): Promise<string> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -23,7 +23,7 @@ test("etcd3 reads, writes and deletes", async () => {
   equal(await client.get("a/1").string(), null);
 });
 
-test("etcd3 compares and acts", async () => {
+test("etcd3 runs conditional transactions", async () => {
   const create = () => client.if("b", "Create", "==", 0).then(client.put("b").value("1")).commit();
   equal((await create()).succeeded, true);
   equal((await create()).succeeded, false);
@@ -47,7 +47,7 @@ test("etcd3 watches", async () => {
   await watcher.cancel();
 });
 
-test("etcd3 keeps a lease alive, and its keys go with it", async () => {
+test("etcd3 keeps a lease alive, and its keys are deleted with it", async () => {
   const lease = client.lease(2);
   await lease.put("mine").value("1");
   await once(lease, "keepaliveSucceeded");

@@ -48,7 +48,7 @@ async function run(...args: readonly string[]): Promise<{ code: number; output: 
   return { code: await running.ended, output: running.output };
 }
 
-test("every member serves, and tells where the others are", etcdctl, async () => {
+test("every member serves, and reports the addresses of the others", etcdctl, async () => {
   await using cluster = await startMembers();
   for (const [i, id] of ids.entries()) {
     const at = ["--endpoints", endpoint(cluster, id)];
@@ -85,7 +85,7 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   // The watch and the writer begin at the member that is to die.
   const all = endpoints(cluster, leader).join(",");
   const watching = new Running(["watch", "--prefix", "w/", "--endpoints", all]);
-  // The watch has begun when it tells of a write.
+  // The watch is established once it reports a write.
   while (!watching.output.includes("w/begin")) await run("put", "w/begin", "1", "--endpoints", all);
   const acknowledged: string[] = [];
   const killed = cluster.kill(leader);
@@ -103,7 +103,7 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   for (const key of acknowledged) ok(told.includes(key), `${key} was told`);
 });
 
-test("a lock is held by one at a time, also while the leader is killed", etcdctl, async () => {
+test("a lock has one holder at a time, even while the leader is killed", etcdctl, async () => {
   await using cluster = await startMembers();
   const leader = await cluster.leader("n1");
   const survivor = ids.find((id) => id !== leader)!;
@@ -115,14 +115,14 @@ test("a lock is held by one at a time, also while the leader is killed", etcdctl
   await cluster.kill(leader);
   equal((await run("put", "after", "1", ...at)).output, "OK\n");
   equal(second.output, "");
-  // Ctrl-C gives the lock back.
+  // Ctrl-C releases the lock.
   first.child.kill("SIGINT");
   await second.sees("door/");
   second.child.kill("SIGINT");
   await second.ended;
 });
 
-test("any member changes members and leader", etcdctl, async () => {
+test("membership and leadership can be changed through any member", etcdctl, async () => {
   await using cluster = await startMembers();
   const leader = await cluster.leader("n1");
   const [follower, other] = ids.filter((id) => id !== leader);
@@ -149,15 +149,15 @@ test("any member changes members and leader", etcdctl, async () => {
   await client.call("Maintenance/MoveLeader", ["MoveLeaderRequest", { targetID }], "HeaderOnly");
   equal(await cluster.leader(follower!, leader), other);
 
-  // Who leads hands over first.
+  // The leader transfers leadership first.
   equal((await run("member", "remove", await idOf(other!), ...at)).code, 0);
   equal((await run("member", "list", ...at)).output.trim().split("\n").length, 2);
   equal((await run("put", "key", "1", ...at)).output, "OK\n");
 });
 
-test("members that have the same keys hash to the same", etcdctl, async () => {
+test("members with the same keys have the same hash", etcdctl, async () => {
   await using cluster = await startMembers();
-  // More than one page, and values of which a page would be too long.
+  // More than one page, with values large enough that a full page would be too long.
   const client = await cluster.client(await cluster.leader("n1"));
   const long = "x".repeat(500_000);
   for (let i = 0; i < 2_500; i += 20) {

@@ -8,7 +8,7 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { converse } from "../support/server-harness.ts";
 
-/** What the port itself does: passwords, bounds, the gateway, and how it stops. */
+/** The behaviour of the port itself: passwords, limits, the gateway and shutdown. */
 
 const front = await Front.start();
 const client = await GrpcClient.connect(front.port);
@@ -42,21 +42,21 @@ test("a request may have 1.5 MiB, and a message 2 MiB", async () => {
   await rejects(put(2_200_000), { code: 8, message: /received message larger than max/ });
 });
 
-test("what is no method, or no request, is refused with gRPC's code", async () => {
+test("an unknown method or a malformed request is rejected with the gRPC code", async () => {
   await rejects(client.call("KV/Nothing", ["Nothing", {}], "Nothing"), { code: 12 });
   await rejects(client.call("KV/Range", ["RangeRequest", {}], "RangeResponse"), {
     ...{ code: 3, message: "etcdserver: key is not provided" },
   });
 });
 
-test("without a password, nobody has to log in", async () => {
+test("without a password, no login is needed", async () => {
   const root = { name: "root", password: "x" };
   await rejects(client.call("Auth/Authenticate", ["AuthenticateRequest", root], "AuthenticateResponse"), {
     ...{ code: 9, message: "etcdserver: authentication is not enabled" },
   });
 });
 
-test("with a password, clients need a token, which any member takes", async () => {
+test("with a password, clients need a token, which any member accepts", async () => {
   await using one = await Front.start({ requirepass: "secret" });
   await using other = await Front.start({ requirepass: "secret" });
   await using here = await GrpcClient.connect(one.port);
@@ -82,7 +82,7 @@ test("with a password, clients need a token, which any member takes", async () =
   await rejects(read(here, token), { code: 16 });
 });
 
-test("users of ACL log in, and need all rights", async () => {
+test("ACL users log in, and need all permissions", async () => {
   await using front = await Front.start();
   await using guest = await GrpcClient.connect(front.port);
   const call = (token?: string) =>
@@ -131,7 +131,7 @@ test("the gateway answers as etcd's does", async () => {
   );
 });
 
-test("errors of the gateway have gRPC's code, and a status of HTTP", async () => {
+test("gateway errors have a gRPC code and an HTTP status", async () => {
   for (const [path, body, status, text] of [
     ["/v3/kv/range", "{}", 400, "etcdserver: key is not provided"],
     ["/v3/kv/range", '{"key":"%"}', 400, "illegal base64 data at input byte 0"],
@@ -153,7 +153,7 @@ test("a page of another site cannot write through the gateway", async () => {
   equal(response.status, 403);
 });
 
-test("a watch through the gateway is an answer without an end", async () => {
+test("a watch through the gateway is an endless streaming response", async () => {
   const response = await post("/v3/watch", '{"create_request":{"key":"Z3c="}}');
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   match((await reader.read()).value!, /^\{"result":\{"header":.*,"created":true\}\}\n$/);
@@ -162,20 +162,20 @@ test("a watch through the gateway is an answer without an end", async () => {
   await reader.cancel();
 });
 
-test("monitoring finds its pages", async () => {
+test("the monitoring endpoints are served", async () => {
   const page = async (path: string) => (await fetch(`http://127.0.0.1:${front.port}${path}`)).text();
   match(await page("/version"), /^\{"etcdserver":"3\.\d+\.\d+","etcdcluster":"3\.\d+\.\d+"\}$/);
   equal(JSON.parse(await page("/health")).health, "true");
   match(await page("/metrics"), /^etcd_server_has_leader 1$/m);
 });
 
-test("a node that stops waits for no client that is idle, or has said nothing yet", async () => {
+test("a stopping node does not wait for clients that are idle or have sent nothing yet", async () => {
   const stopping = await Front.start();
   await fetch(`http://127.0.0.1:${stopping.port}/version`);
   await using _idle = await GrpcClient.connect(stopping.port);
   const silent = net.connect(stopping.port, "127.0.0.1");
   await once(silent, "connect");
-  // A client is there for the server when the next one is answered.
+  // The server has accepted a client once it replies to the next one.
   await (await fetch(`http://127.0.0.1:${stopping.port}/version`)).text();
   const startMs = performance.now();
   await stopping[Symbol.asyncDispose]();
@@ -183,7 +183,7 @@ test("a node that stops waits for no client that is idle, or has said nothing ye
   silent.destroy();
 });
 
-test("a node that stops ends watches, so that their clients go on elsewhere", async () => {
+test("a stopping node cancels watches, so that their clients resume elsewhere", async () => {
   const stopping = await Front.start();
   await using caller = await GrpcClient.connect(stopping.port);
   const watch = caller.open("Watch/Watch", "WatchRequest", "WatchResponse");

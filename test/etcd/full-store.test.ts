@@ -6,13 +6,13 @@ import { GrpcClient } from "../support/etcd/grpc.ts";
 import { flood, info } from "../support/server/cache-load.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** A store with a history, at its limit of memory. */
+/** A store with a history, at its memory limit. */
 const maxmemoryBytes = 8_000_000;
 const value = "v".repeat(5_000);
 const set = (i: number): string[] => ["SET", `k${i}`, value];
 const bytes = (text: string): Buffer => Buffer.from(text);
 
-test("a full store lets etcd's clients make room and keep their leases", { timeout: 60_000 }, async ({
+test("a full store lets etcd clients free space and keep their leases", { timeout: 60_000 }, async ({
   signal,
 }) => {
   await using front = await Front.start({ maxmemoryBytes });
@@ -38,7 +38,7 @@ test("a full store lets etcd's clients make room and keep their leases", { timeo
   const all = { key: bytes("k"), range_end: bytes("l") };
   await etcd.call("KV/DeleteRange", ["DeleteRangeRequest", all], "DeleteRangeResponse");
 
-  // The deleted values stand in the history, and no write comes that would free them.
+  // The deleted values remain in the history, and no further write arrives to free them.
   while ((await info(redis, "mem_history")) > maxmemoryBytes / 10) await pause(20, undefined, { signal });
   assert.deepEqual(await flood(redis, 500, set), []);
 });
@@ -53,7 +53,7 @@ test("an alarm cannot be raised by hand, and the client is told so", async () =>
   for (const action of [get, deactivate]) assert.deepEqual((await ask(action)).alarms, []);
 });
 
-test("a cache with a history takes every write, and keeps most of its room for keys", async () => {
+test("a cache with a history accepts every write, and keeps most of its capacity for keys", async () => {
   await using front = await Front.start({ maxmemoryBytes, maxmemoryPolicy: "allkeys-lru" });
   await using etcd = await GrpcClient.connect(front.port);
   using redis = await RawClient.connect(front.redis.port);
@@ -65,7 +65,7 @@ test("a cache with a history takes every write, and keeps most of its room for k
   assert.ok(history > 0 && history < 0.15 * maxmemoryBytes, `the history takes ${history} bytes`);
 });
 
-test("history-size holds where one database has many changes and another has long ones", async () => {
+test("history-size is enforced when one database has many changes and another has large ones", async () => {
   await using front = await Front.start({ historyBytesMax: 1_000_000 });
   using redis = await RawClient.connect(front.redis.port);
   const fill = async (db: number, count: number, text: string): Promise<void> => {

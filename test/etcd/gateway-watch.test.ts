@@ -8,7 +8,10 @@ import { converse } from "../support/server-harness.ts";
 
 const prefix = { key: btoa("service/"), range_end: btoa("service0") };
 
-/** Reads and follows a prefix of a store that no client of etcd has used. Returns what the watch tells of two changes. */
+/**
+ * Reads and watches a prefix in a store that no etcd client has used. Returns the watch's events for two
+ * changes.
+ */
 async function follow(port: number): Promise<string[]> {
   const post = (path: string, body: unknown): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
@@ -24,20 +27,20 @@ async function follow(port: number): Promise<string[]> {
     text += part;
     if (/"(?:DELETE|canceled)".*\n$/.test(text)) break;
   }
-  // One message may tell several changes, so the changes are compared without their messages.
+  // One message may carry several changes, so the changes are compared without their messages.
   const changes = text.match(/"created":true|"canceled":true|\{(?:"type":"DELETE",)?"kv":\{[^}]*\}\}/g) ?? [];
   const after = (_: string, revision: string): string =>
     `revision":${Number(revision) - Number(header.revision)}`;
   return changes.map((change) => change.replace(/revision":"(\d+)"/g, after));
 }
 
-test("a watch goes on from the first range that was read, as etcd's does", etcd, async () => {
+test("a watch continues from the first range that was read, as in etcd", etcd, async () => {
   await using real = await startEtcd();
   await using empty = await Front.start();
   const expected = await follow(real.port);
   deepEqual(await follow(empty.port), expected);
 
-  // Clients of Redis were there before.
+  // Redis clients have used the store before.
   await using used = await Front.start();
   await converse(used.redis.port, ["set a 1"]);
   deepEqual(await follow(used.port), expected);

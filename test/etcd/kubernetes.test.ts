@@ -19,7 +19,10 @@ after(async () => {
 const key = (name: string): Buffer => Buffer.from(`/registry/pods/${name}`);
 const prefix = { key: key(""), range_end: Buffer.from("/registry/pods0") };
 
-/** Does something if the object is still at a revision; 0: if it is not there. Else the answer has the object. */
+/**
+ * Runs an operation if the object is still at a revision, where 0 means that it does not exist. Otherwise the
+ * response contains the object.
+ */
 async function when(name: string, revision: bigint, operation: Draft<"RequestOp">) {
   const request = {
     compare: [{ target: 2, key: key(name), mod_revision: revision }],
@@ -48,7 +51,7 @@ test("an object changes only from the revision that its writer has seen", async 
   equal((await when("a", seen.mod_revision, { request_delete_range: { key: key("a") } })).succeeded, false);
 });
 
-test("a list in pages shows one revision, and a watch goes on behind it", async () => {
+test("a paginated list shows one revision, and a watch continues after it", async () => {
   for (const name of ["b", "c", "d", "e"]) await when(name, 0n, write(name, "1"));
   const first = await list({ limit: 2n });
   deepEqual([first.more, first.count], [true, 5n]);
@@ -72,7 +75,7 @@ test("a list in pages shows one revision, and a watch goes on behind it", async 
     events.events.map(({ kv }) => String(kv!.value)),
     ["late"],
   );
-  // With this note the cache of the API server knows that it is up to date.
+  // This notification tells the API server's cache that it is up to date.
   const note = (await watch.next()).value!;
   equal(note.events.length, 0);
   ok(note.header!.revision >= events.header!.revision);

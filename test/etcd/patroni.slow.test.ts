@@ -24,7 +24,7 @@ test(
       "before\nafter",
     );
 
-    // The one that failed follows the other when it is back, and so does the store's member.
+    // The failed server follows the other one when it is back, and so does the store's member.
     cluster.start(leader);
     servers.start(first);
     await servers.is(first, "sync");

@@ -16,7 +16,10 @@ const roleMsMax = 60_000;
 const password = "secret";
 const [sqlPort, statePort] = [5432, 8008];
 
-/** Servers of PostgreSQL, each with a Patroni that finds the others in kvorum. Dispose of it to end them all. */
+/**
+ * PostgreSQL servers, each with a Patroni that finds the others through kvorum. Dispose of it to stop them
+ * all.
+ */
 export class PostgresServers implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #folder = new TemporaryFolder();
@@ -36,7 +39,7 @@ export class PostgresServers implements AsyncDisposable {
     mkdirSync(folder, { recursive: true });
     this.#give(folder);
     const file = join(folder, "patroni.json");
-    // Every text in JSON is one in YAML.
+    // Any JSON is valid YAML.
     writeFileSync(file, JSON.stringify(this.#configuration(name, folder)));
     const running = new Running(patroni.path, [file], {
       ...this.#user,
@@ -47,7 +50,7 @@ export class PostgresServers implements AsyncDisposable {
     this.#running.set(name, running);
   }
 
-  /** Ends Patroni and PostgreSQL at once, as when their machine fails: neither gives up its lock. */
+  /** Kills Patroni and PostgreSQL at once, as in a machine failure, so that neither releases its lock. */
   async kill(name: string): Promise<void> {
     const running = this.#running.get(name);
     if (running === undefined) return;
@@ -56,14 +59,14 @@ export class PostgresServers implements AsyncDisposable {
     const file = join(this.#folder.path, name, "data", "postmaster.pid");
     if (existsSync(file)) {
       process.kill(Number(readFileSync(file, "utf8").split("\n")[0]), "SIGKILL");
-      // By the next kill the number may belong to another process.
+      // By the next kill the pid may belong to another process.
       rmSync(file);
     }
     // PostgreSQL writes to the same pipe, so this waits for the end of all its processes.
     await running.ended;
   }
 
-  /** Resolves when Patroni says that its server is this, and that a primary takes writes. */
+  /** Resolves when Patroni reports this role for its server and, for a primary, when it accepts writes. */
   async is(name: string, role: "primary" | "sync"): Promise<void> {
     const endMs = performance.now() + roleMsMax;
     while (!(await this.#isNow(name, role))) {
@@ -95,7 +98,9 @@ export class PostgresServers implements AsyncDisposable {
     this.#folder[Symbol.dispose]();
   }
 
-  /** Patroni calls a server primary as soon as it holds the lock; what PostgreSQL itself is comes with the answer. */
+  /**
+   * Patroni calls a server primary as soon as it holds the lock. PostgreSQL's actual role is in the response.
+   */
   async #isNow(name: string, role: "primary" | "sync"): Promise<boolean> {
     try {
       const response = await fetch(`http://${this.#hostOf(name)}:${statePort}/${role}`);

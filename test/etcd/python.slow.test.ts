@@ -8,7 +8,7 @@ import { requirePythonModule } from "../support/programs.ts";
 
 const python = requirePythonModule("etcd3");
 
-/** Ends with an error at the first line that does not hold. */
+/** Exits with an error at the first check that fails. */
 const script = `
 import queue, sys, etcd3
 client = etcd3.client(host=sys.argv[1], port=int(sys.argv[2]), timeout=20)
