@@ -324,12 +324,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "Payloads of `DUMP`",
     file: "src/engine/commands/dump/dump.test.ts",
-    test: "DUMP gives back every value that RESTORE took, for Redis 5 and later",
+    test: "DUMP returns every value that RESTORE accepted, for Redis 5 and later",
   },
   {
     title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements or ${count(limits.valueBytesMax)} bytes (64 MiB)`,
     file: "src/engine/commands/dump/dump.test.ts",
-    test: "values that are too large, or of an unknown type, are refused by name",
+    test: "values that are too large or of an unknown type are rejected with a specific error",
   },
   {
     title: "`CLUSTER` on a member of a cluster",
@@ -359,12 +359,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: `A blocking command (\`BLPOP\`) over ${count(limits.waiterBytesMax)} bytes`,
     file: "src/engine/state/waiters/waiting.test.ts",
-    test: "there are bounds for what waits",
+    test: "waiters are subject to limits",
   },
   {
     title: `More than ${count(limits.waitersMax)} blocked commands in the cluster`,
     file: "src/engine/state/waiters/waiting.test.ts",
-    test: "there are bounds for what waits",
+    test: "waiters are subject to limits",
   },
   {
     title: "A blocking command (`BLPOP`) on a follower",
@@ -409,12 +409,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: `\`MGET\` of values over ${count(limits.mgetBytesMax)} bytes (64 MiB) together`,
     file: "src/engine/commands/string/strings.test.ts",
-    test: "MGET answers as many bytes as one value may have, and refuses more before it answers any",
+    test: "MGET returns up to the maximum value size in total, and rejects more before it writes any reply",
   },
   {
     title: "A database of more than 31 GiB, or of more than 31,000 values over 256 KiB",
     file: "src/engine/storage/memory/demand.test.ts",
-    test: "when commands that add data are refused, EXPIRE and its like work, and deleting makes room",
+    test: "when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory",
   },
   {
     title: "A transaction of more than 12 MiB",
@@ -429,12 +429,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: `\`LRANGE\`, \`SMEMBERS\` and similar replies of more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
     file: "src/engine/commands/list/lists.test.ts",
-    test: "elements that are too many for one reply stay where they are",
+    test: "elements are not popped if they do not fit in one reply",
   },
   {
     title: `\`HGETALL\`, \`HMGET\` and similar commands with more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
     file: "src/engine/commands/hash/listing.test.ts",
-    test: "a listing that would be too long is refused, and HSCAN goes through the hash",
+    test: "a listing that would be too long is rejected, but HSCAN can iterate over the hash",
   },
   {
     title: "Distances that `STOREDIST` stores",
@@ -444,22 +444,22 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: `Members of a sorted set with more than ${count(limits.listingBytesMax)} bytes (128 MiB) in one reply`,
     file: "src/engine/commands/sorted-set/listing.test.ts",
-    test: "a reply that would be too long is refused, and takes no members out",
+    test: "a reply that would be too long is rejected, and no members are removed",
   },
   {
     title: `\`KEYS\` over more than ${count(limits.keysPerSlice)} keys`,
     file: "src/engine/commands/keys/key-listing.slow.test.ts",
-    test: "between the slices of KEYS other commands change what they like",
+    test: "other commands may make any change between the slices of KEYS",
   },
   {
     title: "`KEYS` of a large database inside MULTI",
     file: "src/engine/commands/keys/key-listing.slow.test.ts",
-    test: "in a transaction KEYS is for small databases",
+    test: "in a transaction KEYS is limited to small databases",
   },
   {
     title: `\`SCAN\` with a COUNT over ${count(limits.scanCountMax)}`,
     file: "src/engine/commands/keys/scan.test.ts",
-    test: "COUNT is cut to the limit",
+    test: "COUNT is capped at the limit",
   },
   {
     title: "A pattern with many wildcards on long keys",
@@ -469,12 +469,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "`HLEN` of a hash with fields that have expired",
     file: "src/engine/commands/hash/field-expiry.test.ts",
-    test: "from its deadline on a field is absent for every reader, and for every writer",
+    test: "from its deadline on, a field is absent for all reads and writes",
   },
   {
     title: "`SAVE`, `BGSAVE` on an in-memory node",
     file: "src/server/commands/node.test.ts",
-    test: "SAVE and BGSAVE tell that a node in memory has no disk",
+    test: "SAVE and BGSAVE report that an in-memory node has no disk",
   },
   {
     title: "Keys that expire during `CLIENT PAUSE`",
@@ -489,7 +489,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "`maxmemory-clients` by default",
     file: "src/node/config.test.ts",
-    test: "by default all clients together may hold a tenth of the memory",
+    test: "by default all clients together may use a tenth of the memory",
   },
   {
     title: "`maxmemory-clients` in percent",
@@ -509,23 +509,23 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "A client that half-closes its connection during `WAIT`",
     file: "src/server/commands/wait.test.ts",
-    test: "a client that waits may send more, which is kept up to a bound, and leave without being heard",
+    test: "a waiting client may send more input, buffered up to a limit, and disconnect without it being executed",
   },
   {
     title: "`DEBUG` without `enable-debug-command`",
     file: "src/server/commands/debug.test.ts",
-    test: "DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP",
+    test: "DEBUG is disabled unless enabled at startup, except for DEBUG SLEEP",
   },
   {
     title:
       "`OBJECT ENCODING` of a collection after a change to `hash-max-listpack-entries` or a similar setting",
     file: "src/engine/commands/keys/introspect.test.ts",
-    test: "OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share",
+    test: "OBJECT ENCODING uses this node's limits, but in a transaction those shared by all members",
   },
   {
     title: "`OBJECT FREQ` and `OBJECT IDLETIME` in a transaction",
     file: "src/engine/commands/keys/introspect.test.ts",
-    test: "in a transaction no answer depends on what one member knows",
+    test: "in a transaction no reply depends on member-local state",
   },
   {
     title: `A message over ${count(limits.elementBytesMax)} bytes (8 MiB)`,

@@ -184,7 +184,7 @@ test("checklist 10: snapshots that cross each other, crash half way or are never
   );
   testedElsewhere(
     "src/log/snapshots/snapshots.test.ts",
-    "wherever the machine stops, the newest snapshot is whole: the last one, or the one before",
+    "after a crash at any point, the newest snapshot is intact: the last one or the one before",
   );
 });
 
@@ -252,7 +252,7 @@ test("checklist 14: term and vote are in a write of their own right, and on the 
   );
   testedElsewhere(
     "src/log/directory/small-file.test.ts",
-    "after a crash at any call the old file is there or the new one, and what was read stays",
+    "a crash at any call leaves the old or the new file, and content that was read persists",
   );
 });
 
@@ -266,7 +266,7 @@ test("checklist 15: a write that never comes back promises nothing, is never giv
   assert.equal(cluster.node("n1").role, "follower");
   assert.deepEqual(cluster.member("n1").disk.pending, [], "what failed is not tried again");
   assert.equal(cluster.node("n1").status().stableIndex, 1);
-  testedElsewhere("src/log/wal/wal.test.ts", "a failed sync is told once, and nothing is written any more");
+  testedElsewhere("src/log/wal/wal.test.ts", "a failed sync is reported once, and nothing more is written");
   testedElsewhere(
     "test/durable/member.test.ts",
     "after a failed write nothing is written any more, also where the disk works again",
@@ -287,11 +287,11 @@ test("checklist 16: who was promised more than a log holds finds out: an acknowl
   cluster.runUntil(() => cluster.applied.get("n3")!.includes("x"));
   testedElsewhere(
     "src/log/wal/recover.test.ts",
-    "a damaged record is refused, wherever it stands, by file, offset, record and index",
+    "a damaged record at any position is rejected with its file, offset, record and index",
   );
   testedElsewhere(
     "src/log/wal/recover.test.ts",
-    "an unfinished write is cut with a line that says where, and the rest is as before",
+    "a torn write is truncated, its position is logged, and the rest is unchanged",
   );
 });
 
@@ -311,7 +311,7 @@ test("checklist 17: an empty disk knows no members: it does not vote, does not c
   assert.equal(peer.match, 0, "what the old one acknowledged is forgotten");
   testedElsewhere(
     "src/log/directory/identity.test.ts",
-    "whatever a crash leaves, no boot number comes twice and the identity stays the same",
+    "after any crash, no boot number is reused and the identity stays the same",
   );
 });
 
@@ -331,7 +331,7 @@ test("checklist 18: the same input makes the same cluster: nothing in the core d
   testedElsewhere("src/engine/snapshot/state-hash.test.ts", "the same commands give the same hash");
   testedElsewhere(
     "src/engine/storage/keys/keyspace.test.ts",
-    "keys leave in the order of their deadlines, equal ones in the order of their bytes",
+    "keys expire in deadline order, with ties in byte order",
   );
 });
 
@@ -346,7 +346,7 @@ test("checklist 19: an entry is given to the engine once in a life, also behind 
   assert.deepEqual(cluster.applied.get("n2"), ["x", "y"]);
   testedElsewhere(
     "src/engine/snapshot/chunk.test.ts",
-    "sessions stand in a chunk byte by byte as its description says, and come back",
+    "sessions are encoded in a chunk exactly as documented, and round-trip",
   );
   testedElsewhere(
     "test/durable/sessions.test.ts",
@@ -436,7 +436,7 @@ test("checklist 24: the core forwards no proposal and keeps none: what is refuse
   assert.deepEqual(cluster.applied.get("n2"), []);
   testedElsewhere(
     "src/engine/state/sessions/session.test.ts",
-    "batches of a node are applied strictly in their order, each once, and its session lives by them",
+    "a node's batches are applied strictly in order, each once, and keep its session alive",
   );
 });
 
