@@ -1,5 +1,5 @@
 /**
- * A key that protects nothing, and its certificate for localhost, signed by itself:
+ * A private key for tests only, and its self-signed certificate for localhost. Generated with:
  *
  *     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500 -subj /CN=localhost \
  *       -addext subjectAltName=DNS:localhost -keyout key.pem -out certificate.pem

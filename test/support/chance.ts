@@ -1,4 +1,4 @@
-/** Random choices that a seed repeats (mulberry32). */
+/** A seeded pseudo-random number generator (mulberry32). The same seed gives the same sequence. */
 export class Chance {
   #state: number;
 
@@ -6,12 +6,12 @@ export class Chance {
     this.#state = seed | 0;
   }
 
-  /** A whole number from 0 up to, and without, `end`. */
+  /** Returns a random integer in [0, end). */
   below(end: number): number {
     return Math.floor((this.#next() / 2 ** 32) * end);
   }
 
-  /** True so often in 100. */
+  /** Returns true with a probability of `share` percent. */
   percent(share: number): boolean {
     return this.#next() / 2 ** 32 < share / 100;
   }
@@ -20,7 +20,7 @@ export class Chance {
     return list[this.below(list.length)]!;
   }
 
-  /** Picks by the share that each has of all weights. */
+  /** Picks an item with a probability proportional to its weight. */
   pickWeighted<T extends { readonly weight: number }>(list: readonly T[]): T {
     let left = this.below(list.reduce((sum, { weight }) => sum + weight, 0));
     return list.find(({ weight }) => {

@@ -6,22 +6,31 @@ import { type Ending, type Running, startKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 
-/** Clusters of this process, so that no two have an address in common. */
+/** The number of clusters that this process has created. It gives each cluster its own addresses. */
 let clusters = 0;
-/** The longest tests hold conversations, or kill leaders again and again. */
+/**
+ * The time after which a node is killed. It allows for the longest tests, which replay long command sequences
+ * or kill leaders repeatedly.
+ */
 const runMsMax = 300_000;
 const clientPort = 6379;
 const peerPort = 16379;
 
-/** Real processes, each with an address of its own in 127.0.0.0/8, and a directory. Dispose of it to end them all. */
+/**
+ * A cluster of real processes, each with its own address in 127.0.0.0/8 and its own data directory. Dispose
+ * of it to kill them all.
+ */
 export class Cluster {
   readonly #folder = new TemporaryFolder();
   readonly #net: string;
   readonly #nodes = new Map<string, Running>();
   readonly #listed: readonly string[];
-  /** The program of the release with which nodes are started from now on; absent: the program of this checkout. */
+  /**
+   * The executable for nodes that are started from now on, such as an old release. Undefined selects this
+   * checkout.
+   */
   program: string | undefined;
-  /** How far the hosts have moved. */
+  /** The offset that `move` has added to the last byte of every node's address. */
   #moved = 0;
 
   constructor(ids: readonly string[]) {
@@ -29,7 +38,7 @@ export class Cluster {
     this.#net = `127.${1 + (process.pid % 250)}.${((process.pid >> 8) % 250) ^ (++clusters % 250)}`;
   }
 
-  /** All members of a new cluster, serving. */
+  /** Starts a new cluster and waits until all members serve clients. */
   static start(...ids: readonly string[]): Promise<Cluster> {
     return Cluster.startWith([], ...ids);
   }
@@ -45,7 +54,7 @@ export class Cluster {
     return `${this.#net}.${Number(id.slice(1)) + this.#moved}`;
   }
 
-  /** From now on all nodes start with other addresses. */
+  /** Gives all nodes new addresses, which take effect when they are next started. */
   move(): void {
     this.#moved += 50;
   }
@@ -70,7 +79,7 @@ export class Cluster {
     return this.#listed.map((id) => `${id}=${this.peersOf(id)}`).join(",");
   }
 
-  /** Begins to run a node: a member of the first hour, unless other options say how it comes in. */
+  /** Starts a node. Without `options` it is one of the cluster's initial members. */
   start(id: string, ...options: readonly string[]): Running {
     const place = options.length > 0 ? options : ["--cluster", this.list];
     const own = ["--id", id, "--listen", this.clientsOf(id), "--data", this.directoryOf(id)];
@@ -84,12 +93,15 @@ export class Cluster {
     await this.#nodes.get(id)!.sees(/serves on/);
   }
 
-  /** Resolves with what the node has logged as soon as it has logged this. */
+  /** Resolves with a node's log as soon as it matches `pattern`. */
   logs(id: string, pattern: RegExp): Promise<string> {
     return this.#nodes.get(id)!.sees(pattern, "stderr");
   }
 
-  /** The same, whichever node it is: who leads is nobody's choice. */
+  /**
+   * Like `logs`, for whichever running node matches first. Use it when the test cannot know which node is the
+   * leader.
+   */
   someoneLogs(pattern: RegExp): Promise<string> {
     const alive = [...this.#nodes.values()].filter(
       ({ process }) => process.exitCode === null && process.signalCode === null,
@@ -97,12 +109,12 @@ export class Cluster {
     return Promise.any(alive.map((node) => node.sees(pattern, "stderr")));
   }
 
-  /** Resolves when the node has ended by itself. */
+  /** Resolves when the node's process has exited. */
   ended(id: string): Promise<Ending> {
     return this.#nodes.get(id)!.ended;
   }
 
-  /** As a machine that hangs: it says nothing, and its connections stay. */
+  /** Suspends a node, to simulate a hung machine: it stops responding, but its connections stay open. */
   pause(id: string): void {
     this.#nodes.get(id)!.process.kill("SIGSTOP");
   }
@@ -135,7 +147,7 @@ export class Cluster {
     return RawClient.connect(clientPort, this.hostOf(id));
   }
 
-  /** One command, again and again until it is taken: elections take their time. */
+  /** Sends a command, and retries while the cluster is unavailable, such as during an election. */
   async call(id: string, ...words: readonly string[]): Promise<Reply> {
     await this.serving(id);
     const client = await this.client(id);
@@ -150,7 +162,10 @@ export class Cluster {
     }
   }
 
-  /** The id of the node that leads, as this one says, once it knows: not the one that led before. */
+  /**
+   * Resolves with the leader's ID as reported by node `id`. Waits until there is a leader other than
+   * `before`.
+   */
   async leader(id: string, before?: string): Promise<string> {
     await this.serving(id);
     const client = await this.client(id);

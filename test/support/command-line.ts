@@ -6,9 +6,11 @@ import { stripVTControlCharacters } from "node:util";
 
 export const program: string = join(import.meta.dirname, "../../../bin/kvorum.js");
 
-/** Something that should have come by now never will, also on a machine so busy that a node takes half a minute to start. */
+/**
+ * The timeout for expected output. It allows for a machine so busy that a node takes half a minute to start.
+ */
 const waitMsMax = 60_000;
-/** No command line of a test runs so long, unless it hangs. */
+/** The default time after which a process is considered hung and is killed. */
 const runMsMax = 90_000;
 
 export interface Ending {
@@ -21,27 +23,27 @@ export interface Ending {
 export interface RunOptions {
   readonly input?: string | Buffer;
   readonly environment?: Readonly<Record<string, string>>;
-  /** Where the shell keeps its history; a folder of its own where absent. */
+  /** The home directory, where the shell keeps its history. Defaults to a new temporary directory. */
   readonly home?: string;
   readonly directory?: string;
-  /** After so long the process is killed; 0: never. No test needs the default. */
+  /** The time in ms after which the process is killed, or 0 for never. */
   readonly runMsMax?: number;
-  /** Another release's program. */
+  /** The executable to run instead of this checkout's, such as an old release. */
   readonly program?: string;
   /** Options of Node.js itself. */
   readonly nodeOptions?: readonly string[];
-  /** Who runs it, where that is not who runs the tests. */
+  /** The user and group to run as. Defaults to those of the test process. */
   readonly uid?: number;
   readonly gid?: number;
 }
 
-/** A command line that runs, and what it has written so far. */
+/** A child process, with the output that it has written so far. */
 export class Running {
   readonly process: ChildProcess;
   stdout = "";
   stderr = "";
   readonly ended: Promise<Ending>;
-  /** Wakes those that wait for what the process writes. */
+  /** Callbacks that wake the callers of `sees` when there is new output or the process exits. */
   readonly #waiting: (() => void)[] = [];
 
   constructor(command: string, args: readonly string[], options: RunOptions) {
@@ -65,7 +67,10 @@ export class Running {
     });
   }
 
-  /** Resolves with the text written so far as soon as it matches; rejects when the process ends before. */
+  /**
+   * Resolves with the output so far as soon as it matches `pattern`. Rejects on timeout, or if the process
+   * exits first.
+   */
   async sees(pattern: RegExp, stream: "stdout" | "stderr" = "stdout"): Promise<string> {
     let isLate = false;
     const timer = setTimeout(() => {
@@ -85,7 +90,9 @@ export class Running {
     return this[stream];
   }
 
-  /** Types keys, and waits for what they bring about. What was written before is forgotten. */
+  /**
+   * Discards the output so far, writes `keys` to standard input, and waits for output that matches `pattern`.
+   */
   async type(keys: string, pattern: RegExp): Promise<string> {
     this.stdout = "";
     this.process.stdin!.write(keys);
@@ -111,14 +118,14 @@ export function startKvorum(args: readonly string[], options: RunOptions = {}): 
   );
 }
 
-/** Runs `kvorum` with these arguments to its end. */
+/** Runs `kvorum` with these arguments and waits for it to exit. */
 export function runKvorum(args: readonly string[], options: RunOptions = {}): Promise<Ending> {
   const running = startKvorum(args, options);
   running.process.stdin!.end(options.input ?? "");
   return running.ended;
 }
 
-/** Starts `kvorum` at a pseudo-terminal, which the program script(1) makes. */
+/** Starts `kvorum` in a pseudo-terminal. `script` is the path of script(1), which creates it. */
 export function startAtTerminal(script: string, args: readonly string[], options: RunOptions): Running {
   const command = [process.execPath, program, ...args].map((word) => `'${word}'`).join(" ");
   return new Running(script, ["-qec", command, "/dev/null"], {
@@ -127,7 +134,7 @@ export function startAtTerminal(script: string, args: readonly string[], options
   });
 }
 
-/** Without what somebody has set for their own nodes. */
+/** Returns the environment without the developer's own settings for kvorum, Node.js and colours. */
 function ownEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^(?:KVORUM_|NO_COLOR$|FORCE_COLOR$|NODE_)/.test(name)),

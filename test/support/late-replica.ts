@@ -21,18 +21,22 @@ import {
 } from "../../src/replica/contract.ts";
 import type { Chance } from "./chance.ts";
 
-/** How often the replica refuses, and how often it answers at once where it may. */
+/**
+ * How often, in percent, `LateReplica` rejects a request as FULL, and how often it replies synchronously when
+ * it could.
+ */
 export interface Lateness {
   readonly fullPercent: number;
   readonly donePercent: number;
 }
 
 /**
- * A replica as log and consensus will make it: it answers turns later, several commands at once, and is
- * full at times. All by a seed. It holds those above it to the contract:
+ * A replica that imitates the timing of the log and consensus: it replies several event loop iterations
+ * later, in batches, and sometimes reports FULL. A seed determines all of this. It holds its callers to the
+ * `Replica` contract:
  *
- *  - nothing of an origin is offered between FULL and `drain`;
- *  - the bytes of a request are the caller's again when `submit` returns (they are copied here).
+ * - An origin submits nothing between FULL and `drain`.
+ * - The caller may reuse a request's bytes once `submit` returns, so they are copied here.
  */
 export class LateReplica implements Replica {
   readonly #inner: Replica;
@@ -40,7 +44,7 @@ export class LateReplica implements Replica {
   readonly #chance: Chance;
   readonly #lateness: Lateness;
   readonly #lanes: Map<Origin, Lane> = new Map();
-  /** Lanes by their commands, in the order in which these were taken: one log for all. */
+  /** The lane of each accepted command, in order of acceptance. It acts as the log that all origins share. */
   readonly #log: Lane[] = [];
   #isAwake = false;
 
@@ -127,7 +131,7 @@ export class LateReplica implements Replica {
     this.#clock.nextTurn(() => this.#turn());
   }
 
-  /** Carries out some of what was taken, and lets some of the refused come again. */
+  /** Executes some of the accepted commands, and lets some of the origins that got FULL resume. */
   #turn(): void {
     if (this.#chance.percent(50)) this.#applySome();
     for (const lane of this.#lanes.values()) this.#finishTurn(lane);
@@ -142,7 +146,7 @@ export class LateReplica implements Replica {
     let left = 1 + this.#chance.below(1 + this.#log.length);
     while (left-- > 0 && this.#log.length > 0) {
       const lane = this.#log[0]!;
-      // A long read that is answered in slices: the log waits behind it.
+      // A long read is still running in time slices, so the rest of the log waits for it.
       if (lane.isSlicing && !lane.isGone && !this.#inner.waiting.has(lane)) return;
       const verdict = this.#apply(lane, lane.taken[0]!);
       if (verdict === FULL) return;
@@ -160,13 +164,16 @@ export class LateReplica implements Replica {
     return verdict;
   }
 
-  /** `drain` may come long before the commands are answered that were taken, or long after. */
+  /**
+   * Calls `drain` at a random time, which may be long before or long after the accepted commands get their
+   * replies.
+   */
   #finishTurn(lane: Lane): void {
     if (lane.isFull && this.#chance.percent(30)) lane.drainOrigin();
   }
 }
 
-/** What one origin has handed in; the inner replica sees it in the origin's place. */
+/** The queue of requests from one origin. It stands in for that origin towards the inner replica. */
 class Lane implements Origin {
   readonly origin: Origin;
   readonly taken: Request[] = [];
@@ -185,7 +192,9 @@ class Lane implements Origin {
     return this.origin.isGone;
   }
 
-  /** What is behind it has answered all that it was given. */
+  /**
+   * Whether the inner replica still owes a reply. Requests that are only queued in this lane do not count.
+   */
   get isWaiting(): boolean {
     return this.isSlicing;
   }

@@ -1,7 +1,7 @@
 /**
- * Does some work, and tells how long the longest turn of the event loop took meanwhile, in ms. Of the time that went
- * by and the time for which this process was computing the shorter one counts: others who keep the machine busy add
- * to the first, threads that write to a disk to the second.
+ * Runs `work` and returns the duration of the longest event loop iteration during it, in ms. Each iteration
+ * counts with the smaller of its elapsed time and its CPU time: other processes on a busy machine inflate the
+ * first, and disk I/O threads the second.
  */
 export async function longestTurnMs(work: () => Promise<unknown>): Promise<number> {
   let longestMs = 0;
@@ -20,7 +20,7 @@ export async function longestTurnMs(work: () => Promise<unknown>): Promise<numbe
   } finally {
     isOver = true;
   }
-  // The last turn too.
+  // Wait for the last iteration to be measured.
   await new Promise(setImmediate);
   return longestMs;
 }

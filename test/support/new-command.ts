@@ -7,8 +7,9 @@ import { stringRows } from "../../src/protocol/commands/families/string.ts";
 import type { CommandRow } from "../../src/protocol/commands/row.ts";
 
 /**
- * SHOUT key: writes the value in capitals. This is all that the author of a command writes: a row and a handler, each in the file
- * of its family. Import this file before the rest of the program, since the tables of commands are built when that is loaded.
+ * SHOUT key: converts the value to upper case. This example shows all that a new command needs: a definition
+ * and a handler, which would each go in the file of its family. Import this file before the rest of the
+ * program, since the command tables are built at load time.
  */
 export const row: CommandRow = {
   name: "shout",

@@ -6,13 +6,15 @@ import { requireRight } from "./programs.ts";
 
 const root = join(import.meta.dirname, "../../..");
 
-/** The first release, whose members have to be replaceable one by one by every later one. */
+/** The first release. Every later release must support a rolling upgrade from it. */
 export const firstRelease = "07cc468";
 
 /** The last release before 0.2.0. */
 export const secondRelease = "91e22e8";
 
-/** Serves as the options of a test that needs an old release: its sources are in the history, which a checkout may lack. */
+/**
+ * Returns test options that skip a test if the old release `commit` is not in this checkout's Git history.
+ */
 export function requireRelease(commit: string, instead: string): { skip: string | false } {
   let isThere = true;
   try {
@@ -23,11 +25,14 @@ export function requireRelease(commit: string, instead: string): { skip: string 
   return requireRight(isThere, `build release ${commit}, which this checkout has no history of`, instead);
 }
 
-/** The program of an old release, built from its sources once for all tests on this machine. */
+/**
+ * Returns the executable of an old release. It is built from source on first use, and cached for all tests on
+ * this machine.
+ */
 export function oldRelease(commit: string): string {
   const folder = join(tmpdir(), `kvorum-release-${commit}`);
   const program = join(folder, "bin/kvorum.js");
-  // The packages are a link into the checkout that built the release, which may have been removed since.
+  // node_modules is a link into the checkout that built the release, which may have been removed since.
   if (existsSync(program) && !existsSync(join(folder, "node_modules")))
     rmSync(folder, { recursive: true, force: true });
   if (existsSync(program)) return program;
@@ -40,13 +45,13 @@ export function oldRelease(commit: string): string {
   symlinkSync(join(root, "node_modules"), join(sources, "node_modules"), "junction");
   const compiler = join(root, "node_modules/typescript/bin/tsc");
   execFileSync(process.execPath, [compiler, "-p", join(sources, "tsconfig.json")]);
-  // Releases after the first run a bundle of their files.
+  // Releases after the first one run from a bundle, which must be built too.
   const bundler = join(sources, "dist/scripts/bundle.js");
   if (existsSync(bundler)) execFileSync(process.execPath, [bundler]);
   try {
     renameSync(sources, folder);
   } catch (error) {
-    // Another test was quicker.
+    // Another test may have finished the same build first.
     if (!existsSync(program)) throw error;
   }
   rmSync(partial, { recursive: true });

@@ -3,15 +3,15 @@ import { encodeFrame } from "../../src/peers/codec.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
 import type { EntryKind, Message, Snapshot } from "../../src/raft/index.ts";
 
-/** Whom the messages here go between. */
+/** The sender and the receiver of the messages that this file generates. */
 export const ends = { from: "n1", to: "n2" } as const;
 
-/** A message as it goes over the wire. */
+/** Encodes a message in its wire format. */
 export function sent(message: PeerMessage): Buffer {
   return Buffer.concat(encodeFrame(message));
 }
 
-/** With a prototype, as everybody else makes objects. */
+/** Like `fc.record`, but the objects always have a prototype, as decoded messages do. */
 function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record<T>(model, { noNullPrototype: true }) as fc.Arbitrary<T>;
 }
@@ -104,10 +104,10 @@ const host: {
   alive: fc.constant({}),
 };
 
-/** All that members can say. */
+/** The types of all messages between cluster members. */
 export const messageKinds: readonly string[] = [...Object.keys(raft), ...Object.keys(host)];
 
-/** Any message from one end to the other. */
+/** Generates an arbitrary message between the members in `ends`. */
 export const anyMessage: fc.Arbitrary<PeerMessage> = fc.oneof(
   ...Object.entries(raft).map(([type, fields]) =>
     fc.tuple(fields as fc.Arbitrary<object>, u48, u48, u48).map(([rest, term, timeMs, wall]): PeerMessage => {

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { noRight } from "../../scripts/test-report.ts";
 
-/** Programs that tests use, each with the Debian package that gives it. */
+/** The external programs that tests use, each with the Debian package that provides it. */
 const debianPackages = {
   "redis-server": "redis-server",
   "redis-cli": "redis-tools",
@@ -23,22 +23,22 @@ const debianPackages = {
 
 export type ProgramName = keyof typeof debianPackages;
 
-/** Serves as the options of the tests and suites that need the program. */
+/** An external program. Pass it as the options of the tests and suites that need it. */
 export interface Program {
-  /** Where the program is; its bare name where it is missing and the tests are skipped. */
+  /** The program's path, or just its name if it is missing and the tests are skipped. */
   readonly path: string;
   /** Why tests that need it are skipped, or false. */
   readonly skip: string | false;
 }
 
 /**
- * Looks for a program when a test file is loaded:
+ * Finds a program. Call it when the test file is loaded:
  *
  *     const redis = requireProgram("redis-server");
  *     test("answers as Redis does", redis, async () => spawn(redis.path, …));
  *
- * Where it is missing, the test is skipped with a line that names the package; with
- * KVORUM_TESTS_REQUIRE_ALL=1 this throws instead, and the whole file counts as failed.
+ * If the program is missing, the test is skipped with a message that names the package. With
+ * KVORUM_TESTS_REQUIRE_ALL=1 this throws instead, which fails the whole file.
  */
 export function requireProgram(name: ProgramName): Program {
   const path = findProgram(name);
@@ -49,14 +49,15 @@ export function requireProgram(name: ProgramName): Program {
 }
 
 /**
- * Serves as the options of a test that needs a right which not everybody has. Without it the test is skipped, also
- * where all programs are required: nothing could be installed for it. `instead` says what shows the same.
+ * Returns test options for a test that needs a privilege or capability of the machine. Without it the test is
+ * skipped even under KVORUM_TESTS_REQUIRE_ALL, since no package can provide it. `instead` names the tests
+ * that cover the same behaviour.
  */
 export function requireRight(isThere: boolean, what: string, instead: string): { skip: string | false } {
   return { skip: isThere ? false : `${noRight} ${what}; ${instead}` };
 }
 
-/** Looks for a module of Debian's Python, as `requireProgram` looks for a program. `path` is that of Python. */
+/** Like `requireProgram`, for a module of Debian's Python. The result's `path` is the Python interpreter. */
 export function requirePythonModule(module: "redis" | "etcd3"): Program {
   const path = "/usr/bin/python3";
   if (spawnSync(path, ["-c", `import ${module}`]).status === 0) return { path, skip: false };
@@ -65,7 +66,7 @@ export function requirePythonModule(module: "redis" | "etcd3"): Program {
   return { path, skip: reason };
 }
 
-/** Where a program is, if it is here. */
+/** Returns the path of a program, or undefined if it is not installed. */
 export function findProgram(name: string): string | undefined {
   return (process.env.PATH ?? "")
     .split(delimiter)
@@ -75,7 +76,10 @@ export function findProgram(name: string): string | undefined {
     .find(isExecutable);
 }
 
-/** Debian has PostgreSQL's programs for servers beside the search path, in a folder for each version. */
+/**
+ * Returns the directories of PostgreSQL's server programs. Debian installs them outside PATH, in one
+ * directory per version.
+ */
 function postgresFolders(): string[] {
   const versions = "/usr/lib/postgresql";
   return existsSync(versions) ? readdirSync(versions).map((version) => join(versions, version, "bin")) : [];

@@ -14,17 +14,17 @@ export interface RedisServer extends AsyncDisposable {
   readonly process: ChildProcess;
 }
 
-/** Starts a Redis in memory on a free port. Dispose of it to stop it. */
+/** Starts a Redis without persistence on a free port. Dispose of it to stop it. */
 export function startRedis(...options: readonly string[]): Promise<RedisServer> {
   return startRedisFrom(redis.path, ...options);
 }
 
-/** The same with the program of another release. */
+/** Like `startRedis`, with the given executable, such as another Redis release. */
 export async function startRedisFrom(program: string, ...options: readonly string[]): Promise<RedisServer> {
   // Another program may take the free port before Redis does.
   for (let attempt = 0; attempt < 10; attempt++) {
     const port = await freePort();
-    // A test may ask it to save: its file must not stay among the sources.
+    // Use a temporary directory, so that a test that runs SAVE leaves no file in the source tree.
     const folder = mkdtempSync(join(tmpdir(), "kvorum-redis-"));
     const child = spawn(program, [...inMemory, "--dir", folder, "--port", String(port), ...options], {
       stdio: ["ignore", "pipe", "ignore"],
@@ -55,8 +55,9 @@ async function stop(child: ChildProcess): Promise<void> {
 }
 
 /**
- * The first of so many free ports in a row; 10,000 above them, where members listen, all are free, too. They are below the ports that Linux
- * gives to outgoing connections, so they stay free while a server is away.
+ * Returns the first of `count` consecutive free ports. The ports 10,000 higher, which cluster members use for
+ * their peers, are free too. All are below Linux's ephemeral port range, so they stay free while a server is
+ * down.
  */
 export async function freePort(count = 1): Promise<number> {
   for (;;) {

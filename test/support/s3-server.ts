@@ -6,9 +6,9 @@ import { requireRight } from "./programs.ts";
 import { freePort } from "./redis-server.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 
-// Debian 12 and 13 have older ones, which do not serve S3.
+// The rclone versions in Debian 12 and 13 are too old to serve S3.
 const isThere = spawnSync("rclone", ["serve", "s3", "--help"]).status === 0;
-/** A machine may lack the program without anybody's fault. */
+/** Test options that skip a test if no suitable rclone is installed, which is not an error. */
 export const s3Server: { readonly skip: string | false } = requireRight(
   isThere,
   "install rclone 1.65 or later here",
@@ -17,7 +17,10 @@ export const s3Server: { readonly skip: string | false } = requireRight(
 
 const [keyId, secret] = ["kvorum", "a secret/with+signs="];
 
-/** rclone's S3 server, which compares every signature. Its buckets are the folders in `path`. Dispose of it to end it. */
+/**
+ * An S3 server run by rclone, which verifies every request signature. Its buckets are the directories in
+ * `path`. Dispose of it to stop it.
+ */
 export class S3Server implements AsyncDisposable {
   readonly #endpoint: string;
   readonly #folder: TemporaryFolder;
@@ -34,7 +37,7 @@ export class S3Server implements AsyncDisposable {
     for (const name of buckets) mkdirSync(join(folder.path, name));
     const address = `127.0.0.1:${await freePort()}`;
     const args = ["serve", "s3", "--addr", address, "--auth-key", `${keyId},${secret}`, folder.path];
-    // Without a cache of folders, rclone sees a bucket that a test creates later.
+    // Disable the directory cache, so that rclone sees a bucket that a test creates later.
     const running = new Running("rclone", [...args, "--dir-cache-time", "0s"], {});
     await running.sees(/Starting s3 server on/, "stderr");
     return new S3Server(`http://${address}`, folder, running);
@@ -44,7 +47,7 @@ export class S3Server implements AsyncDisposable {
     return this.#folder.path;
   }
 
-  /** The variables by which a user tells his programs of this server. */
+  /** The environment variables that point an S3 client at this server. */
   get environment(): Readonly<Record<string, string>> {
     return { AWS_ACCESS_KEY_ID: keyId, AWS_SECRET_ACCESS_KEY: secret, AWS_ENDPOINT_URL: this.#endpoint };
   }

@@ -6,12 +6,14 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { type RedisServer, redis, startRedis } from "./redis-server.ts";
 import { LiveServer } from "./server/live-server.ts";
 
-/** What one client says, a command a line: words between spaces, or in double quotes. */
+/**
+ * The commands of one client, one per line. Arguments are separated by spaces and may be in double quotes.
+ */
 export type Lines = readonly string[];
 
 /**
- * Says everything in one piece, and QUIT at the end. Resolves with all that came back until the server closed,
- * each byte as one character.
+ * Sends all commands in one write, followed by QUIT. Resolves with everything received until the server
+ * closes the connection, decoded as latin1.
  */
 export async function converse(port: number, lines: Lines): Promise<string> {
   const socket = connect(port, "127.0.0.1");
@@ -27,7 +29,10 @@ function wordsOf(line: string): Buffer[] {
   return words.map((word) => Buffer.from(word.replaceAll('"', ""), "latin1"));
 }
 
-/** What no two servers have in common: ids and ports of clients; number, time and duration of slow commands. */
+/**
+ * Patterns that mask what differs between any two servers: client IDs and ports, and the ID, time and
+ * duration of SLOWLOG entries.
+ */
 const volatile: readonly (readonly [RegExp, string])[] = [
   [/(\$2\r\nid\r\n):\d+/g, "$1:<id>"],
   [/127\.0\.0\.1:\d+/g, "<address>"],
@@ -35,7 +40,10 @@ const volatile: readonly (readonly [RegExp, string])[] = [
   [/(\*6\r\n):\d+\r\n:\d+\r\n:\d+\r\n/g, "$1<id, seconds, micros>"],
 ];
 
-/** Tests that kvorum and the installed Redis answer the same bytes to each conversation, in both protocols. */
+/**
+ * Defines tests that kvorum and the installed Redis reply with identical bytes to each command sequence, in
+ * RESP2 and RESP3.
+ */
 export function testBesideRedis(conversations: Readonly<Record<string, Lines>>): void {
   describe("beside redis-server", redis, () => {
     let theirs: RedisServer;

@@ -8,7 +8,10 @@ export interface SocketServer extends AsyncDisposable {
   readonly sockets: ReadonlySet<net.Socket>;
 }
 
-/** Serves sockets on a free port as a test wants it, also as no real server would. Dispose of it to destroy them all. */
+/**
+ * Listens on a free port and passes each connection to `accept`, which may misbehave as the test requires.
+ * Dispose of it to destroy all sockets.
+ */
 export async function serveSockets(
   accept: (socket: net.Socket) => void,
   server: net.Server = net.createServer(),

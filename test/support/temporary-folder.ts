@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** A folder for one test, gone when it is disposed of. */
+/** A temporary directory for one test. Disposing of it deletes it. */
 export class TemporaryFolder {
   readonly path: string = mkdtempSync(join(tmpdir(), "kvorum-test-"));
 

@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Polls `condition` every `intervalMs` until it holds. The timeout of the test file ends a wait that never does. */
+/**
+ * Polls `condition` every `intervalMs` until it is true. It has no timeout of its own and relies on that of
+ * the test file.
+ */
 export async function until(
   condition: () => boolean | Promise<boolean>,
   intervalMs: number = 5,

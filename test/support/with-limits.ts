@@ -1,6 +1,6 @@
 import { limits } from "../../src/base/limits.ts";
 
-/** Runs something with other bounds, so that a test reaches them with little work. */
+/** Calls `run` with some limits overridden, so that a test can reach them with little work. */
 export function withLimits<Result>(
   other: Partial<Record<keyof typeof limits, number>>,
   run: () => Result,

@@ -149,7 +149,7 @@ export const commandsById: readonly (EngineCommand | undefined)[] = commands.map
  */
 export const handlersById: readonly (Handler | undefined)[] = commandsById.map((known) => known?.run);
 
-/** Which commands are a transaction of their own, by command id. */
+/** Whether each command runs as its own transaction, by command id. */
 export const isTransactionById: readonly boolean[] = commandsById.map(
   (known) => known?.isTransaction === true,
 );
@@ -168,9 +168,9 @@ export const commandEvents: readonly KeyspaceEvent[] = Object.values(engineComma
 export const commandTable: CommandTable = { commandsById, handlersById, isTransactionById, changeNamesById };
 
 /**
- * Whether a command always takes a short time, apart from copying a value into its reply, so that the caller
- * need not read the clock. The Redis flag "fast" is not sufficient: EXPIRE has it, but may copy a long value
- * here.
+ * Whether a command always finishes quickly, apart from copying a value into its reply, so that the caller
+ * need not time it. The Redis flag "fast" is not sufficient: EXPIRE has it, but may copy a long value in this
+ * engine.
  */
 export function isQuick({ id }: Command): boolean {
   return quickById[id]!;
@@ -180,7 +180,10 @@ const quickById: readonly boolean[] = commands.map(
   (command) => isFast(command) && commandsById[command.id]?.allocates !== "value",
 );
 
-/** Whether a command has Redis' flag "fast" or is one on a single string. SET lacks the flag, but is as fast here. */
+/**
+ * Whether a command has the Redis flag "fast", or is a string command with one key. SET lacks the flag, but
+ * is just as fast in this engine.
+ */
 function isFast({ flags, group, firstKey, lastKey }: Command): boolean {
   return flags.includes("fast") || (group === "string" && firstKey === 1 && lastKey === 1);
 }

@@ -7,8 +7,8 @@ import { countOf, isTree } from "../storage/trees/head.ts";
 import { commandsById } from "./index.ts";
 
 /**
- * Whether a read will run in slices because it visits all keys, or needs their ordered index, which is not
- * complete yet.
+ * Whether a read will run in time slices because it visits all keys, or because it needs the ordered key
+ * index and that is not fully built yet.
  */
 export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number): boolean {
   const known = commandsById[id];
@@ -17,8 +17,8 @@ export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number):
 }
 
 /**
- * Whether a queued read will run in slices because it visits many elements of large collections. For other
- * reads, the runner decides when they execute.
+ * Predicts whether a queued read will run in time slices because it visits all keys or many elements of large
+ * collections. For a command without `isLong`, the job runner decides this only when the command executes.
  */
 export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
   const isLong = commandsById[command.id]?.isLong;

@@ -3,7 +3,10 @@ import type { Command } from "../../protocol/commands/row.ts";
 import { forEachWithin } from "../executor/within.ts";
 import { commandsById } from "./index.ts";
 
-/** The command in a log item that needs the highest engine version. */
+/**
+ * Returns the command that needs the highest engine version, among `command` and those nested in it, such as
+ * the commands of a transaction.
+ */
 export function newestWithin(command: Command, args: Arguments): Command {
   let newest = command;
   forEachWithin(command, args, (each) => {

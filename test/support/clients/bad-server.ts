@@ -3,13 +3,13 @@ import net from "node:net";
 import { COMMAND, RequestDecoder } from "../../../src/protocol/request-decoder.ts";
 import { encodeReply, type Said } from "./replies.ts";
 
-/** What a server does with one command: says something, or nothing, or whatever it likes to its socket. */
+/** Handles one command of a `BadServer`. It may return a reply, return nothing, or manipulate the socket. */
 export type Answer = (words: readonly string[], socket: net.Socket) => Said | Promise<Said> | undefined;
 
-/** A server whose every reply is up to its test. HELLO is answered, unless the test wants it. */
+/** A mock server whose replies the test chooses. HELLO gets a default reply unless the test returns one. */
 export class BadServer implements AsyncDisposable {
   readonly port: number;
-  /** All commands but HELLO, in the order in which they came. */
+  /** All received commands except HELLO, in order. */
   readonly commands: string[][] = [];
   connections = 0;
   readonly #server: net.Server;
@@ -39,12 +39,12 @@ export class BadServer implements AsyncDisposable {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** Cuts all connections. */
+  /** Resets all connections. */
   cut(): void {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
-  /** Ends its connections behind what it has said, and takes no more. */
+  /** Stops accepting connections, and closes the open ones after their pending output. */
   stop(): void {
     this.#server.close();
     for (const socket of this.#sockets) socket.end();
@@ -60,7 +60,7 @@ export class BadServer implements AsyncDisposable {
   #serve(socket: net.Socket, answer: Answer): void {
     const decoder = new RequestDecoder();
     let bytes: Buffer = Buffer.alloc(0);
-    /** Replies behind one that comes later. */
+    /** The chain of delayed replies, which keeps later replies in order. */
     let line: Promise<void> | undefined;
     const say = (said: Said | undefined): void => {
       if (said !== undefined) socket.write(encodeReply(said));

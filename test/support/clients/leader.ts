@@ -1,9 +1,15 @@
 import type { Cluster } from "../cluster.ts";
 
-/** By default the cluster client of ioredis gives up after 16 tries in 1.6 s. An election on a busy machine takes longer. */
+/**
+ * Options for the ioredis cluster client. By default it gives up after 16 attempts in 1.6 s, and an election
+ * on a busy machine takes longer.
+ */
 export const patientCluster = { maxRedirections: 300 };
 
-/** Kills a member while it leads. Where a busy machine has moved the lead, the member first gets it back. */
+/**
+ * Kills member `id` while it is the leader. If it has lost leadership, as on a busy machine, leadership is
+ * first transferred back.
+ */
 export async function killAsLeader(cluster: Cluster, id: string): Promise<void> {
   for (;;) {
     const leader = await cluster.leader(id);
@@ -12,7 +18,10 @@ export async function killAsLeader(cluster: Cluster, id: string): Promise<void> 
   }
 }
 
-/** Lets the member that leads, as `asked` knows it, hand the lead over. Returns that member. Tries again where an election comes between. */
+/**
+ * Makes the leader, as reported by member `asked`, transfer leadership, and returns that former leader.
+ * Retries if an election interferes.
+ */
 export async function transferLead(cluster: Cluster, asked: string): Promise<string> {
   for (;;) {
     const leader = await cluster.leader(asked);

@@ -2,7 +2,7 @@ import type { Address } from "../../../src/base/address.ts";
 import { Running } from "../command-line.ts";
 import type { Mode, WritingClient } from "./writing.ts";
 
-/** Carries out a command for each line, whose words are divided by tabs. */
+/** A Python program that executes one command per input line, with tab-separated arguments. */
 const program = `
 import sys
 from redis import Redis
@@ -27,14 +27,17 @@ for line in sys.stdin:
         print("!" + type(error).__name__ + " " + str(error), flush=True)
 `;
 
-/** redis-py hands a lost connection to its caller, and gives up at once while there is no master. */
+/**
+ * The expected errors by mode. redis-py raises a lost connection to its caller, and fails immediately while
+ * there is no master.
+ */
 const failures = {
   cluster:
     /^Error (ConnectionError |ClusterDownError |RedisClusterException .*(cannot pickle|no leader is known))/,
   sentinel: /^Error (ConnectionError|TimeoutError|MasterNotFoundError) /,
 };
 
-/** redis-py as a client of a test: one command after the other. */
+/** Starts redis-py as a test client, which runs one command at a time. */
 export function redisPy(python: string, mode: Mode, addresses: readonly Address[]): WritingClient {
   const args = ["-c", program, mode, ...addresses.map(({ host, port }) => `${host}:${port}`)];
   const running = new Running(python, args, { runMsMax: 300_000 });

@@ -1,7 +1,10 @@
-/** What a server says: text is a bulk, "+…" and "-…" are lines. */
+/**
+ * A reply of a mock server. A string is a bulk string, unless it starts with "+" (simple string) or "-"
+ * (error).
+ */
 export type Said = string | number | null | readonly Said[] | ReadonlyMap<Said, Said>;
 
-/** In RESP3. */
+/** Encodes a reply in RESP3. */
 export function encodeReply(said: Said): string {
   if (said === null) return "_\r\n";
   if (typeof said === "number") return `:${said}\r\n`;
@@ -12,7 +15,7 @@ export function encodeReply(said: Said): string {
   return `*${list.length}\r\n${list.map(encodeReply).join("")}`;
 }
 
-/** What KVORUM STATUS answers. */
+/** Builds a reply to KVORUM STATUS. */
 export function status(
   id: string,
   term: number,

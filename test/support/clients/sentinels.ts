@@ -3,7 +3,7 @@ import { Cluster } from "../cluster.ts";
 
 export const ids: readonly string[] = ["n1", "n2", "n3"];
 
-/** Where a member of a cluster speaks Sentinel. */
+/** Returns the address at which a cluster member serves the Sentinel protocol. */
 export function sentinelOf(cluster: Cluster, id: string): Address {
   return { host: cluster.hostOf(id), port: 26379 };
 }
@@ -14,7 +14,7 @@ export function startMember(cluster: Cluster, id: string, ...options: readonly s
   cluster.start(id, "--cluster", cluster.list, "--sentinel-listen", `${host}:${port}`, ...options);
 }
 
-/** A cluster whose members all have a Sentinel port. */
+/** Starts a cluster whose members all have a Sentinel port. */
 export async function startSentinels(...options: readonly string[]): Promise<Cluster> {
   const cluster = new Cluster(ids);
   for (const id of ids) startMember(cluster, id, ...options);

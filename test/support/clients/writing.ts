@@ -1,12 +1,17 @@
-/** What a client is given: one member, all members as nodes of Redis Cluster, or their Sentinel ports. */
+/**
+ * How a client connects: to one member, to all members as Redis Cluster nodes, or to their Sentinel ports.
+ */
 export type Mode = "plain" | "cluster" | "sentinel";
 
-/** A client of a cluster as a test uses it: plain or cluster-aware, of whatever library. */
+/** A common interface over client libraries, whether cluster-aware or not. */
 export interface Connection {
   set(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<string | null>;
   close(): void;
-  /** What its library hands to the caller when a leader dies; such a write is called again. Absent: nothing is. */
+  /**
+   * The errors that the library is expected to raise when a leader dies. Such a write is retried. If
+   * undefined, no error is expected.
+   */
   readonly mayFail?: RegExp;
 }
 
@@ -17,15 +22,15 @@ export interface WritingClient extends Connection {
 const pauseMs = 10;
 
 /**
- * Writes one key after the other, as an application does, and remembers what was acknowledged and how long it took.
- * Begins at once; ends with `stop`.
+ * Writes keys one after the other, as an application would, and records the acknowledged writes and the
+ * highest latency. It starts immediately and runs until `stop`.
  */
 export class Writing {
   readonly client: WritingClient;
   acknowledged = 0;
-  /** Errors that nobody has to expect. */
+  /** The unexpected errors. */
   readonly errors: string[] = [];
-  /** Errors that the library hands out by its nature. */
+  /** The number of expected errors, which match `mayFail`. */
   failures = 0;
   longestMs = 0;
   readonly #run: Promise<void>;
@@ -36,13 +41,13 @@ export class Writing {
     this.#run = this.#write();
   }
 
-  /** Resolves when so many more writes were acknowledged. */
+  /** Resolves after `count` more writes are acknowledged. */
   async goesOn(count: number): Promise<void> {
     const goal = this.acknowledged + count;
     while (this.acknowledged < goal && !this.#isOver && this.errors.length === 0) await pause();
   }
 
-  /** Ends, and tells which acknowledged writes cannot be read any more. */
+  /** Stops writing, and returns the keys of acknowledged writes that were lost. */
   async stop(): Promise<string[]> {
     this.#isOver = true;
     await this.#run;
@@ -54,7 +59,7 @@ export class Writing {
     return lost;
   }
 
-  /** Ends without waiting for a write that may never be acknowledged. */
+  /** Stops without waiting for a write that may never be acknowledged. */
   abandon(): void {
     this.#isOver = true;
   }

@@ -1,6 +1,6 @@
 import type { DiskError, DiskFile } from "../../../src/platform/disk/disk.ts";
 
-/** The calls of the contract that take a callback, as promises: tests wait for them one by one. */
+/** `DiskFile.write` as a promise, so that a test can await it. */
 export function written(file: DiskFile, bytes: Buffer | readonly Buffer[], position: number): Promise<void> {
   return settled((done) => file.write(Buffer.isBuffer(bytes) ? [bytes] : bytes, position, done));
 }

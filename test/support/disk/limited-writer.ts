@@ -1,6 +1,9 @@
 import { systemDisk } from "../../../src/platform/disk/disk-system.ts";
 
-/** Writes more than its files may hold, as `ulimit -f` set it, and says how that went. */
+/**
+ * A child process for tests. It writes past the file size limit set with `ulimit -f`, and prints the
+ * resulting error.
+ */
 const file = await systemDisk.open(process.argv[2]!, { mode: "create" });
 const parts = ["a", "b", "c"].map((letter) => Buffer.alloc(3000, letter));
 file.write(parts, 100, (error) => console.log(String(error)));

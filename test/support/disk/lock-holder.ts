@@ -1,6 +1,9 @@
 import { systemDisk } from "../../../src/platform/disk/disk-system.ts";
 
-/** A process that takes the lock of a directory, says how that went, and keeps it until its input ends. */
+/**
+ * A child process for tests. It locks a directory, prints the result, and holds the lock until its standard
+ * input ends.
+ */
 try {
   const lock = await systemDisk.lock(process.argv[2]!);
   console.log(lock.weakness === undefined ? "locked" : `locked, but ${lock.weakness}`);

@@ -3,7 +3,10 @@ import { test } from "node:test";
 import type { Disk, DiskCall, DiskFile } from "../../../src/platform/disk/disk.ts";
 import { bytesOf, synced, written } from "./calls.ts";
 
-/** What every twin of the disk must do: the contract, sentence by sentence. `make` gives an empty directory. */
+/**
+ * Defines the contract tests that every implementation of `Disk` must pass. `make` returns a disk with an
+ * empty directory.
+ */
 export function diskSuite(name: string, make: () => Promise<{ disk: Disk; root: string }>): void {
   const check = (what: string, run: (disk: Disk, root: string) => Promise<void>): void => {
     test(`${name}: ${what}`, async () => {

@@ -8,7 +8,10 @@ import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import type { Word } from "./harness.ts";
 import { workedMs } from "./work.ts";
 
-/** Transactions of every kind of cost, as long as clients may queue them: work.slow.test.ts and the benchmark command-cost carry them out. */
+/**
+ * A command with its arguments. This file builds the longest transactions that a client can queue, for every
+ * kind of cost. work.slow.test.ts and the command-cost benchmark execute them.
+ */
 export type Words = readonly Word[];
 
 function encode(words: Words): Arguments {
@@ -25,7 +28,7 @@ export function itemOf(queued: readonly Words[]): Arguments {
   );
 }
 
-/** Carries out a transaction and gives its reply. */
+/** Executes a transaction and returns the first 200 bytes of its reply. */
 export function carryOut(engine: Engine, item: Arguments): string {
   const out = new ReplyWriter();
   applyTransaction(engine.executor, item, out, () => {});
@@ -61,7 +64,10 @@ export function filled(): Engine {
   return engine;
 }
 
-/** Collections that only some commands need, by their keys, since they take long to make. */
+/**
+ * Commands that fill large collections, by key. They are slow to build, so they are created only when a
+ * command needs them.
+ */
 const collections: Readonly<Record<string, (from: number) => Words>> = {
   "many:set": (from) => ["SADD", "many:set", ...thousands(from, (i) => [`m${i}`])],
   "many:list": (from) => ["RPUSH", "many:list", ...thousands(from, (i) => [(i * 7919) % 100_003])],
@@ -87,7 +93,7 @@ function long(number: number): string {
   return `${"x".repeat(200_000)}${number}`;
 }
 
-/** Gives an engine those of the collections that a command names: 40,000 short elements each, or 8 long ones. */
+/** Creates the collections that the command `words` names. Each has 40,000 short elements or 8 long ones. */
 export function addCollections(engine: Engine, words: Words): void {
   for (const [name, make] of Object.entries(collections)) {
     if (!words.includes(name)) continue;
@@ -95,7 +101,7 @@ export function addCollections(engine: Engine, words: Words): void {
   }
 }
 
-/** Commands that pass whole collections, in which "SIZE" stands for "many" or "long". */
+/** Commands that iterate over whole collections. "SIZE" is replaced by "many" or "long". */
 const passing: readonly string[] = [
   ...["SUNIONSTORE to SIZE:set", "SDIFFSTORE to SIZE:set", "SINTER SIZE:set SIZE:set", "SMEMBERS SIZE:set"],
   ...["ZUNIONSTORE to 1 SIZE:set", "ZINTER 2 SIZE:zset SIZE:set WITHSCORES", "ZRANGESTORE to SIZE:zset 0 -1"],
@@ -111,12 +117,15 @@ export const passingCommands: readonly string[] = [
   "GEOSEARCHSTORE to many:places FROMLONLAT 1 1 BYRADIUS 900 km",
 ];
 
-/** Gives an engine all collections that `passingCommands` name. */
+/** Creates all collections that `passingCommands` use. */
 export function addAllCollections(engine: Engine): void {
   addCollections(engine, Object.keys(collections));
 }
 
-/** Everyday commands of each family, of which a transaction holds as many as it may have commands. */
+/**
+ * Common commands of each family. A transaction with the maximum number of them must stay within the work
+ * limit.
+ */
 export const ordinary: Readonly<Record<string, (i: number) => Words>> = {
   "SET with a deadline": (i) => ["SET", `session:${i}`, "v".repeat(64), "EX", 60, "NX"],
   EXPIRE: (i) => ["EXPIRE", key(i), 60],
@@ -138,7 +147,7 @@ export const ordinary: Readonly<Record<string, (i: number) => Words>> = {
 
 const hundreds = (i: number): string[] => Array.from({ length: 300 }, (_, j) => `f${(i * 300 + j) % 20_000}`);
 
-/** Commands of every kind of cost, each by its place in a transaction. */
+/** Generators of commands with every kind of cost. Each takes the command's position in the transaction. */
 export const makers: Readonly<Record<string, (i: number) => Words>> = {
   "SET of a new key": (i) => ["SET", `new:${i}`, "v".repeat(32)],
   "SET with options": (i) => ["SET", key(i), "w".repeat(32), "EX", 1000 + i, "GET"],
@@ -215,8 +224,8 @@ function longest(make: (i: number) => Words): Arguments {
 }
 
 /**
- * How much of the time that a transaction may take the longest one of such commands takes, in processor time, whether it is
- * carried out or undone.
+ * Runs the longest transaction of such commands, and returns its CPU time as a fraction of a transaction's
+ * time budget. The time counts whether it commits or is rolled back.
  */
 export function shareOfTime(make: (i: number) => Words, engine: Engine = filled()): number {
   const item = longest(make);

@@ -12,7 +12,9 @@ import {
   versionOf,
 } from "../../../src/engine/storage/memory/record.ts";
 
-/** All that an engine holds: its revision and time, and a line with everything for each record, in order. */
+/**
+ * Describes an engine's state as text: one line for its revision and time, then one line per record, sorted.
+ */
 export function dump(engine: Engine): string[] {
   const lines: string[] = [];
   for (const [db, { arena }] of engine.keyspaces.entries()) {
@@ -30,7 +32,10 @@ export function dump(engine: Engine): string[] {
   return [`revision ${engine.revision} time ${Math.max(0, engine.now)}`, ...lines.sort()];
 }
 
-/** The first line in which two dumps differ, cut to a readable length; undefined where they are equal. */
+/**
+ * Describes the first line in which two dumps differ, truncated for readability. Returns undefined if they
+ * are equal.
+ */
 export function firstDifference(found: readonly string[], expected: readonly string[]): string | undefined {
   const length = Math.max(found.length, expected.length);
   for (let i = 0; i < length; i++) {

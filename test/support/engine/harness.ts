@@ -11,39 +11,42 @@ import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 
 export type Word = string | number | Buffer;
 
-/** An engine as one client sees it: commands in, replies out as text. Time stands still unless it is moved. */
+/**
+ * A test client that executes commands directly on an engine and returns the replies as text. Time advances
+ * only when the test changes `now`.
+ */
 export class EngineClient {
   readonly engine: Engine;
   now = 1_700_000_000_000;
   db = 0;
-  /** 2 or 3. */
+  /** The RESP version: 2 or 3. */
   protocol = 2;
-  /** Turns that the last command took. */
+  /** The number of time slices that the last command took. */
   turns = 0;
 
   constructor(engine: Engine = new Engine([1, 2])) {
     this.engine = engine;
   }
 
-  /** Carries out one command and shows its reply. Bytes beyond ASCII are shown as latin1. */
+  /** Executes one command and returns its reply as text. Non-ASCII bytes are decoded as latin1. */
   run(...words: Word[]): string {
     return show(this.reply(...words));
   }
 
-  /** As run, with the reply as a value. */
+  /** Like `run`, but returns the decoded reply. */
   reply(...words: Word[]): Reply {
     const replies = this.replies(...words);
     assert.equal(replies.length, 1, `exactly one reply to ${words[0]}`);
     return replies[0]!;
   }
 
-  /** As reply. A command that waits has none. */
+  /** Like `reply`, but returns a list, which is empty if the command blocks. */
   replies(...words: Word[]): Reply[] {
     const args = argumentsOf(words);
     const out = this.#writer();
     this.engine.advance(this.now, 0);
     const slice = this.engine.executor.execute(commandOf(words), args, this.db, out);
-    // The request's bytes belong to the caller again.
+    // The caller may reuse the request's bytes now, so overwrite them to expose any reference to them.
     args.bytes.fill(0);
     this.turns = 1;
     if (slice !== undefined)
@@ -52,7 +55,7 @@ export class EngineClient {
     return decode(out);
   }
 
-  /** Carries out commands as one transaction and shows their replies. */
+  /** Executes commands as one transaction and returns their replies as text. */
   transaction(...commands: readonly (readonly Word[])[]): string[] {
     const out = this.#writer();
     this.engine.advance(this.now, 0);
@@ -64,7 +67,9 @@ export class EngineClient {
     return decode(out).map(show);
   }
 
-  /** Whether a command took a revision, which says that it changed something. */
+  /**
+   * Executes a command and returns whether it advanced the revision, which means that it changed something.
+   */
   changes(...words: Word[]): boolean {
     const before = this.engine.revision;
     this.run(...words);
@@ -78,7 +83,7 @@ export class EngineClient {
   }
 }
 
-/** A client of an engine that has all that this release brings. */
+/** Returns a client of a new engine at the latest engine version. */
 export function newestClient(): EngineClient {
   const engine = new Engine([1, 2]);
   engine.raiseVersion(engineVersionMax);
@@ -109,7 +114,7 @@ export function decode(out: ReplyWriter): Reply[] {
   return replies;
 }
 
-/** A reply as text: OK, -ERR text, 7, "bulk", nil, [an, array], {a: map}. */
+/** Formats a reply as text: OK, -ERR text, 7, "bulk", nil, [an, array], {a: map}. */
 export function show(reply: Reply): string {
   if (reply === null) return "nil";
   if (Buffer.isBuffer(reply)) return `"${reply.toString("latin1")}"`;

@@ -1,16 +1,16 @@
 import { limits } from "../../../src/base/limits.ts";
 import { SessionModel } from "./session-model.ts";
 
-/** When a key ends: by cluster time, or by wall time, which a correction moves. */
+/** The expiry time of a key, in cluster time or in wall time. A clock correction affects only the latter. */
 export interface ModelDeadline {
-  /** 0: never. */
+  /** The time in ms, or 0 if the key does not expire. */
   readonly ms: number;
   readonly isWall: boolean;
 }
 
 const never: ModelDeadline = { ms: 0, isWall: false };
 
-/** What the engine should know of one key. Bytes are characters of latin1. */
+/** The expected state of one key. The value is a latin1 string. */
 export interface ModelEntry {
   readonly value: string;
   readonly deadline: ModelDeadline;
@@ -23,18 +23,18 @@ type Database = Map<string, ModelEntry>;
 type ModelCommand = (m: Model, words: readonly string[]) => string;
 
 /**
- * The engine, said in the plainest way: a Map for each database. Replies are texts as EngineClient shows
- * them. Knows the commands and options below, and only well-formed uses of them.
+ * A reference model of the engine, with one Map per database. Replies are text in the format of
+ * `EngineClient`. It supports only the commands and options in this file, and only valid uses of them.
  */
 export class Model {
-  /** Cluster time, and by how much wall time is ahead of it. */
+  /** The cluster time. `wallAhead` is how far wall time is ahead of it. */
   now = 0;
   wallAhead = 0;
-  /** Version of the engine: in the first one all deadlines go by cluster time. */
+  /** The engine version. In version 1, all expiry times are in cluster time. */
   version: number;
   db = 0;
   revision = 0;
-  /** Entries whose deadline has passed stay until something removes them, as in the engine. */
+  /** The keys of each database. As in the engine, expired keys stay until something removes them. */
   readonly databases: Database[] = Array.from({ length: limits.databases }, () => new Map());
   readonly sessions: SessionModel = new SessionModel(this);
   #changed = false;
@@ -56,7 +56,7 @@ export class Model {
     return reply;
   }
 
-  /** Several commands as one: with one revision. */
+  /** Executes commands as a transaction, which advances the revision at most once. */
   transaction(lines: readonly (readonly string[])[]): string[] {
     this.#changed = false;
     const replies = lines.map((words) => commands[words[0]!]!(this, words));
@@ -64,7 +64,7 @@ export class Model {
     return replies;
   }
 
-  /** What State.advance does. */
+  /** Removes up to `most` expired keys and sessions, as `State.advance` does. Returns how many. */
   expire(most: number): number {
     const dead = this.databases.flatMap((database, db) =>
       [...database]
@@ -85,13 +85,16 @@ export class Model {
     return this.endOf(deadline) > this.now;
   }
 
-  /** In cluster time. */
+  /** Converts an expiry time to cluster time. */
   endOf({ ms, isWall }: ModelDeadline): number {
     if (ms === 0) return Number.POSITIVE_INFINITY;
     return isWall ? ms - this.wallAhead : ms;
   }
 
-  /** The wall clock is corrected. False: a key that has ended, and is still there, would come back. */
+  /**
+   * Corrects the wall clock. Returns false, and changes nothing, if that could revive an expired key that is
+   * not removed yet.
+   */
   setWallAhead(ms: number): boolean {
     const entries = this.databases.flatMap((database) => [...database.values()]);
     if (ms < this.wallAhead && entries.some((one) => one.deadline.isWall && !this.isLive(one))) return false;
@@ -124,7 +127,7 @@ export class Model {
     this.#changed = true;
   }
 
-  /** As put, but a deadline that has passed leaves no key. */
+  /** Like `put`, but deletes the key if the expiry time has passed. */
   putUntil(key: string, value: string, deadline: ModelDeadline): void {
     if (this.isLive({ deadline })) this.put(key, value, deadline);
     else if (this.find(key) !== undefined) this.remove(key);
@@ -159,7 +162,7 @@ function flag(value: boolean): string {
   return value ? "1" : "0";
 }
 
-/** The argument behind an option, as a number, undefined where the option is absent. */
+/** Returns the number after the option `name`, or undefined if the option is absent. */
 function option(words: readonly string[], name: string): number | undefined {
   const at = words.indexOf(name, 2);
   return at < 0 ? undefined : Number(words[at + 1]);
@@ -204,7 +207,7 @@ function getex(m: Model, words: readonly string[]): string {
 function expire(m: Model, [, key = "", , ...conditions]: readonly string[], deadline: ModelDeadline): string {
   const old = m.find(key);
   if (old === undefined) return "0";
-  // A time of 0 is long past.
+  // An expiry time of 0 is in the past here; it does not mean "no TTL".
   const end = deadline.ms === 0 ? 0 : m.endOf(deadline);
   const before = m.endOf(old.deadline);
   const refused =
@@ -218,7 +221,7 @@ function expire(m: Model, [, key = "", , ...conditions]: readonly string[], dead
   return "1";
 }
 
-/** What is left, or the point by wall time. */
+/** The reply of PTTL if `isLeft` is true, and otherwise of PEXPIRETIME. */
 function time(m: Model, key: string, isLeft: boolean): string {
   const entry = m.find(key);
   if (entry === undefined) return "-2";

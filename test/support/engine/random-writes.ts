@@ -1,7 +1,10 @@
 import type { Chance } from "../chance.ts";
 import type { Word } from "./harness.ts";
 
-/** Any write, of few keys in three databases. Some values are so long that they have a buffer of their own. */
+/**
+ * Returns a random write command on a few keys in three databases. Some values are long enough to get their
+ * own buffer.
+ */
 export function anyWrite(chance: Chance): Word[] {
   const share = chance.below(100);
   if (share < 94) return writeOfKeys(chance);
@@ -9,7 +12,7 @@ export function anyWrite(chance: Chance): Word[] {
   return chance.pick([["FLUSHDB"], ["FLUSHALL"], ["SWAPDB", chance.below(3), chance.below(3)]]);
 }
 
-/** A write to fields that expire, of small hashes. */
+/** Returns a random write to the field TTLs of a small hash. */
 function writeOfFields(chance: Chance): Word[] {
   const key = `k${chance.below(12)}`;
   const field = `f${chance.below(5)}`;
@@ -20,7 +23,7 @@ function writeOfFields(chance: Chance): Word[] {
   ]);
 }
 
-/** A write that names its keys. */
+/** Returns a random write on specific keys, as opposed to a whole database. */
 export function writeOfKeys(chance: Chance): Word[] {
   const key = (): string => `k${chance.below(12)}`;
   const value = (): Buffer => Buffer.alloc(chance.pick([1, 30, 3_000, 270_000]), "v");

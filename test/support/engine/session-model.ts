@@ -1,4 +1,4 @@
-/** What the engine should know of one session. */
+/** The expected state of one session. */
 interface ModelSession {
   readonly ttlMs: number;
   deadline: number;
@@ -6,13 +6,13 @@ interface ModelSession {
   readonly replies: Map<number, string>;
 }
 
-/** The time, and how a write is carried out. */
+/** The current time and revision of the modelled store. */
 export interface ModelStore {
   readonly now: number;
   readonly revision: number;
 }
 
-/** Sessions, said in the plainest way. Replies are texts as EngineClient shows them. Knows no bounds. */
+/** A reference model of sessions, without any limits. Replies are text in the format of `EngineClient`. */
 export class SessionModel {
   readonly sessions: Map<number, ModelSession> = new Map();
   readonly #store: ModelStore;
@@ -21,7 +21,10 @@ export class SessionModel {
     this.#store = store;
   }
 
-  /** The session that was opened as this one, in their order, and is still there, dead or alive. */
+  /**
+   * Returns the session at `index` (modulo their number) in order of opening, including expired sessions that
+   * are not removed yet.
+   */
   nth(index: number): { readonly id: number; readonly low: number } {
     const all = [...this.sessions];
     if (all.length === 0) return { id: 999_999_999, low: 1 };
@@ -41,7 +44,7 @@ export class SessionModel {
     return isThere ? "1" : "0";
   }
 
-  /** `carryOut` is called where the write is applied. */
+  /** Models SESSION ID. Calls `carryOut` if the write is to be applied. */
   numbered(id: number, sequence: number, low: number, carryOut: () => string): string {
     if (low < 1 || sequence < low)
       return "-ERR the sequence of a write is not below the lowest outstanding one, which is 1 at least";
@@ -60,7 +63,7 @@ export class SessionModel {
     return reply;
   }
 
-  /** What Sessions.admit says. */
+  /** Models `Sessions.admit`. */
   admit(id: number, sequence: number): string {
     const session = this.#find(id);
     if (session === undefined) return "unknown";
@@ -71,7 +74,7 @@ export class SessionModel {
     return "apply";
   }
 
-  /** Removes the dead, the earliest first, at most so many. Returns how many. */
+  /** Removes up to `most` expired sessions, earliest first. Returns how many. */
   expire(most: number): number {
     const dead = [...this.sessions].filter(([, { deadline }]) => deadline <= this.#store.now);
     dead.sort(([a, { deadline: x }], [b, { deadline: y }]) => x - y || a - b);

@@ -4,7 +4,7 @@ import { Engine } from "../../../src/engine/engine.ts";
 import { Image } from "../../../src/engine/snapshot/image.ts";
 import { EngineClient } from "./harness.ts";
 
-/** The state of an engine as chunks, one buffer each. */
+/** Serializes an engine's state into snapshot chunks, one buffer each. */
 export function chunksOf(engine: Engine): Buffer[] {
   const image = new Image(engine);
   while (image.next(limits.imageRecordsPerTurn)) assert.equal(engine.image, image);
@@ -14,14 +14,17 @@ export function chunksOf(engine: Engine): Buffer[] {
   return chunks;
 }
 
-/** An empty engine that is about to load the state of another one. */
+/** Returns an empty engine that is ready to load a snapshot of `from`. */
 export function fresh(from: Engine): Engine {
   const engine = new Engine([1, 2]);
   engine.beginLoading(from.revision, from.now, []);
   return engine;
 }
 
-/** Records of every shape: with and without history, deadline and raw, in several databases. */
+/**
+ * Returns a client of an engine with every record layout: with and without history, TTL and the raw flag, in
+ * several databases.
+ */
 export function variety(): EngineClient {
   const client = new EngineClient();
   client.run("SET", "plain", "value");

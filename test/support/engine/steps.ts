@@ -17,7 +17,7 @@ import { engineVersionMax } from "../../../src/engine/version.ts";
 import { EngineClient } from "./harness.ts";
 import { Model, type ModelEntry } from "./model.ts";
 
-/** The engine and its model side by side: every step is taken by both, and what they answer must agree. */
+/** The engine and its reference model. Every step runs on both, and their replies must match. */
 export class Pair {
   readonly client: EngineClient = new EngineClient();
   readonly model: Model;
@@ -33,14 +33,17 @@ export class Pair {
     this.model.now = this.client.now;
   }
 
-  /** The wall clock is corrected, where the engine's version knows of one. */
+  /** Corrects the wall clock, unless the engine version has no wall time. */
   correct(aheadMs: number): void {
     if (this.model.version === 1) return;
     this.client.engine.advance(this.client.now, 0);
     assert.equal(this.client.engine.setWallAhead(aheadMs), this.model.setWallAhead(aheadMs));
   }
 
-  /** Replaces each time left, as it was drawn, by the point of the calendar at which it ends. */
+  /**
+   * Converts the generated relative times of PXAT and PEXPIREAT to Unix times. "past N" becomes the Unix time
+   * N.
+   */
   #withPoints(line: readonly string[]): string[] {
     const { now, wallAhead } = this.model;
     return line.map((word, i) => {
@@ -84,7 +87,10 @@ export class Pair {
     assert.equal(this.client.run("SESSION", "CLOSE", id), this.model.sessions.close(id));
   }
 
-  /** A write under a number, or a transaction of several, where the client now waits for `low` numbers more. */
+  /**
+   * Runs a write, or a transaction of several, with SESSION ID. `ahead` and `raised` are the offsets of its
+   * sequence number and of its lowest outstanding number from the session's current `low`.
+   */
   numbered(index: number, ahead: number, raised: number, drawn: readonly string[][]): void {
     const lines = drawn.map((line) => this.#withRevision(line));
     const { id, low } = this.model.sessions.nth(index);
@@ -98,7 +104,7 @@ export class Pair {
     assert.equal(this.client.engine.revision, this.model.revision, shown);
   }
 
-  /** A batch that a node has forwarded. */
+  /** Checks the admission of a batch that another node has forwarded in a session. */
   admit(index: number, ahead: number): void {
     const { id, low } = this.model.sessions.nth(index);
     this.client.engine.advance(this.client.now, 0);
@@ -106,7 +112,7 @@ export class Pair {
     assert.equal(admission, this.model.sessions.admit(id, low + ahead));
   }
 
-  /** The revision that the key has now, where that is what the line asks for. */
+  /** Resolves the placeholders in a generated command. "IFREV now" gets the key's current revision. */
   #withRevision(line: readonly string[]): string[] {
     return this.#withPoints(line).map((word, i) => {
       if (word !== "now" || line[i - 1] !== "IFREV") return word;
@@ -129,7 +135,7 @@ export class Pair {
     assert.equal(this.client.engine.advance(this.client.now, most), this.model.expire(most));
   }
 
-  /** Every key of every database with all that belongs to it, and nothing else. */
+  /** Asserts that the engine has exactly the model's keys and sessions, with the same values and metadata. */
   check(): void {
     this.client.engine.advance(this.client.now, 0);
     this.#checkSessions();
@@ -198,7 +204,7 @@ function entriesOf(keyspace: Keyspace): Map<string, ModelEntry> {
 
 export type Step = (pair: Pair) => void;
 
-/** A step that shows itself in a counterexample. */
+/** Labels a step with `text`, which fast-check prints in a counterexample. */
 function step(text: string, take: Step): Step {
   return Object.assign(take, { [fc.toStringMethod]: () => cut(text) });
 }
@@ -277,7 +283,7 @@ const command = fc.oneof(
   words("MOVE", key, db),
   words("DBSIZE"),
 );
-/** What may stand behind SESSION ID. */
+/** Generates write commands that SESSION ID can wrap. */
 const write = fc.oneof(
   { weight: 3, arbitrary: words("SET", key, value, condition, wantsOld, time) },
   words("GETDEL", key),
@@ -289,7 +295,10 @@ const write = fc.oneof(
   words("MOVE", key, db),
   words("FLUSHALL"),
 );
-/** Sequences by how far they are ahead of the lowest that the session knows, and what becomes the lowest. */
+/**
+ * Generates a session index, and the offsets of a sequence number and of the new `low` from the session's
+ * current `low`.
+ */
 const number = fc.tuple(
   fc.nat(20),
   fc.integer({ min: -3, max: 6 }),
@@ -329,7 +338,10 @@ const sessionSteps = fc.oneof(
 
 const rare = fc.oneof(words("SWAPDB", db, db), words("FLUSHDB"), words("FLUSHALL"));
 
-/** The same command for many keys: the table grows, shrinks, and loses whole pages of records. */
+/**
+ * Generates one command applied to many keys, so that the hash table grows and shrinks and whole pages of
+ * records are freed.
+ */
 const many = fc
   .tuple(
     fc.constantFrom("SET", "SET", "SET PX", "DEL", "PEXPIRE", "APPEND", "MOVE"),
@@ -377,7 +389,7 @@ export const steps: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant(step("check", (pair) => pair.check())) },
 );
 
-/** Takes the steps on the engine and on its model, and then lets all keys expire. */
+/** Runs the steps on the engine and on its model, and then lets the keys expire. */
 export function play(pair: Pair, taken: readonly Step[]): void {
   for (const take of taken) take(pair);
   pair.check();

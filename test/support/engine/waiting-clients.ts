@@ -3,10 +3,10 @@ import type { Callers } from "../../../src/engine/state/waiters/callers.ts";
 import { ReplyWriter } from "../../../src/protocol/reply-writer.ts";
 import { decode, EngineClient, show, type Word } from "./harness.ts";
 
-/** Clients whose commands wait in an engine. What became of each command stands in `replies`. */
+/** Simulated clients that run blocking commands on an engine. `replies` holds the outcome of each. */
 export class WaitingClients implements Callers {
   readonly engine: EngineClient;
-  /** The reply to each command, by the name of its client; "waits": there is none yet. */
+  /** The reply to each client's command, by client name. It is "waits" while the command is blocked. */
   readonly replies: Map<string, string> = new Map();
   readonly #names = new Map<number, string>();
   readonly #out = new ReplyWriter();
@@ -16,7 +16,7 @@ export class WaitingClients implements Callers {
     this.engine.engine.waiters.callers = this;
   }
 
-  /** Carries out a command that may wait, for a client of a member. Returns its reply, or "waits". */
+  /** Executes a blocking command for the client `name` of a cluster member. Returns its reply, or "waits". */
   call(name: string, words: readonly Word[], member = "n1"): string {
     const { engine } = this.engine;
     const before = engine.waiters.begun;
@@ -28,7 +28,7 @@ export class WaitingClients implements Callers {
     return reply;
   }
 
-  /** The id of a client's command that waits. */
+  /** Returns the ID of a client's blocked command. */
   idOf(name: string): number {
     return [...this.#names].find(([, each]) => each === name)![0];
   }

@@ -1,6 +1,6 @@
 /**
- * For how long this process has been at work, in ms: time of the processor, of which others on the machine take nothing.
- * A machine that is busy is slower all the same, since they share its caches: see slowness.
+ * Returns the CPU time that this process has used, in ms. It excludes the time of other processes, but a busy
+ * machine still increases it through shared caches: see `slowness`.
  */
 export function workedMs(): number {
   const { user, system } = process.cpuUsage();
@@ -8,8 +8,8 @@ export function workedMs(): number {
 }
 
 /**
- * How many times slower this machine is, just now, than one of the year 2025 with nothing else to do; 1 at least. In
- * computing, and in giving memory that was not used before, whichever is worse.
+ * Measures how many times slower this machine currently is than an idle machine of 2025. It tests computation
+ * and the allocation of fresh memory, and returns the worse factor, at least 1.
  */
 export function slowness(): number {
   const startMs = workedMs();
@@ -22,6 +22,6 @@ export function slowness(): number {
 const table: Uint32Array = new Uint32Array(1 << 22);
 const steps = 8_000_000;
 const freshBytes = 33_554_432;
-/** What they take where nothing else is done. */
+/** The durations of the two measurements on the idle reference machine, in ms. */
 const stepsMs = 32;
 const freshMs = 12;

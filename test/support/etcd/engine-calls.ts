@@ -5,7 +5,10 @@ import type { Draft, Message, MessageName } from "../../../src/etcd/messages/sch
 import { ReplyError } from "../../../src/protocol/reply.ts";
 import { EngineClient } from "../engine/harness.ts";
 
-/** A client of a new engine of this version, which an etcd client has called before. */
+/**
+ * Returns a client of a new engine of the given version, with history enabled as after the first etcd
+ * request.
+ */
 export function etcdEngine(version: number): EngineClient {
   const engine = new Engine([1, 2]);
   engine.raiseVersion(version);
@@ -28,7 +31,7 @@ export function etcdPut(client: EngineClient, key: string, value: string = "v"):
   );
 }
 
-/** Executes a transaction. Throws its error. */
+/** Executes an etcd transaction. Throws if it replies with an error. */
 export function etcdTxn(client: EngineClient, request: Draft<"TxnRequest">): Message<"TxnResponse"> {
   const reply = client.reply("ETCD", "TXN", encoded("TxnRequest", request));
   if (reply instanceof ReplyError) throw new Error(reply.message);

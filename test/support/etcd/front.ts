@@ -3,7 +3,7 @@ import { systemRandom } from "../../../src/platform/random.ts";
 import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { LiveServer } from "../server/live-server.ts";
 
-/** A node of this process, in memory, that serves etcd's API on a free port. Dispose of it to stop it. */
+/** An in-memory node in this process that serves the etcd API on a free port. Dispose of it to stop it. */
 export class Front implements AsyncDisposable {
   readonly port: number;
   readonly redis: LiveServer;
@@ -15,7 +15,7 @@ export class Front implements AsyncDisposable {
     this.port = port;
   }
 
-  /** `secret`: that of its cluster. */
+  /** Starts the node. `secret` is the cluster secret. */
   static async start(settings: Partial<ServerSettings> = {}, secret: string = ""): Promise<Front> {
     const redis = await LiveServer.start(settings);
     const etcd = new EtcdServer(redis.server, systemRandom, { secret, changes: () => undefined });

@@ -4,7 +4,7 @@ import { ProtobufWriter } from "../../../src/base/protobuf.ts";
 import { decode, encode } from "../../../src/etcd/messages/codec.ts";
 import type { Draft, Message, MessageName } from "../../../src/etcd/messages/schema.ts";
 
-/** An error that a server of gRPC has answered. */
+/** An error status returned by a gRPC server. */
 export class GrpcError extends Error {
   readonly code: number;
 
@@ -14,7 +14,10 @@ export class GrpcError extends Error {
   }
 }
 
-/** A small client of gRPC on Node.js' HTTP/2, which shares nothing with the server but the tables of messages. */
+/**
+ * A minimal gRPC client on the HTTP/2 module of Node.js. It shares only the protobuf messages with the
+ * server's code.
+ */
 export class GrpcClient implements AsyncDisposable {
   readonly #session: http2.ClientHttp2Session;
 
@@ -23,7 +26,10 @@ export class GrpcClient implements AsyncDisposable {
     session.on("error", () => {});
   }
 
-  /** `initialWindowSize`: bytes of each answer that the server may send before `allow` is called. */
+  /**
+   * Connects to a server. `initialWindowSize` is how many bytes of each response the server may send before
+   * `allow` is called.
+   */
   static async connect(
     port: number,
     host: string = "127.0.0.1",
@@ -45,13 +51,13 @@ export class GrpcClient implements AsyncDisposable {
     call.send(draft);
     call.endRequests();
     const { value } = await call.next();
-    // The status comes behind the message.
+    // The status arrives in the trailers, after the message.
     await call.next();
     if (value === undefined) throw new Error(`${method} has answered nothing`);
     return value;
   }
 
-  /** Opens a call in which both sides may send many messages. */
+  /** Opens a bidirectional streaming call. */
   open<Request extends MessageName, Response extends MessageName>(
     method: string,
     request: Request,
@@ -66,7 +72,7 @@ export class GrpcClient implements AsyncDisposable {
     return new GrpcCall(stream, request, response);
   }
 
-  /** Lets the server send so many bytes of each answer. */
+  /** Sets the HTTP/2 flow control window of each response, in bytes. */
   allow(initialWindowSize: number): void {
     this.#session.settings({ initialWindowSize });
   }
@@ -76,7 +82,7 @@ export class GrpcClient implements AsyncDisposable {
   }
 }
 
-/** One call. Iterate over it for the messages of the server; a status other than 0 is thrown as GrpcError. */
+/** One gRPC call. `next` returns the server's messages, and throws GrpcError for a status other than 0. */
 export class GrpcCall<Request extends MessageName, Response extends MessageName> {
   readonly #stream: http2.ClientHttp2Stream;
   readonly #request: Request;

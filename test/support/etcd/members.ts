@@ -1,10 +1,10 @@
 import { Cluster } from "../cluster.ts";
 
-/** Where each member serves etcd's API, on its own host. */
+/** The port on which each member serves the etcd API, at its own address. */
 export const etcdPort = 26_379;
 export const ids = ["n1", "n2", "n3"] as const;
 
-/** Three members that serve etcd's API. */
+/** Starts a cluster of three members that serve the etcd API. */
 export async function startMembers(): Promise<Cluster> {
   const cluster = new Cluster(ids);
   for (const id of ids) cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id));
@@ -16,7 +16,7 @@ export function endpoint(cluster: Cluster, id: string): string {
   return `${cluster.hostOf(id)}:${etcdPort}`;
 }
 
-/** The addresses of all members, this one first. */
+/** Returns the etcd endpoints of all members, starting with member `first`. */
 export function endpoints(cluster: Cluster, first: string): string[] {
   return [first, ...ids.filter((id) => id !== first)].map((id) => endpoint(cluster, id));
 }

@@ -14,7 +14,10 @@ export interface RealEtcd extends AsyncDisposable {
   readonly process: ChildProcess;
 }
 
-/** Starts an etcd of one member on free ports. Dispose of it to stop it. `urls`: where it listens besides. */
+/**
+ * Starts a single-member etcd on free ports. `urls` are additional client URLs to listen on. Dispose of it to
+ * stop it.
+ */
 export async function startEtcd(urls: readonly string[] = [], ...options: string[]): Promise<RealEtcd> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-etcd-"));
   const [port, peerPort] = [await freePort(), await freePort()];

@@ -11,7 +11,7 @@ import type { Entry, EntryId, EntryKind } from "../../../src/raft/types.ts";
 export const clusterId: Buffer = Buffer.from("00112233445566778899aabbccddeeff", "hex");
 export const directory = "/data";
 
-/** Numbers that are the same in every run. */
+/** Returns a random number source that gives the same sequence in every run. */
 export function fixedRandom(start = 1): Random {
   let state = start;
   const uint32 = (): number => {
@@ -21,7 +21,7 @@ export function fixedRandom(start = 1): Random {
   return { uint32, bytes: (count) => Buffer.from(Array.from({ length: count }, () => uint32() >>> 24)) };
 }
 
-/** A clock that stands until it is moved. */
+/** A manual clock, which advances only when `move` is called. */
 export class HandClock implements Clock {
   #nowMs = 0;
   #timers: { readonly atMs: number; readonly task: () => void }[] = [];
@@ -60,7 +60,7 @@ export class HandClock implements Clock {
   }
 }
 
-/** An entry with a payload that tells which one it is. */
+/** Creates a log entry. The default payload names its index and term. */
 export function entry(
   index: number,
   term = 1,
@@ -70,7 +70,7 @@ export function entry(
   return { index, term, kind, payload: Buffer.from(payload) };
 }
 
-/** A log with what its callbacks said. */
+/** A write-ahead log for tests, which records the calls of its callbacks. */
 export class TestLog {
   readonly failures: DiskError[] = [];
   readonly space: boolean[] = [];
@@ -107,12 +107,12 @@ export class TestLog {
     for (const each of entries) this.wal.append(each);
   }
 
-  /** Resolves when the log is stable up to here, or has failed. */
+  /** Resolves when the log is stable up to `index`, or has failed. */
   settled(index: number = this.wal.lastIndex): Promise<void> {
     return this.until(() => this.wal.stableIndex >= index || this.failures.length > 0);
   }
 
-  /** Resolves when this holds after a callback. */
+  /** Resolves when `holds` returns true. It is checked after each callback of the log. */
   async until(holds: () => boolean): Promise<void> {
     while (!holds()) await new Promise<void>((resolve) => this.#waiters.push(resolve));
   }
@@ -123,7 +123,7 @@ export class TestLog {
   }
 }
 
-/** All entries of a log, read in pieces. */
+/** Reads all entries of a log, in batches of at most `bytesMax` bytes. */
 export async function allEntries(wal: Wal, bytesMax = 4096): Promise<Entry[]> {
   const entries: Entry[] = [];
   for (let next = wal.firstIndex; next <= wal.lastIndex; next = entries.at(-1)!.index + 1) {
@@ -134,7 +134,7 @@ export async function allEntries(wal: Wal, bytesMax = 4096): Promise<Entry[]> {
   return entries;
 }
 
-/** The same as deepEqual, which takes most of the time where there are many to compare. */
+/** Asserts that two lists of entries are equal. It is much faster than `deepEqual` for long lists. */
 export function assertEntries(found: readonly Entry[], expected: readonly Entry[], what: string): void {
   const isSame =
     found.length === expected.length && found.every((each, i) => isSameEntry(each, expected[i]!));
@@ -146,7 +146,7 @@ function isSameEntry(one: Entry, other: Entry): boolean {
   return isSameId && one.payload.equals(other.payload);
 }
 
-/** A scan, and the entries that it found to be live. */
+/** Scans the log on `disk`, and returns the result with the entries that were not overwritten. */
 export async function scanned(disk: Disk): Promise<ScannedLog & { readonly entries: readonly Entry[] }> {
   const model = new LogModel();
   const log = await scanLog({
@@ -170,7 +170,7 @@ export async function scanned(disk: Disk): Promise<ScannedLog & { readonly entri
   };
 }
 
-/** What a log must be: an array. */
+/** The reference model of a log: an array of entries. */
 export class LogModel {
   firstIndex: number | undefined;
   entries: Entry[] = [];
@@ -183,7 +183,7 @@ export class LogModel {
     return (this.firstIndex ?? 1) + this.entries.length - 1;
   }
 
-  /** Takes what a record holds: an entry, or a base. */
+  /** Applies a log record: an entry, or a base record, which restarts the log after a snapshot. */
   apply(record: Entry): void {
     if (record.kind === entryKinds.base) {
       this.beginBehind(record);

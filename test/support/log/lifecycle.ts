@@ -9,11 +9,14 @@ import { silentLogger } from "../../../src/platform/logger.ts";
 import type { Entry, EntryId } from "../../../src/raft/types.ts";
 import { allEntries, entry, HandClock, LogModel, TestLog } from "./harness.ts";
 
-/** What the next process may rely on, at one moment of a life. */
+/** What the log has guaranteed at one moment, and the next process may rely on after a crash. */
 export interface Promised {
-  /** Everything that was ever given to the log to write: entries, and bases. */
+  /** All records ever passed to the log: entries and base records. */
   readonly records: readonly Entry[];
-  /** So many of them survive the process, and so many the machine. */
+  /**
+   * The number of records that must survive a process crash. `durable` is the number that must survive a
+   * machine crash.
+   */
   readonly acknowledged: number;
   readonly durable: number;
   /** The last entry of the newest durable snapshot. */
@@ -21,8 +24,9 @@ export interface Promised {
 }
 
 /**
- * A log from process to process, beside an array of all that it was given. After a crash it must hold what the first
- * so many records make, and none of those may be missing that were acknowledged.
+ * Follows a log across process restarts, and keeps an array of all records passed to it. After a crash, the
+ * log must equal the result of some prefix of those records, and that prefix must include every acknowledged
+ * record.
  */
 export class Life {
   disk: SimDisk;
@@ -33,9 +37,9 @@ export class Life {
   #durable = 0;
   #base: EntryId = { term: 0, index: 0 };
   #model = new LogModel(1);
-  /** For each entry of the model, how many records there were with it. */
+  /** For each entry of the model, the number of records up to and including it. */
   #places: number[] = [];
-  /** Records that the model has taken. */
+  /** The number of records applied to the model. */
   #learned = 0;
   #term = 1;
 
@@ -52,7 +56,7 @@ export class Life {
     return this.log.failures.length > 0;
   }
 
-  /** As of this moment. */
+  /** Returns what the log has guaranteed so far. */
   promised(): Promised {
     if (this.#log !== undefined) this.#note(this.#log);
     const { fsync } = this;
@@ -64,7 +68,7 @@ export class Life {
     };
   }
 
-  /** The next process begins, and finds what it may rely on. */
+  /** Opens the log as a new process would, and checks that it holds everything that was guaranteed. */
   async open(options: Partial<WalOptions> = {}): Promise<void> {
     this.#log = undefined;
     const disk = new RetryingDisk(this.disk, new HastyClock(), silentLogger);
@@ -79,7 +83,7 @@ export class Life {
     this.#log = log;
   }
 
-  /** The process ended. Continues on what it left, of which so much is sure to be there. */
+  /** Records a crash. The test continues on the disk `after`, which must still hold what was `promised`. */
   crashed(after: SimDisk, kind: CrashKind, promised: Promised): void {
     this.disk = after;
     this.#log = undefined;
@@ -93,14 +97,14 @@ export class Life {
     for (const payload of payloads) this.#push(entry(this.#model.lastIndex + 1, this.#term, payload));
   }
 
-  /** A new leader's entry, in place of the last ones. */
+  /** Replaces the last `count` entries with one entry of a new term, as a new leader would. */
   overwrite(count: number, payload: Buffer): void {
     this.#term++;
     const index = Math.max(this.#base.index + 1, this.#model.firstIndex!, this.#model.lastIndex + 1 - count);
     this.#push(entry(index, this.#term, payload));
   }
 
-  /** Makes a snapshot of all that is stable. */
+  /** Simulates a snapshot of all stable entries. */
   snapshot(): void {
     const { wal } = this.log;
     this.#base = { index: wal.stableIndex, term: wal.termOf(wal.stableIndex)! };
@@ -116,12 +120,12 @@ export class Life {
     this.log.wal.reset(base);
   }
 
-  /** Drops what the snapshot covers, but for the last entries. */
+  /** Drops the entries that the snapshot covers, except for the last `kept`. */
   compact(kept: number): Promise<void> {
     return this.log.wal.compact(this.#base.index - kept);
   }
 
-  /** The log must hold what the array does. */
+  /** Asserts that the log matches the model. */
   async compare(bytesMax: number): Promise<void> {
     const { wal } = this.log;
     const model = this.#model;
@@ -135,15 +139,15 @@ export class Life {
   }
 
   #push(next: Entry): void {
-    // The log takes no more.
+    // A failed log accepts no more entries.
     if (this.isFailed) return;
-    // A crash may come within the call, and then find it written.
+    // Record the entry first: a crash may happen inside `append`, after the entry is written.
     this.#take(next);
     this.log.wal.append(next);
   }
 
   #take(record: Entry): void {
-    // What was stable is remembered before this takes its place.
+    // Record the stable index before this record can overwrite entries.
     this.#note(this.log);
     this.#records.push(record);
     this.#learn(record);
@@ -177,7 +181,7 @@ export class Life {
   }
 }
 
-/** No pause takes time. */
+/** A clock whose timers fire immediately. */
 class HastyClock extends HandClock {
   override after(_: number, task: () => void): { cancel(): void } {
     queueMicrotask(task);
@@ -185,7 +189,7 @@ class HastyClock extends HandClock {
   }
 }
 
-/** The records that make what a log holds after a crash. Fails where none do. */
+/** Returns the prefix of records that produces the log's contents after a crash. Fails if there is none. */
 async function survivors(log: TestLog, promised: Promised): Promise<Entry[]> {
   const { records, acknowledged, base } = promised;
   const found = await allEntries(log.wal);
@@ -210,7 +214,10 @@ async function survivors(log: TestLog, promised: Promised): Promise<Entry[]> {
   return match;
 }
 
-/** A log that contradicts the snapshot begins anew behind it. */
+/**
+ * Returns the expected log after recovery. A log that conflicts with the snapshot `base` restarts empty after
+ * it.
+ */
 function atBase(model: LogModel, base: EntryId): LogModel {
   const place = base.index - model.firstIndex!;
   const term = place < 0 ? base.term : model.entries[place]?.term;

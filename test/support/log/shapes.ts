@@ -2,7 +2,7 @@ import { entryKinds } from "../../../src/log/entry.ts";
 import type { Entry } from "../../../src/raft/types.ts";
 import { entry } from "./harness.ts";
 
-/** A payload of zeros with a byte here and there. */
+/** Returns a payload of zeros, except for the given bytes. */
 export function sparse(length: number, ...bytes: readonly (readonly [at: number, byte: number])[]): Buffer {
   const payload = Buffer.alloc(length);
   for (const [at, byte] of bytes) payload[at] = byte;
@@ -10,8 +10,8 @@ export function sparse(length: number, ...bytes: readonly (readonly [at: number,
 }
 
 /**
- * Payloads that are hard to tell from what a crash or a flipped bit leaves: none at all, zeros, a single bit, the
- * mark alone, and lengths around those at which a record takes another sector.
+ * Payloads that are hard to distinguish from the damage of a crash or a flipped bit: empty, all zeros, a
+ * single set bit, only the record marker byte, and lengths near a sector boundary.
  */
 export const hardPayloads: readonly Buffer[] = [
   sparse(0),
@@ -28,7 +28,7 @@ export const hardPayloads: readonly Buffer[] = [
   Buffer.alloc(900, "text"),
 ];
 
-/** One entry for each payload, from this index on. */
+/** Creates one entry per payload, starting at `index`. */
 export function entriesOf(payloads: readonly Buffer[], index = 1, term = 1): Entry[] {
   return payloads.map((payload, i) => {
     const kind = payload.length === 0 ? entryKinds.noop : entryKinds.commands;

@@ -14,7 +14,7 @@ import {
 } from "../../../src/raft/index.ts";
 import type { Member, Witness } from "./member.ts";
 
-/** A log as its node has it in memory: what is on the disk, and over it the writes that are under way. */
+/** Returns a member's log as its Raft node sees it: the entries on disk, overlaid with the pending writes. */
 function logOf({ disk }: Member): { snapshotIndex: LogIndex; entries: ReadonlyMap<LogIndex, Entry> } {
   const entries = new Map(disk.all.map((entry) => [entry.index, entry]));
   let snapshotIndex = disk.snapshot.index;
@@ -40,11 +40,11 @@ function votersOf({ members }: Configuration): NodeId[] {
 }
 
 /**
- * Sees everything that happens in a cluster, knows what no member can know, and fails when one of the guarantees of
- * the paper (fig. 3) or one of those that the host relies on is broken.
+ * Observes all members of a cluster, and fails if a safety property of the Raft paper (figure 3), or a
+ * guarantee that the host relies on, is violated.
  */
 export class Checker implements Witness {
-  /** Highest index that is committed in truth. */
+  /** The highest index that any leader has committed. */
   committedIndex: LogIndex = 0;
   elections = 0;
   readonly #members: ReadonlyMap<NodeId, Member>;
@@ -56,7 +56,7 @@ export class Checker implements Witness {
   /** Every entry that was ever written, by index and term. */
   readonly #written: Map<string, string> = new Map();
   readonly #commitIndexes: Map<NodeId, LogIndex> = new Map();
-  /** Reads that wait: what was committed when they were asked. */
+  /** The pending reads, each with the index that was committed when it was requested. */
   readonly #reads: Map<string, LogIndex> = new Map();
   readsAnswered = 0;
   #configuration: Configuration;
@@ -92,7 +92,7 @@ export class Checker implements Witness {
     this.#votes.set(`${member.id} ${term}`, vote);
   }
 
-  /** State-machine safety. */
+  /** Checks State Machine Safety: an applied entry must be the committed one. */
   applied(member: Member, entry: Entry): void {
     const committed = this.#history.get(entry.index);
     assert.ok(committed !== undefined, `${member.id} applied ${entry.index}, which nobody committed`);
@@ -117,7 +117,7 @@ export class Checker implements Witness {
     for (const key of this.#reads.keys()) if (key.startsWith(`${member.id} `)) this.#reads.delete(key);
   }
 
-  /** After every step of a member: what it holds for committed. */
+  /** Checks a member's commit index. Call it after every step of the member. */
   look(member: Member): void {
     const { role, term, commitIndex, configuration } = member.node;
     const before = this.#commitIndexes.get(member.id) ?? 0;
@@ -127,13 +127,15 @@ export class Checker implements Witness {
     );
     if (commitIndex === before) return;
     this.#commitIndexes.set(member.id, commitIndex);
-    // A leader that hands over has committed, and steps down in the same step.
+    // A leader that transfers leadership may commit and step down in the same step.
     const leads = role === "leader" || this.#leaders.get(term) === member.id;
     if (leads && commitIndex > this.committedIndex) this.#commit(member, term, configuration);
     assert.ok(commitIndex <= this.committedIndex, `${member.id} holds ${commitIndex} for committed`);
   }
 
-  /** At any time: all logs that have an entry have the same, and each counts the members that its log names. */
+  /**
+   * Checks that each running member uses the latest configuration in its log. It may be called at any time.
+   */
   lookAtAll(): void {
     for (const member of this.#members.values()) {
       if (member.isDown) continue;
@@ -154,7 +156,10 @@ export class Checker implements Witness {
     }
   }
 
-  /** What it holds for committed is so; every entry behind it was seen when it was the last. */
+  /**
+   * Checks that the entry at a member's commit index is the committed one. By Log Matching, that covers the
+   * earlier entries.
+   */
   #holdsCommitted(member: Member): void {
     const { commitIndex } = member.node;
     const entry = logOf(member).entries.get(commitIndex);
@@ -167,7 +172,7 @@ export class Checker implements Witness {
     );
   }
 
-  /** What a message promises is on the disk before it leaves. */
+  /** Checks that a vote or an acknowledgement is durable before its message is sent. */
   #leaving(member: Member, message: Message): void {
     const { hardState } = member.disk;
     const { id } = member;
@@ -188,7 +193,7 @@ export class Checker implements Witness {
     assert.equal(here, there, `${id} acknowledges an entry ${index} that its leader has not`);
   }
 
-  /** Election safety and leader completeness. */
+  /** Checks Election Safety and Leader Completeness for a new leader. */
   #elected(member: Member, term: Term): void {
     const other = this.#leaders.get(term) ?? member.id;
     assert.equal(other, member.id, `two leaders in term ${term}`);
@@ -196,7 +201,7 @@ export class Checker implements Witness {
     this.#leaders.set(term, member.id);
     const { snapshotIndex, entries } = logOf(member);
     for (const [index, committed] of this.#history) {
-      // Who was elected long ago and hears of it only now leads nobody.
+      // A leader that learns of its election late need not have the entries committed in later terms.
       if (index <= snapshotIndex || committed.committedIn >= term) continue;
       const entry = entries.get(index);
       const isThere = entry !== undefined && signatureOf(entry) === committed.signature;
@@ -204,7 +209,10 @@ export class Checker implements Witness {
     }
   }
 
-  /** Log matching, as the pairs of neighbours that were ever written. */
+  /**
+   * Checks Log Matching: all entries ever written with the same index and term must be equal, and follow an
+   * entry of the same term.
+   */
   #writing(member: Member, { entries }: Write): void {
     const log = logOf(member);
     for (const entry of entries) {
@@ -221,8 +229,9 @@ export class Checker implements Witness {
   }
 
   /**
-   * A leader's new configuration: the one before is committed, and so is an entry of its term. It goes by what it knows:
-   * where another leads already, more is committed, and this change never will be.
+   * Checks a leader's new configuration: the previous one and an entry of the leader's term must be
+   * committed. The check uses the leader's own commit index. If it has already been deposed, more may be
+   * committed, but then this change never will be.
    */
   #proposed(leader: Member, { index, term }: Entry): void {
     if (this.#leaders.get(term) !== leader.id) return;
@@ -233,7 +242,9 @@ export class Checker implements Witness {
       assert.notEqual(entries.get(at)?.kind, CONFIGURATION, `${leader.id} changes members twice at once`);
   }
 
-  /** A leader says that entries are committed: a majority has them on the disk, at this moment. */
+  /**
+   * Checks the entries that a leader has just committed: a majority must have them on disk at this moment.
+   */
   #commit(leader: Member, term: Term, configuration: Configuration): void {
     const { entries } = logOf(leader);
     const { commitIndex } = leader.node;
@@ -254,7 +265,7 @@ export class Checker implements Witness {
     return index <= disk.snapshot.index || disk.at(index)?.term === term;
   }
 
-  /** One voter at a time. */
+  /** Checks that a configuration change adds or removes at most one voter. */
   #changed(configuration: Configuration): void {
     const before = votersOf(this.#configuration);
     const after = votersOf(configuration);

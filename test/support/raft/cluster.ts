@@ -24,7 +24,10 @@ import { MemoryDisk } from "./memory-disk.ts";
 
 const COMMANDS = 1;
 
-/** A heartbeat each 2 ticks; an election timeout is 10 ticks for the first member, 11 for the next, and so on. */
+/**
+ * A heartbeat every 2 ticks. The election timeout is 10 ticks for the first member, 11 for the next, and so
+ * on.
+ */
 const quickConfig: Omit<Config, "id" | "boot" | "random"> = {
   ...defaultConfig,
   heartbeatTicks: 2,
@@ -34,20 +37,20 @@ const quickConfig: Omit<Config, "id" | "boot" | "random"> = {
   refusedTicksMax: 3,
 };
 
-/** How a test begins. */
+/** The initial state of a test cluster. */
 export interface Scene {
-  /** So many voters, n1 and on. */
+  /** The number of voters, named n1, n2 and so on. */
   readonly voters: number;
-  /** So many learners, numbered behind the voters. */
+  /** The number of learners, numbered after the voters. */
   readonly learners?: number;
-  /** Members that run and know nothing yet, also numbered on. */
+  /** The number of running nodes with an empty configuration, numbered after the learners. */
   readonly strangers?: number;
-  /** What members already have in their logs: the terms of entries 1 and on. */
+  /** The initial log of each member, as the terms of its entries from index 1 on. */
   readonly logs?: Readonly<Record<NodeId, readonly Term[]>>;
-  /** Term and vote, where they are not those of the log's end. */
+  /** The initial term and vote of each member. The default is the term of its last entry, and no vote. */
   readonly hardStates?: Readonly<Record<NodeId, HardState>>;
   readonly config?: Partial<Config>;
-  /** Who is told what happens, beside the cluster. */
+  /** Called with every `Ready` of every member. */
   readonly onReady?: (id: NodeId, ready: Ready) => void;
 }
 
@@ -58,20 +61,20 @@ export interface Answered {
 }
 
 /**
- * A cluster in memory for tests that tell a story: members with the host's loop (member.ts), and between them one
- * queue of messages in the order in which they were sent. Nothing moves unless the test says so: no message is
- * delivered, no tick passes; only disks are at once done with what they are given, where the test does not slow them.
+ * An in-memory cluster for scripted tests. Its members (member.ts) share one FIFO queue of messages. No
+ * message is delivered and no tick passes unless the test says so. Disk writes finish immediately unless the
+ * test delays them.
  */
 export class Cluster {
-  /** Under way, in order. */
+  /** The messages in flight, in the order in which they were sent. */
   network: Message[] = [];
   readonly reads: Answered[] = [];
   readonly failedReads: { readonly id: NodeId; readonly token: ReadToken }[] = [];
-  /** What each member gave to its engine in this life: the payloads. */
+  /** The payloads that each member has applied since it last started. */
   readonly applied: Map<NodeId, string[]> = new Map();
-  /** Directed links that lose everything: "n1 n2". */
+  /** The directed links that drop all messages, such as "n1 n2". */
   readonly cuts: Set<string> = new Set();
-  /** Told of each message that is delivered or lost. */
+  /** Called for each message that is delivered or lost. */
   onMessage: (message: Message, fate: "delivered" | "lost") => void = () => {};
   readonly #members: Map<NodeId, Member> = new Map();
 
@@ -123,7 +126,7 @@ export class Cluster {
     return this.member(id).node;
   }
 
-  /** All members that lead, the one of the highest term first. */
+  /** The IDs of all members that consider themselves leader, highest term first. */
   get leaders(): NodeId[] {
     const running = [...this.#members.values()].filter(({ isDown }) => !isDown);
     const leading = running.filter(({ node }) => node.role === "leader");
@@ -135,9 +138,9 @@ export class Cluster {
     return this.member(id).disk.all.map(({ term }) => term);
   }
 
-  // One member
+  // Operations on one member
 
-  /** Does something to a member, and takes its turn. */
+  /** Calls `act` on a member's Raft node, and then processes its output. */
   act<T>(id: NodeId, act: (node: RawNode) => T): T {
     const member = this.member(id);
     const result = act(member.node);
@@ -145,7 +148,7 @@ export class Cluster {
     return result;
   }
 
-  /** Ticks of one member alone, one after the other. */
+  /** Ticks one member, without delivering messages. */
   tick(id: NodeId, ticks = 1): void {
     for (let i = 0; i < ticks; i++) this.act(id, (node) => node.tick());
   }
@@ -175,27 +178,27 @@ export class Cluster {
 
   // Messages
 
-  /** Hands a message to its receiver, and takes out of the network what the receiver sends upon it. */
+  /** Delivers a message, and returns the receiver's responses instead of queueing them. */
   hand(message: Message): Message[] {
     const before = this.network.length;
     this.act(message.to, (node) => node.step(message));
     return this.network.splice(before);
   }
 
-  /** Delivers what is under way and meets the condition, but not what is sent upon it. */
+  /** Delivers the messages in flight that match `isWanted`. The responses stay in the queue. */
   deliver(isWanted: (message: Message) => boolean = () => true): void {
     const wanted = this.network.filter(isWanted);
     this.network = this.network.filter((message) => !isWanted(message));
     for (const message of wanted) this.#deliver(message);
   }
 
-  /** Loses what is under way and meets the condition. */
+  /** Drops the messages in flight that match `isLost`. */
   lose(isLost: (message: Message) => boolean = () => true): void {
     for (const message of this.network.filter(isLost)) this.onMessage(message, "lost");
     this.network = this.network.filter((message) => !isLost(message));
   }
 
-  /** Delivers until nothing is under way. */
+  /** Delivers messages until none is in flight. */
   settle(): void {
     for (let i = 0; this.network.length > 0; i++) {
       assert.ok(i < 10_000, "the members come to rest");
@@ -212,7 +215,7 @@ export class Cluster {
       this.act(message.from, (node) => node.reportSnapshot(message.to, !isLost));
   }
 
-  /** Both ways between each of the first and each of the second. */
+  /** Cuts the links between `some` and `others` in both directions. */
   cut(some: readonly NodeId[], others: readonly NodeId[]): void {
     for (const one of some)
       for (const other of others) this.cuts.add(`${one} ${other}`).add(`${other} ${one}`);
@@ -229,9 +232,9 @@ export class Cluster {
     this.cuts.clear();
   }
 
-  // The whole
+  // Operations on the whole cluster
 
-  /** Time passes for all that run, and messages arrive at once. */
+  /** Ticks all running members `ticks` times, and delivers all messages after each tick. */
   run(ticks: number): void {
     for (let i = 0; i < ticks; i++) {
       for (const [id, { isDown }] of this.#members) if (!isDown) this.tick(id);
@@ -239,13 +242,16 @@ export class Cluster {
     }
   }
 
-  /** Time passes until the condition holds. */
+  /** Runs the cluster until `isDone` returns true. Fails after `ticksMax` ticks. */
   runUntil(isDone: () => boolean, ticksMax = 200): void {
     for (let i = 0; i < ticksMax && !isDone(); i++) this.run(1);
     assert.ok(isDone(), `it comes about within ${ticksMax} ticks`);
   }
 
-  /** Has a member ask for votes, and lets everything arrive: without ticks there are no heartbeats, nobody is sticky. */
+  /**
+   * Makes a member campaign and asserts that it wins. No ticks pass, so no heartbeats make the others stick
+   * to a leader.
+   */
   elect(id: NodeId): void {
     this.act(id, (node) => node.campaign());
     this.settle();
@@ -253,7 +259,7 @@ export class Cluster {
   }
 }
 
-/** The entry that a scene's log has at an index. */
+/** Creates the entry that a `Scene`'s initial log has at this index and term. */
 export function entry(index: LogIndex, term: Term, text = `${index}/${term}`): Entry {
   return { index, term, kind: COMMANDS, payload: Buffer.from(text) };
 }
@@ -262,7 +268,7 @@ export function configurationEntry(index: LogIndex, term: Term, configuration: C
   return { index, term, kind: CONFIGURATION, payload: encodeConfiguration(configuration) };
 }
 
-/** n1 and on: first voters, then learners. */
+/** Creates a configuration of members named n1, n2 and so on: first voters, then learners. */
 export function membersNamed(voters: number, learners = 0): Configuration {
   const members = Array.from({ length: voters + learners }, (_, i) => ({
     id: `n${i + 1}`,

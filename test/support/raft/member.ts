@@ -13,12 +13,12 @@ import {
 } from "../../../src/raft/index.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 
-/** What is tested: the core, or a copy of it with a planted bug. */
+/** The Raft core under test: the real one, or a copy with an injected bug. */
 export interface Core {
   readonly RawNode: typeof RawNode;
 }
 
-/** What happens at a member, for whoever watches. */
+/** An observer of a member's events. */
 export interface Witness {
   ready(member: Member, ready: Ready): void;
   written(member: Member, write: Write): void;
@@ -26,18 +26,21 @@ export interface Witness {
   restored(member: Member, index: LogIndex): void;
 }
 
-/** A node with its disk and its engine: the host's loop of src/raft/README.md, without a network. */
+/**
+ * A Raft node with its disk and state machine. It runs the host loop described in src/raft/README.md, without
+ * a network.
+ */
 export class Member {
   readonly id: NodeId;
   readonly disk: MemoryDisk;
   node: RawNode;
   isDown = false;
-  /** Writes stay under way until `finishWrite`. */
+  /** If true, writes stay pending until `finishWrite`. */
   isDiskSlow = false;
-  /** Loads stay under way until `finishLoads`. */
+  /** If true, loads of log entries stay pending until `finishLoads`. */
   isLoadSlow = false;
   appliedIndex: LogIndex = 0;
-  /** As of what was applied: what a snapshot has to hold. */
+  /** The configuration at `appliedIndex`, which a snapshot must include. */
   appliedConfiguration: Configuration;
   readonly #core: Core;
   readonly #config: Omit<Config, "boot">;
@@ -56,7 +59,7 @@ export class Member {
     this.appliedConfiguration = disk.snapshot.configuration;
   }
 
-  /** Takes all bundles that there are. */
+  /** Processes every `Ready` that the node has. */
   turn(): void {
     for (let ready = this.node.ready(); ready !== undefined; ready = this.node.ready()) this.#carryOut(ready);
   }
@@ -77,7 +80,10 @@ export class Member {
     this.turn();
   }
 
-  /** The process is gone; its disk keeps what was finished, and what the caller lets a crash leave. */
+  /**
+   * Stops the process. The disk keeps its finished writes; the caller decides what a crash leaves of the
+   * pending ones.
+   */
   stop(): void {
     this.isDown = true;
     this.#loads.length = 0;

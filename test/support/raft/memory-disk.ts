@@ -13,23 +13,23 @@ import {
   type Write,
 } from "../../../src/raft/index.ts";
 
-/** What of a write a crash left on the disk. */
+/** The parts of a write that reached the disk before a crash. */
 export interface Torn {
   readonly hardState: boolean;
   readonly snapshot: boolean;
-  /** So many of its entries. */
+  /** The number of the write's entries that reached the disk. */
   readonly entries: number;
 }
 
 /**
- * A disk with a log on it, in memory. Writes lie in `pending` until they are finished; a crash loses them, or leaves
- * parts of them. What is seen as the LogView is what was finished.
+ * An in-memory disk with a Raft log. Writes stay in `pending` until they are finished, and a crash loses them
+ * or keeps parts of them. The `LogView` shows only finished writes.
  */
 export class MemoryDisk implements LogView {
   hardState: HardState = { term: 0, vote: undefined };
   snapshot: Snapshot;
   firstIndex: LogIndex = 1;
-  /** Entries below this have to be loaded before they can be read. */
+  /** Entries below this index must be loaded before they can be read. */
   inMemoryFrom: LogIndex = 0;
   readonly pending: Write[] = [];
   #entries: Entry[] = [];
@@ -42,7 +42,7 @@ export class MemoryDisk implements LogView {
     return this.firstIndex + this.#entries.length - 1;
   }
 
-  /** Of the log, in order. */
+  /** All entries of the log, in order. */
   get all(): readonly Entry[] {
     return this.#entries;
   }
@@ -67,12 +67,12 @@ export class MemoryDisk implements LogView {
     return this.#entries.slice(start, end);
   }
 
-  /** What a node finds when it starts. */
+  /** Returns the state that a node recovers at startup. */
   restored(): Restored {
     return { hardState: this.hardState, log: this, configurations: this.#configurations() };
   }
 
-  /** The oldest write is on the disk now. */
+  /** Finishes the oldest pending write and returns it. */
   finishOne(): Write | undefined {
     const write = this.pending.shift();
     if (write !== undefined)
@@ -80,7 +80,10 @@ export class MemoryDisk implements LogView {
     return write;
   }
 
-  /** Whole writes that made it, then parts of the next one; the rest is lost. */
+  /**
+   * Simulates a crash. The first `whole` pending writes survive, and the `torn` parts of the next one. The
+   * rest is lost.
+   */
   crash(whole: number, torn: Torn): void {
     for (let i = 0; i < whole; i++) this.finishOne();
     const next = this.pending[0];
@@ -88,7 +91,7 @@ export class MemoryDisk implements LogView {
     this.pending.length = 0;
   }
 
-  /** A snapshot of what was applied; the log is kept from `firstIndex` on. */
+  /** Stores a snapshot, and drops the entries before `firstIndex`. */
   compact(snapshot: Snapshot, firstIndex: LogIndex): void {
     this.snapshot = snapshot;
     const gone = firstIndex - this.firstIndex;
@@ -97,7 +100,7 @@ export class MemoryDisk implements LogView {
     this.firstIndex = firstIndex;
   }
 
-  /** Puts entries there, as an earlier life would have left them. */
+  /** Stores entries and a term, as if a previous run had written them. */
   plant(entries: readonly Entry[], term: Term): void {
     for (const entry of entries) this.#put(entry);
     this.hardState = { term, vote: undefined };

@@ -21,7 +21,10 @@ import {
   type VoteReply,
 } from "../../../src/raft/index.ts";
 
-/** Messages made by hand: `say("n2", "n1", 3).requestVote("5/2")`. Entries are named index/term. */
+/**
+ * Builders for test messages, such as `say("n2", "n1", 3).requestVote("5/2")`. Entries are written as
+ * index/term.
+ */
 export interface Sayings {
   preVote(last: string): PreVote;
   preVoteReply(forTerm: Term, isGranted: boolean): PreVoteReply;
@@ -89,7 +92,7 @@ function id(text: string): EntryId {
   return { index: index!, term: term! };
 }
 
-/** "n2: ACK term=3 index=5", for each message. */
+/** Formats each message as text, such as "n2: ACK term=3 index=5". */
 export function texts(messages: readonly Message[]): string[] {
   return messages.map((message) => `${message.to}: ${messageText(message)}`);
 }

@@ -18,21 +18,27 @@ import { MemoryDisk } from "./memory-disk.ts";
 
 const COMMANDS = 1;
 
-/** How hard it gets. Drawn once a run, so that some runs are quiet in one way and wild in another. */
+/**
+ * The rates of faults and operations. They are chosen once per run, so that different runs stress different
+ * things.
+ */
 interface Weather {
   readonly dropPercent: number;
   readonly repeatPercent: number;
   readonly inOrderPercent: number;
-  /** Messages that stay on their way for long. */
+  /** The percentage of messages that are delayed for a long time. */
   readonly latePercent: number;
-  /** AppendEntries that come with their first entries alone, as another release of the leader may cut them. */
+  /**
+   * The percentage of AppendEntries messages that are truncated to their first entries, as a leader of
+   * another release might send them.
+   */
   readonly shortPercent: number;
   readonly tickWeight: number;
   readonly proposeWeight: number;
   readonly readWeight: number;
   readonly crashWeight: number;
   readonly cutWeight: number;
-  /** How often the network is whole again: partitions last for moments or for elections. */
+  /** How often partitions are healed, which decides whether they are brief or outlast elections. */
   readonly healWeight: number;
   readonly changeWeight: number;
   readonly writeWeight: number;
@@ -40,15 +46,16 @@ interface Weather {
 }
 
 /**
- * A cluster in the hands of a seed: thousands of small steps, each of which may deliver, lose, repeat or reorder
- * messages, crash members in the middle of a write, part the network, change members, pause a process. The checker
- * watches. Afterwards all is healed, and the cluster has to work again.
+ * A randomized Raft test, determined by a seed. Each of its thousands of steps may deliver, drop, duplicate
+ * or reorder messages, crash a member during a write, partition the network, change the membership or pause a
+ * process. `Checker` verifies safety throughout. At the end all faults are healed, and the cluster must
+ * recover.
  */
 export class RaftStorm {
   readonly #chance: Chance;
   readonly #core: Core;
   readonly #members: Map<NodeId, Member> = new Map();
-  /** So many ticks does the clock of a member miss. */
+  /** The percentage of ticks that each member's clock misses. */
   readonly #skews: Map<NodeId, number> = new Map();
   readonly #checker: Checker;
   readonly #weather: Weather;
@@ -71,7 +78,7 @@ export class RaftStorm {
     for (let i = 0; i < 2; i++) this.#add(`s${i}`, emptyConfiguration);
   }
 
-  /** What was reached, so that a run in which nothing happens is noticed. */
+  /** Progress counters, with which a test can detect a run in which nothing happened. */
   get counts(): { committed: number; elections: number; reads: number } {
     const { committedIndex, elections, readsAnswered } = this.#checker;
     return { committed: committedIndex, elections, reads: readsAnswered };
@@ -85,7 +92,7 @@ export class RaftStorm {
     this.#recover();
   }
 
-  // The draw
+  // Random setup
 
   #drawWeather(): Weather {
     const chance = this.#chance;
@@ -152,7 +159,10 @@ export class RaftStorm {
     this.#drawSkew(id);
   }
 
-  /** A clock that is slow for a while: the others have elected another leader before it sees that it lost them. */
+  /**
+   * Picks how slow a member's clock is. With a slow clock, a leader can be replaced before it notices that it
+   * lost its quorum.
+   */
   #drawSkew(id: NodeId): void {
     this.#skews.set(id, this.#chance.pick([0, 0, 20, 80]));
   }
@@ -200,13 +210,13 @@ export class RaftStorm {
     return this.#chance.pick([...this.#members.keys()]);
   }
 
-  /** Does something to a member that runs, and looks at the outcome. */
+  /** Calls `act` on a member unless it is down, and checks the result. */
   #at(act: (member: Member) => void, member: Member = this.#members.get(this.#anyId())!): void {
     if (member.isDown) return;
     act(member);
     if (member.isDown) return;
     this.#checker.look(member);
-    // Some turns are taken late, so that bundles hold more.
+    // Sometimes delay processing, so that a `Ready` combines several steps.
     if (this.#chance.percent(90)) member.turn();
   }
 
@@ -217,14 +227,14 @@ export class RaftStorm {
     if (leaders.length > 0) this.#at(act, this.#chance.pick(leaders));
   }
 
-  /** A clock that is slow misses some ticks. */
+  /** Ticks all members. Those with a slow clock miss some ticks. */
   #tickAll(): void {
     for (const [id, member] of this.#members)
       if (!this.#chance.percent(this.#skews.get(id)!)) this.#at(({ node }) => node.tick(), member);
   }
 
   #deliverOne(): void {
-    // Nothing is under way: time passes.
+    // No message is in flight, so let time pass.
     if (this.#network.length === 0) {
       this.#tickAll();
       return;
@@ -260,7 +270,7 @@ export class RaftStorm {
     this.#report(message, true);
   }
 
-  /** The sender's host says how the transfer of a snapshot ended. */
+  /** Reports the outcome of a snapshot transfer to its sender, as the host would. */
   #report({ type, from, to }: Message, isDone: boolean): void {
     if (type !== "installSnapshot") return;
     this.#at(({ node }) => node.reportSnapshot(to, isDone), this.#members.get(from)!);
@@ -316,12 +326,12 @@ export class RaftStorm {
     this.#checker.look(member);
   }
 
-  /** Cuts add up until the network is healed. */
+  /** Adds a random partition. Partitions accumulate until the network is healed. */
   #cut(): void {
     this.#part(this.#chance.pick(partitionShapes), this.#anyId());
   }
 
-  /** A leader that nobody hears, and that may hear nobody either, goes on for a while. */
+  /** Cuts a leader's outgoing links, and possibly its incoming ones, while it keeps accepting proposals. */
   #cutOff(member: Member): void {
     this.#part(this.#chance.pick(["mute", "isolate"]), member.id);
     for (let i = this.#chance.below(4); i > 0; i--) this.#propose(member);
@@ -334,7 +344,10 @@ export class RaftStorm {
     this.#rejectCut();
   }
 
-  /** Some walls reject what they do not let through: those behind it take the process on the other side for gone. */
+  /**
+   * In half of the cases, simulates a firewall that refuses connections, so that members believe that the
+   * process on the other side has exited.
+   */
   #rejectCut(): void {
     if (this.#chance.percent(50)) return;
     for (const link of this.#cuts) {
@@ -358,10 +371,13 @@ export class RaftStorm {
 
   // Recovery
 
-  /** Everything works again: there is a leader, what it takes comes to all members, and all may read. */
+  /**
+   * Heals all faults, and checks that a leader is elected, that its proposal reaches all members, and that
+   * all can read.
+   */
   #recover(): void {
     this.#heal();
-    // Late messages of the wild times may still depose a leader or two.
+    // Delayed messages from the fault phase may still depose a leader or two.
     for (let i = 0; i < 100; i++) this.#round();
     this.#settleUntil(() => this.#isLevel());
     const target = this.#settleUntil(() => this.#proposeLast());
@@ -393,12 +409,12 @@ export class RaftStorm {
     return leaders.sort((a, b) => b.node.term - a.node.term)[0];
   }
 
-  /** Those that the newest leader counts. */
+  /** Returns the members in the newest leader's configuration. */
   #everyMember(): Member[] | undefined {
     return this.#leader?.node.configuration.members.map(({ id }) => this.#members.get(id)!);
   }
 
-  /** Everybody has applied all that there is, without anything new that would bring it along. */
+  /** Whether all members have applied the leader's whole log. This must happen without a new proposal. */
   #isLevel(): boolean {
     const last = this.#leader?.node.status().lastIndex;
     return this.#everyMember()?.every(({ appliedIndex }) => appliedIndex === last) === true;

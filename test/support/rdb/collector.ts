@@ -1,16 +1,18 @@
 import type { FileSink, KeyMetadata } from "../../../src/rdb/file.ts";
 import type { ValueKind, ValueSink } from "../../../src/rdb/value.ts";
 
-/** A value as a test writes it. Texts have a character for each byte. */
+/** A Redis value in the notation of the tests. Strings are latin1, one character per byte. */
 export interface Value {
   readonly kind: ValueKind;
-  /** Texts of a string, list or set; [field, value, deadline] of a hash; [member, score] of a sorted set. */
+  /**
+   * Strings for a string, list or set; [field, value, deadline] for a hash; [member, score] for a sorted set.
+   */
   readonly elements: readonly Element[];
 }
 
 type Element = string | readonly [string, number] | readonly [string, string, number];
 
-/** Gathers what a reader finds. */
+/** A sink that collects everything that an RDB reader decodes. */
 export class Collector implements FileSink {
   readonly values: Value[] = [];
   readonly keys: (KeyMetadata & { readonly key: string })[] = [];
@@ -63,7 +65,7 @@ export class Collector implements FileSink {
   }
 }
 
-/** Hands a value to a sink, with or without the number of its elements. */
+/** Passes a value to a sink. If `isCounted` is false, the element count is not announced in advance. */
 export function give({ kind, elements }: Value, sink: ValueSink, isCounted = true): void {
   const mortal = elements.some((element) => element.length === 3 && element[2] !== 0 && kind === "hash");
   sink.begin(kind, isCounted ? elements.length : -1, mortal);

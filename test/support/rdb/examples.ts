@@ -2,7 +2,7 @@ import type { Value } from "./collector.ts";
 
 const binary = String.fromCharCode(...Array(256).keys());
 const long = "0123456789abcdef".repeat(1_000);
-/** Has no three bytes twice, so that nothing in it can be compressed. */
+/** A string without repeated three-byte sequences, so that it cannot be compressed. */
 const varied = "The quick brown fox jumps over a lazy dog";
 
 function many(count: number, make: (i: number) => string): string[] {
@@ -16,7 +16,7 @@ const numbers = [
   ..."-8388608 -8388609 2147483647 2147483648 -2147483648 -2147483649 9007199254740993".split(" "),
   ..."1700000000000 -1700000000000 9223372036854775807 -9223372036854775808".split(" "),
 ];
-/** Texts that look like numbers, and are none for Redis. */
+/** Strings that look like integers, but that Redis does not encode as integers. */
 const almostNumbers = [
   "",
   "-",
@@ -39,7 +39,7 @@ const texts = [
   "c".repeat(4_096),
 ];
 
-/** In their order. */
+/** Sorted set scores, in ascending order. */
 const scores = [
   -Infinity,
   -1e308,
@@ -115,7 +115,7 @@ function sortedSets(): Value[] {
   return all.map((elements) => ({ kind: "zset", elements }));
 }
 
-/** Values of every kind, small and large, with what is hard to encode. */
+/** Small and large values of every type, including edge cases of the encodings. */
 export const examples: readonly Value[] = [
   ...texts.map((text): Value => ({ kind: "string", elements: [text] })),
   ...lists(),
@@ -124,7 +124,7 @@ export const examples: readonly Value[] = [
   ...sortedSets(),
 ];
 
-/** Values in which nothing can be compressed: Redis 7.0 writes each of them in one way only. */
+/** Incompressible values, for which Redis 7.0 has exactly one serialization. */
 export const plainExamples: readonly Value[] = [
   ...[...numbers, ...almostNumbers, varied].map((text): Value => ({ kind: "string", elements: [text] })),
   { kind: "list", elements: ["1", "-4000", "300", "70000", "9000000", "-2147483649", "", varied] },

@@ -1,6 +1,9 @@
 import { Crc64 } from "../../../src/rdb/crc64.ts";
 
-/** Payloads in the forms of old releases, as a client could give them to RESTORE. Texts have a character for each byte. */
+/**
+ * Builds a RESTORE payload from a value in an encoding of older Redis releases, by adding type, version and
+ * checksum. Strings in this file are latin1.
+ */
 export function payload(type: number, body: Buffer, version = 9): Buffer {
   const bytes = Buffer.concat([Buffer.from([type]), body, Buffer.from([version, 0]), Buffer.alloc(8)]);
   const checksum = new Crc64();
@@ -9,7 +12,7 @@ export function payload(type: number, body: Buffer, version = 9): Buffer {
   return bytes;
 }
 
-/** A text with its length before it, without any compression. */
+/** Encodes a length-prefixed string, without compression. */
 export function text(bytes: Buffer | string): Buffer {
   const body = typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes;
   return Buffer.concat([length(body.length), body]);
@@ -21,7 +24,7 @@ export function length(value: number): Buffer {
   return value < 64 ? Buffer.from([value]) : long;
 }
 
-/** src/rdb/packed/ziplist.ts explains the form. Numbers become entries of numbers. */
+/** Encodes a ziplist, as described in src/rdb/packed/ziplist.ts. Bigints become integer entries. */
 export function ziplist(entries: readonly (string | bigint)[]): Buffer {
   const parts: Buffer[] = [];
   let before = 0;
@@ -70,7 +73,10 @@ function ziplistNumber(entry: bigint): Buffer {
   return Buffer.concat([Buffer.from([form]), all.subarray(0, size)]);
 }
 
-/** src/rdb/packed/zipmap.ts explains the form. Behind each value are `unused` bytes. */
+/**
+ * Encodes a zipmap, as described in src/rdb/packed/zipmap.ts. Each value is followed by `unused` bytes of
+ * padding.
+ */
 export function zipmap(fields: readonly (readonly [string, string])[], unused: number): Buffer {
   const parts = fields.flatMap(([field, value]) => [
     zipmapLength(field.length),

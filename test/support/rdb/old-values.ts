@@ -5,7 +5,7 @@ interface Form {
   readonly name: string;
   readonly dump: Buffer;
   readonly value: Value;
-  /** Redis 7.0 reads it, too. */
+  /** Whether Redis 7.0 can read this encoding. */
   readonly isOld: boolean;
 }
 
@@ -44,19 +44,22 @@ const nodes = Buffer.concat([
   text(ziplist(["only"])),
   text(ziplist(entries)),
 ]);
-/** A score before Redis 4: a text behind its length, or one byte for infinity. */
+/**
+ * Sorted set members as encoded before Redis 4: each score is a length-prefixed string, or one byte for
+ * infinity.
+ */
 const oldMembers = Buffer.concat([length(3), ...["a", "\x02-1", "b", "\x031.5", "c", "\xfe"].map(oldScore)]);
 
 function oldScore(part: string, i: number): Buffer {
   return i % 2 === 0 ? text(part) : Buffer.from(part, "latin1");
 }
 
-/** Bytes in hex, with spaces where a part ends. */
+/** Decodes hexadecimal bytes, ignoring the spaces that separate fields. */
 function hex(bytes: string): Buffer {
   return Buffer.from(bytes.replaceAll(" ", ""), "hex");
 }
 
-/** Forms that Redis 7.0 reads and does not write any more. */
+/** Encodings that Redis 7.0 reads but no longer writes. */
 const oldForms: readonly Omit<Form, "isOld">[] = [
   {
     name: "ziplist of a list",
@@ -115,7 +118,7 @@ const oldForms: readonly Omit<Form, "isOld">[] = [
   },
 ];
 
-/** Forms of later releases than Redis 7.0. */
+/** Encodings introduced after Redis 7.0. */
 const newForms: readonly Omit<Form, "isOld">[] = [
   {
     name: "listpack of a set",
@@ -125,7 +128,7 @@ const newForms: readonly Omit<Form, "isOld">[] = [
   },
   {
     name: "hash with fields that expire",
-    // The earliest deadline is 1000. A deadline stands before its field: none, 1000, and 1005.
+    // The earliest expiry time is 1000. Each field is preceded by its expiry time: none, 1000, and 1005.
     dump: payload(24, hex("e803000000000000 03 00 0161 0141 01 0162 0142 06 0163 0143"), 12),
     value: {
       kind: "hash",
@@ -149,7 +152,7 @@ const newForms: readonly Omit<Form, "isOld">[] = [
   },
   ...[23, 25].map((type) => ({
     name: `listpack of a hash with fields that expire (${type})`,
-    // The deadline, here 1000 and none, stands behind the value.
+    // Each value is followed by its expiry time: 1000, and none.
     dump: payload(
       type,
       Buffer.concat([

@@ -8,10 +8,10 @@ import type { Configuration } from "../../../src/raft/configuration.ts";
 import { until } from "../until.ts";
 import { DurableRun, MortalClock, type RunOptions } from "./durable-run.ts";
 
-/** Ticks of 10 ms: elections are quick here, since nothing is far away. */
+/** Raft timing in ticks of 10 ms. Elections can be fast, since all members run in one process. */
 const quickRaft = { heartbeatTicks: 3, checkQuorumTicks: 25, electionTicksMin: 30, electionTicksMax: 60 };
 
-/** For tests that need one leader all along: a busy machine does not get them another one. */
+/** Raft timing for tests that need a stable leader. The long timeouts prevent elections on a busy machine. */
 export const patientRaft: typeof quickRaft = {
   ...quickRaft,
   checkQuorumTicks: 150,
@@ -26,22 +26,28 @@ export function flipBit({ engine }: DurableRun): void {
   bytesOf(keyspace.arena, handle)[valueStart(keyspace.arena, handle)]! ^= 1;
 }
 
-/** Members of one process on simulated disks. Messages take a turn of the event loop each, unless they are lost. */
+/** A cluster in one process, on simulated disks. By default each message takes one event loop iteration. */
 export class ClusterRun {
   readonly nodes: Map<string, DurableRun> = new Map();
   readonly disks: Map<string, SimDisk> = new Map();
-  /** Whether a message is lost. */
+  /** Decides whether a message is dropped. */
   loses: (message: PeerMessage) => boolean = () => false;
-  /** After how many ms a message arrives, once for each time it does; without one it arrives at once. */
+  /**
+   * Returns the delays in ms after which copies of a message arrive. If undefined, each message arrives once,
+   * without delay.
+   */
   delays: ((message: PeerMessage) => readonly number[]) | undefined;
-  /** What members say of the engine versions that they know, where that is not the newest. Undefined: nothing yet. */
+  /**
+   * Overrides the engine version that a member announces, which is the newest by default. Undefined means
+   * that it has announced none yet.
+   */
   readonly engineVersions: Map<string, number | undefined> = new Map();
   readonly #listeners = new Map<string, PeerListener>();
   readonly #first: Configuration;
   #starts = 0;
   readonly #options: RunOptions;
   readonly #raft: typeof quickRaft;
-  /** The clocks of the members do not keep the process alive. */
+  /** A timer that keeps the process alive, since the members' timers do not. */
   readonly #keepsAlive = setInterval(() => {}, 1000);
 
   constructor(ids: readonly string[], options: RunOptions = {}, raft: typeof quickRaft = quickRaft) {
@@ -61,7 +67,10 @@ export class ClusterRun {
     return cluster;
   }
 
-  /** Starts a node on its disk; on an empty one as a member of the first hour, unless it is to be told its members. */
+  /**
+   * Starts a node on its existing disk, or on a new one. `first` is its initial configuration; pass an empty
+   * one for a node that learns the members from the leader.
+   */
   async startNode(id: string, first: Configuration = this.#first): Promise<DurableRun> {
     const disk = this.disks.get(id) ?? new SimDisk({ seed: 1 });
     this.disks.set(id, disk);
@@ -77,7 +86,7 @@ export class ClusterRun {
     return node;
   }
 
-  /** Starts a node again that has to begin anew: others tell it who the members are. */
+  /** Restarts a node with an empty initial configuration, so that it learns the members from the others. */
   async startAgain(id: string): Promise<DurableRun> {
     const node = this.nodes.get(id)!;
     await node.close();
@@ -85,7 +94,7 @@ export class ClusterRun {
     return this.startNode(id, { members: [] });
   }
 
-  /** Kills a node: what it had not synced is lost. */
+  /** Kills a node. Writes that it had not synced are lost. */
   kill(id: string): void {
     this.nodes.get(id)!.die();
     this.nodes.delete(id);
@@ -93,7 +102,10 @@ export class ClusterRun {
     this.disks.set(id, this.disks.get(id)!.crash("all-lost"));
   }
 
-  /** Kills a member that does not lead, and compacts the leader's log so far that only a snapshot can bring it back. */
+  /**
+   * Kills a follower, and compacts the leader's log so that the follower can catch up only through a
+   * snapshot.
+   */
   async leaveBehind(): Promise<{ leader: DurableRun; late: string }> {
     const id = await this.leader();
     const late = [...this.nodes.keys()].find((other) => other !== id)!;
@@ -107,7 +119,7 @@ export class ClusterRun {
     return { leader, late };
   }
 
-  /** The node that leads, as soon as one does that a majority of those that run follows. */
+  /** Waits until a running node is the leader of the highest term, and returns its ID. */
   async leader(): Promise<string> {
     for (;;) {
       for (const [id, node] of this.nodes) {
@@ -119,7 +131,7 @@ export class ClusterRun {
     }
   }
 
-  /** Resolves when all that run have applied the same. */
+  /** Resolves when all running nodes have applied the whole log. */
   async settled(): Promise<void> {
     const isEven = (): boolean => {
       const statuses = [...this.nodes.values()].map(({ durable }) => durable.member.status);
@@ -129,7 +141,7 @@ export class ClusterRun {
     await until(isEven);
   }
 
-  /** Nobody waits for an answer of a node that runs. */
+  /** Whether no running node has a request in flight. */
   get isAtRest(): boolean {
     return [...this.nodes.values()].every(({ durable }) => durable.member.isAtRest);
   }

@@ -25,18 +25,20 @@ export interface RunOptions extends Partial<DurableOptions> {
   readonly clock?: Clock;
   readonly random?: Random;
   readonly nodeId?: string;
-  /** What a new directory shares with the other members. */
+  /** The cluster identity for a new data directory, which all members share. */
   readonly identity?: ClusterIdentity;
-  /** All that the engine may take. */
+  /** The pool from which the engine allocates all its memory. */
   readonly pages?: PagePool;
   readonly logger?: Logger;
-  /** "/data" by default. */
+  /** The data directory, "/data" by default. */
   readonly directory?: string;
 }
 
 const usualOptions: DurableOptions = { fsync: "always", snapshotLogBytes: 0 };
 
-/** A durable member without a server: its data is on any disk, and it can die at any moment. */
+/**
+ * A durable cluster member without a network server. It runs on any `Disk`, and can be killed at any moment.
+ */
 export class DurableRun {
   readonly engine: Engine;
   readonly durable: DurableMember;
@@ -48,7 +50,7 @@ export class DurableRun {
     this.clock = clock;
   }
 
-  /** Recovers from what is on the disk, and serves. Rejects where that is refused. */
+  /** Recovers the state from `disk` and starts the member. Rejects if recovery fails. */
   static async start(disk: Disk, options: RunOptions = {}): Promise<DurableRun> {
     const { clock = new MortalClock(), random = new Prng(1), logger = silentLogger } = options;
     const directory = await DataDirectory.open({
@@ -67,7 +69,7 @@ export class DurableRun {
     return run;
   }
 
-  /** A client that sends one command at a time. */
+  /** Creates a client that sends one command at a time. */
   client(): TestClient {
     return new TestClient(this.durable);
   }
@@ -76,13 +78,13 @@ export class DurableRun {
     return this.durable.close(saves);
   }
 
-  /** Ends as a process does that is killed: nothing of it runs any more. */
+  /** Simulates killing the process: none of its timers or callbacks run any more. */
   die(): void {
     (this.clock as MortalClock).die();
   }
 }
 
-/** Who answers commands: a durable member, or a test's own replica. */
+/** The target of a `TestClient`: a durable member, or a test's own replica. */
 export interface Answering {
   readonly member: Pick<Replica, "submit">;
 }
@@ -92,7 +94,7 @@ export class TestClient implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   isGone = false;
   isWaiting = false;
-  /** The database that commands are for, and how they want to be carried out. */
+  /** The selected database. The next fields are the client's consistency settings. */
   db = 0;
   readMode: ReadMode = "linearizable";
   readLagMs = 0;
@@ -105,7 +107,10 @@ export class TestClient implements Origin {
     this.#answering = answering;
   }
 
-  /** Resolves with the reply in RESP, in a later turn; never, where the member dies before it answers. */
+  /**
+   * Sends a command, and resolves with its RESP reply in a later event loop iteration. Never resolves if the
+   * member dies first.
+   */
   async call(...words: readonly (string | Buffer)[]): Promise<string> {
     const reply = await this.#send(words);
     await new Promise((resolve) => setImmediate(resolve));
@@ -153,7 +158,10 @@ export class TestClient implements Origin {
   }
 }
 
-/** The system's clock, as a process has it: its timers and turns end with it. Wall time can be moved. */
+/**
+ * The system clock for one simulated process. `die` cancels its timers and callbacks, and `jump` shifts its
+ * wall time.
+ */
 export class MortalClock implements Clock {
   #isAlive = true;
   #offsetMs = 0;

@@ -1,12 +1,12 @@
 import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import type { RawClient } from "./raw-client.ts";
 
-/** A number that INFO shows. */
+/** Returns a numeric field of INFO. */
 export async function info(client: RawClient, field: string): Promise<number> {
   return numberOf(String(await client.call("INFO")), field);
 }
 
-/** The memory of a node without that of its clients, as a part of maxmemory. */
+/** Returns a node's memory use, excluding client buffers, as a fraction of maxmemory. */
 export async function shareOfLimit(client: RawClient): Promise<number> {
   const text = String(await client.call("INFO", "memory"));
   return (
@@ -15,7 +15,7 @@ export async function shareOfLimit(client: RawClient): Promise<number> {
   );
 }
 
-/** Sends commands in one pipeline. Returns the different errors. */
+/** Sends `count` commands in one pipeline, and returns the distinct error replies. */
 export async function flood(
   client: RawClient,
   count: number,

@@ -14,22 +14,22 @@ import { makeServer } from "./make-server.ts";
 import { type ClientTwin, NetTwin } from "./net-twin.ts";
 import { TurnClock } from "./turn-clock.ts";
 
-/** What clients do, one step after the other; everything comes to rest between two steps. */
+/** One action of a client, or the passing of time. The server becomes idle between two steps. */
 export type Step =
   | { readonly client: number; readonly sends: Buffer }
   | { readonly client: number; readonly does: "end" | "stop reading" | "read again" }
   | { readonly passesMs: number };
 
-/** What a client has seen of it. */
+/** What one client has received, and whether its connection was closed. */
 export interface Seen {
   readonly received: string;
   readonly isClosed: boolean;
 }
 
-/** Both sides of a comparison hash alike. */
+/** A constant random source, so that two servers that are compared use the same hash seeds. */
 const sameEveryTime: Random = { uint32: () => 7, bytes: (count) => Buffer.alloc(count, 7) };
 
-/** Who answers: the local replica itself, or through one that is late by a seed. */
+/** Chooses the replica behind the server: the local one itself, or a wrapper such as `LateReplica`. */
 export type MakeReplica = (local: Replica, clock: Clock) => Replica;
 
 export const local: MakeReplica = (replica) => replica;
@@ -40,7 +40,7 @@ export function late(seed: number): MakeReplica {
   return (replica, clock) => new LateReplica(replica, clock, chance, lateness);
 }
 
-/** A server with clients in memory: the same seeds give the same run. */
+/** A server and its clients on an in-memory network. The same seeds give the same run. */
 export class Conversation {
   readonly server: Server;
   readonly clients: ClientTwin[] = [];
@@ -59,12 +59,12 @@ export class Conversation {
     this.server = makeServer({ replica, clock, net: this.#net }, changes);
   }
 
-  /** Turns of the event loop so far. */
+  /** The number of event loop iterations so far. */
   get turns(): number {
     return this.clock.turns;
   }
 
-  /** Listens and lets `count` clients in. */
+  /** Starts listening and connects `count` clients. */
   async open(count: number): Promise<void> {
     await this.server.listen("server", 1);
     for (let i = 0; i < count; i++) this.clients.push(this.#net.connect());
@@ -83,12 +83,12 @@ export class Conversation {
     this.rest();
   }
 
-  /** Until nobody has anything to do. */
+  /** Runs the event loop until it is idle. */
   rest(): void {
     this.clock.run(() => this.#net.turn());
   }
 
-  /** Turns until the promise is kept. */
+  /** Runs the event loop until `promise` settles. */
   settle(promise: Promise<void>): Promise<void> {
     return settled(promise, () => this.rest());
   }
@@ -98,7 +98,7 @@ export class Conversation {
   }
 }
 
-/** Turns until the promise is kept. */
+/** Calls `rest` repeatedly until `promise` settles. */
 async function settled<T>(promise: Promise<T>, rest: () => void): Promise<T> {
   let isKept = false;
   const kept = promise.finally(() => {
@@ -111,7 +111,9 @@ async function settled<T>(promise: Promise<T>, rest: () => void): Promise<T> {
   return kept;
 }
 
-/** A conversation with a durable member, whose disk takes its time. */
+/**
+ * Opens a conversation with a durable cluster member, whose simulated disk completes writes asynchronously.
+ */
 export async function openDurably(
   clients: number,
   netSeed: number,
@@ -128,14 +130,14 @@ export async function openDurably(
   return { conversation, member };
 }
 
-/** What the clients see of the whole of it. */
+/** Runs the steps against a durable cluster member, and returns what each client received. */
 export async function holdDurably(steps: readonly Step[], clients: number, netSeed: number): Promise<Seen[]> {
   const { conversation } = await openDurably(clients, netSeed);
   for (const step of steps) conversation.take(step);
   return conversation.seen();
 }
 
-/** What the clients see of a whole conversation. */
+/** Runs the steps, and returns what each client received. */
 export async function hold(
   steps: readonly Step[],
   clients: number,

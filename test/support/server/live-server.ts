@@ -7,7 +7,7 @@ import type { ServerSettings } from "../../../src/settings/settings.ts";
 import { local, type MakeReplica } from "./conversation.ts";
 import { makeServer } from "./make-server.ts";
 
-/** A server in this process, on a free port where none is given. Dispose of it to stop it. */
+/** A server in this process, on a free port by default. Dispose of it to stop it. */
 export class LiveServer {
   readonly server: Server;
 

@@ -26,16 +26,16 @@ const usualSettings: ServerSettings = {
   notifyClasses: "",
 };
 
-/** This process, whose event loop several servers share: none of them watches it. */
+/** The host process without event loop monitoring, since several test servers share one event loop. */
 const sharedProcess: HostProcess = {
   ...systemProcess,
   watchLoop: () => ({ delayMsMax: 0, recentDelayMsMax: 0, reset() {}, stop() {} }),
 };
 
-/** Servers of this process, so that each has a name of its own. */
+/** The number of servers that this process has created. It gives each a unique run ID. */
 let servers = 0;
 
-/** A server from what a test is about, and the usual beside it. */
+/** Creates a server from the given parts and settings, with defaults for the rest. */
 export function makeServer(
   parts: Pick<ServerParts, "replica" | "clock" | "net"> & Partial<Pick<ServerParts, "relay">>,
   changes: Partial<ServerSettings>,

@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { RawClient } from "./raw-client.ts";
 
-/** A well-behaved client that works all the time: whatever others do, its replies are right and in time. */
+/**
+ * A well-behaved client that sends commands continuously, to check that it gets correct and timely replies
+ * whatever other clients do.
+ */
 export class Neighbour {
-  /** Commands that were answered, each with the reply that it should have. */
+  /** The number of commands that got the expected reply. */
   answered = 0;
-  /** The longest that a reply has taken. */
+  /** The highest latency so far, in ms. */
   worstMs = 0;
   readonly #client: RawClient;
   readonly #key: string;
@@ -17,7 +20,7 @@ export class Neighbour {
     this.#client = client;
     this.#key = key;
     this.#work = this.#loop();
-    // Told when the test asks for it.
+    // A failure is reported later, by `answeredAgain` or `moveOut`.
     this.#work.catch(() => {});
   }
 
@@ -25,7 +28,7 @@ export class Neighbour {
     return new Neighbour(await RawClient.connect(port), key);
   }
 
-  /** Resolves when it was answered so many times more. */
+  /** Resolves after `times` more replies. */
   async answeredAgain(times: number): Promise<void> {
     const wanted = this.answered + times;
     while (this.answered < wanted) {
@@ -36,7 +39,7 @@ export class Neighbour {
     }
   }
 
-  /** Stops. Throws if anything was wrong. */
+  /** Stops the client. Throws if any reply was wrong. */
   async moveOut(): Promise<void> {
     this.#isWorking = false;
     await this.#work;

@@ -3,9 +3,9 @@ import type { Listener, ListenOptions, Net, Stream, StreamHandler } from "../../
 import type { Chance } from "../chance.ts";
 
 /**
- * A network in memory that is as unpleasant as the contract allows: it overwrites the shared buffer when
- * `received` returns, and by chance it delivers any split of the bytes and takes any part of a write at once.
- * Without chance it delivers and takes all there is.
+ * An in-memory network that behaves as badly as the `Net` contract allows. It overwrites the shared buffer
+ * when `received` returns. With `chance` it also splits incoming bytes at random and accepts only a random
+ * part of a write; without it, reads and writes are complete.
  */
 export class NetTwin implements Net {
   readonly #chance: Chance | undefined;
@@ -34,7 +34,7 @@ export class NetTwin implements Net {
     return stream.client;
   }
 
-  /** One turn's input and output of all streams. False: there was none. */
+  /** Performs one event loop iteration's I/O on all streams. Returns false if there was none. */
   turn(): boolean {
     let isBusy = false;
     for (const stream of this.#streams) isBusy = stream.turn() || isBusy;
@@ -45,10 +45,10 @@ export class NetTwin implements Net {
 /** The client's end of a stream. */
 export class ClientTwin {
   readonly replies: Buffer[] = [];
-  /** Set to false, the client takes no replies. */
+  /** Set this to false to make the client stop reading replies. */
   isReading = true;
   isClosed = false;
-  /** What it sent and the server has not read. */
+  /** The bytes that the client has sent and the server has not read yet. */
   unread: Buffer = Buffer.alloc(0);
   hasEnded = false;
 
@@ -56,7 +56,7 @@ export class ClientTwin {
     this.unread = Buffer.concat([this.unread, bytes]);
   }
 
-  /** It will send no more, and still reads. */
+  /** Half-closes the connection: the client sends no more, but still reads. */
   end(): void {
     this.hasEnded = true;
   }
@@ -74,7 +74,9 @@ class StreamTwin implements Stream {
 
   readonly #chance: Chance | undefined;
   readonly #buffer: Buffer;
-  /** Bytes of the writer that are not sent: kept, not copied, as the system does. */
+  /**
+   * The written buffers that are not sent yet. They are referenced instead of copied, as with a real socket.
+   */
   #unsent: Buffer[] = [];
   #isPaused = false;
   #saidEnd = false;
@@ -164,7 +166,7 @@ class StreamTwin implements Stream {
     return this.#chance?.percent(30) ? this.#chance.below(length + 1) : length;
   }
 
-  /** Often a handful of bytes, often all there is. */
+  /** Picks a random read size, from a few bytes up to the whole receive buffer. */
   #chunkLength(): number {
     if (this.#chance === undefined) return limits.receiveBytes;
     const most = [8, 100, 5_000, limits.receiveBytes][this.#chance.below(4)]!;

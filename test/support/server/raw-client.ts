@@ -4,19 +4,19 @@ import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { PUSH, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../../../src/protocol/request-encoder.ts";
 
-/** Something that should have come by now never will, also on a busy machine. */
+/** The timeout for expected replies. It allows for a busy machine. */
 const patienceMs = 60_000;
 const star = 0x2a;
 
-/** A client that says exactly what it is told to, right or wrong, and shows what comes back. */
+/** A client that sends any bytes, valid or not, and exposes what it receives. */
 export class RawClient {
   readonly socket: net.Socket;
-  /** Replies that nobody has asked for yet; errors as "-ERR …". */
+  /** Received replies that the test has not consumed yet. Errors are strings such as "-ERR …". */
   readonly #replies: Reply[] = [];
   readonly #decoder = new ReplyDecoder("text");
   #text = "";
   #bytesReceived = 0;
-  /** The protocol, which the first byte chooses. */
+  /** Whether the connection uses the text protocol instead of RESP. The first byte sent decides. */
   #isText: boolean | undefined;
   #isClosed = false;
   #wake: () => void = () => {};
@@ -69,12 +69,12 @@ export class RawClient {
     return this.#replies.splice(0, count);
   }
 
-  /** Replies that have come and were not asked for. */
+  /** The number of received replies that the test has not consumed yet. */
   get buffered(): number {
     return this.#replies.length;
   }
 
-  /** All of them. */
+  /** Removes and returns all buffered replies. */
   take(): Reply[] {
     return this.#replies.splice(0);
   }
@@ -88,13 +88,15 @@ export class RawClient {
     return line;
   }
 
-  /** Everything that comes until the server closes: replies, and lines of a text connection. */
+  /** Waits until the server closes the connection, and returns the remaining RESP replies or text. */
   async rest(): Promise<{ readonly replies: Reply[]; readonly text: string }> {
     await this.until(() => this.#isClosed, "a close", true);
     return { replies: this.#replies.splice(0), text: this.#text };
   }
 
-  /** Waits for a condition that a reply or the close brings about. */
+  /**
+   * Waits until `condition` is true. Throws on timeout, or if the connection closes and `closes` is false.
+   */
   async until(condition: () => boolean, what: string, closes: boolean = false): Promise<void> {
     let isLate = false;
     const timer = setTimeout(() => {
@@ -141,7 +143,7 @@ export class RawClient {
   }
 }
 
-/** Errors as the text that they have on the wire, so that replies compare as plain values. */
+/** Converts errors to their wire format, so that replies can be compared as plain values. */
 function plain(reply: Reply): Reply {
   if (reply instanceof ReplyError) return `-${reply.message}`;
   return Array.isArray(reply) ? reply.map(plain) : reply;

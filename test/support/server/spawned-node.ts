@@ -3,7 +3,7 @@ import { type Running, type RunOptions, startKvorum } from "../command-line.ts";
 
 const lastWordsMax = 4_000;
 
-/** A node in a process of its own, as `kvorum start` makes it. Dispose of it to stop it. */
+/** A node in its own process, started with `kvorum start`. Dispose of it to stop it. */
 export class SpawnedNode {
   readonly running: Running;
   readonly port: number;
@@ -17,12 +17,12 @@ export class SpawnedNode {
     return SpawnedNode.startWith({}, "--memory", ...options);
   }
 
-  /** A node whose data is in a directory. */
+  /** Starts a node that stores its data in `directory`. */
   static startIn(directory: string, ...options: readonly string[]): Promise<SpawnedNode> {
     return SpawnedNode.startWith({}, "--data", directory, ...options);
   }
 
-  /** A node that no time limit ends, and that logs errors alone. Without a directory its data is in memory. */
+  /** Starts a node without a time limit that logs only errors. Without `directory`, its data is in memory. */
   static startForLong(directory?: string): Promise<SpawnedNode> {
     const data = directory === undefined ? ["--memory"] : ["--data", directory];
     return SpawnedNode.startWith({ runMsMax: 0 }, "--loglevel", "error", ...data);
@@ -34,12 +34,12 @@ export class SpawnedNode {
     return new SpawnedNode(running, Number(/serves on 127\.0\.0\.1:(\d+)/.exec(banner)![1]));
   }
 
-  /** Memory of the process that is with the operating system (Linux, as /proc is read). */
+  /** The resident set size of the process. It is read from /proc, so this works only on Linux. */
   get residentBytes(): number {
     return this.#memory("VmRSS");
   }
 
-  /** The most that it ever was. */
+  /** The peak resident set size of the process. */
   get peakBytes(): number {
     return this.#memory("VmHWM");
   }
@@ -49,20 +49,20 @@ export class SpawnedNode {
     return Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(status)![1]) * 1024;
   }
 
-  /** How the process has ended, and the end of what it wrote to stderr; "" while it runs. */
+  /** Returns the exit status and the end of standard error, or "" while the process is running. */
   lastWords(): string {
     const { process, stderr } = this.running;
     const ending = process.exitCode ?? process.signalCode;
     return ending === null ? "" : `the node has ended: ${ending}\n${stderr.slice(-lastWordsMax)}`;
   }
 
-  /** Kills the process, as a power switch would. */
+  /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
     this.running.process.kill("SIGKILL");
     await this.running.ended;
   }
 
-  /** Asks it to stop, and waits until it has. Resolves with the exit code. */
+  /** Sends SIGTERM and waits for the process to exit. Resolves with the exit code. */
   async stop(): Promise<number | string> {
     this.running.process.kill("SIGTERM");
     return (await this.running.ended).code;

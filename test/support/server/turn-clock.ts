@@ -2,17 +2,20 @@ import { assert } from "../../../src/base/assert.ts";
 import type { Clock, Timer } from "../../../src/platform/clock.ts";
 import { workedMs } from "../engine/work.ts";
 
-/** Far more turns than any conversation takes: only a connection that spins gets there. */
+/** The maximum event loop iterations per `run`. Only a connection in a busy loop reaches it. */
 const turnsMax = 200_000;
 
-/** Time that stands still until it is moved, or at each look by so much, and an event loop that turns when it is told to. */
+/**
+ * A manual clock and event loop. Time advances only through `advance`, or by `msPerLook` on each reading, and
+ * the loop runs only in `run`.
+ */
 export class TurnClock implements Clock {
-  /** Turns of the event loop so far. */
+  /** The number of event loop iterations so far. */
   turns = 0;
-  /** How often somebody wanted to know how much time has passed, and how much that makes pass. */
+  /** The number of calls of `monotonicMs`. Each advances the time by `msPerLook`. */
   looks = 0;
   msPerLook = 0;
-  /** Work of the longest turn so far, where work is measured. */
+  /** The CPU time of the longest event loop iteration so far. Only `WorkClock` measures it. */
   longestTurnMs = 0;
   #ms = 1_700_000_000_000;
   #tasks: (() => void)[] = [];
@@ -28,7 +31,7 @@ export class TurnClock implements Clock {
     return this.#ms;
   }
 
-  /** How long this process has been at work. */
+  /** The CPU time that this process has used, in ms. It is always 0 except in `WorkClock`. */
   workedMs(): number {
     return 0;
   }
@@ -46,13 +49,16 @@ export class TurnClock implements Clock {
     this.#tasks.push(task);
   }
 
-  /** Moves time; whatever is done again and again is done once. */
+  /** Advances the time, and runs each repeating task once. */
   advance(ms: number): void {
     this.#ms += ms;
     for (const task of this.#repeating) task();
   }
 
-  /** Turns until nobody has anything to do. `io` does a turn's input and output, and tells if there was any. */
+  /**
+   * Runs the event loop until it is idle. `io` performs one iteration's I/O, and returns whether there was
+   * any.
+   */
   run(io: () => boolean): void {
     for (let turns = 0; turns < turnsMax; turns++) {
       this.turns++;
@@ -68,7 +74,7 @@ export class TurnClock implements Clock {
   }
 }
 
-/** Time that passes while this process is at work, and only then: whatever else the machine does. */
+/** A clock that follows this process's CPU time, so that other load on the machine does not affect it. */
 export class WorkClock extends TurnClock {
   override monotonicMs(): number {
     return workedMs();
