@@ -3,8 +3,9 @@ import { basename, join } from "node:path";
 import { build } from "esbuild";
 
 /**
- * Joins the hundreds of files behind `bin/kvorum.js` to a few in dist/cli. Node.js takes about a millisecond for each file that it
- * loads, so a node starts in half the time, and within a low limit of open files. Packages stay outside.
+ * Bundles the hundreds of modules that `bin/kvorum.js` loads into a few files in dist/cli. Node.js takes
+ * about a millisecond to load each file, so a bundled node starts in half the time and under a low limit of
+ * open files. Packages are not bundled.
  */
 const output = join(import.meta.dirname, "..");
 const folder = join(output, "cli");
@@ -17,7 +18,7 @@ const { metafile } = await build({
   format: "esm",
   platform: "node",
   packages: "external",
-  // The global names are getters, which V8 calls at each use.
+  // These globals are getters, which V8 would otherwise call on every use.
   banner: { js: "const { Buffer, performance } = globalThis;" },
   metafile: true,
   logLevel: "warning",

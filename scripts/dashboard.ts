@@ -10,7 +10,10 @@ const root = join(import.meta.dirname, "../..");
 const output = join(root, "dist/dashboard");
 const mark = join(root, "dist/.dashboard-built-from");
 
-/** Names everything that the result depends on: the sources, and the versions of the packages that go in or build it. */
+/**
+ * Hashes all inputs of the build: the sources, and the versions of the packages that are bundled or do the
+ * bundling.
+ */
 function origin(): string {
   const hash = createHash("sha256").update(readFileSync(import.meta.filename));
   const names = readdirSync(join(root, "dashboard"), { recursive: true, withFileTypes: true })

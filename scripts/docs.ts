@@ -12,17 +12,17 @@ import { configOnlySettings, type Setting, sections } from "../src/settings/tabl
  */
 const titles: Readonly<Record<CommandGroup, string>> = {
   string: "Strings",
-  bitmap: "Bits of strings",
+  bitmap: "Bitmaps",
   hyperloglog: "HyperLogLogs",
   hash: "Hashes",
   list: "Lists",
   set: "Sets",
   "sorted-set": "Sorted sets",
-  geo: "Geographic positions",
+  geo: "Geospatial indexes",
   stream: "Streams",
   generic: "Keys",
   transactions: "Transactions",
-  pubsub: "Messages",
+  pubsub: "Pub/Sub",
   scripting: "Scripts",
   connection: "Connection",
   server: "Server",
@@ -31,13 +31,13 @@ const titles: Readonly<Record<CommandGroup, string>> = {
 
 const introduction = `# Commands
 
-Every command that kvorum carries out, with the arguments, replies and error words of Redis 7. Where an answer
-differs on purpose, [compatibility.md](compatibility.md) says so. \`SESSION\` is told in [sessions.md](../guides/sessions.md).
+These are all the commands that kvorum supports. Arguments, replies and error codes follow Redis 7.
+[compatibility.md](compatibility.md) lists the intentional differences. \`SESSION\` is described in [sessions.md](../guides/sessions.md).
 
-In the syntax \`[…]\` may be left out, \`<a | b>\` is one of several, and \`[key ...]\` is repeated as often as
-wanted. Each family of subcommands also answers \`HELP\`.
+In the syntax, \`[…]\` is optional, \`<a | b>\` is a choice, and \`[key ...]\` may be repeated any number of
+times. Every command with subcommands also accepts \`HELP\`.
 
-This page is made from the rows in \`src/protocol/commands/families\`. After a change there run
+This page is generated from the definitions in \`src/protocol/commands/families\`. After changing them, run
 \`npm run build && node dist/scripts/docs.js\`.
 `;
 
@@ -57,14 +57,17 @@ function section(group: CommandGroup): string {
   });
   return [
     `## ${titles[group]}\n`,
-    "| command | what it does | cost |",
+    "| Command | Description | Complexity |",
     "| --- | --- | --- |",
     ...lines,
     "",
   ].join("\n");
 }
 
-/** Not HELP, and not the families' names: only COMMAND also works without a subcommand. */
+/**
+ * Whether the reference lists a command. It omits HELP, and container commands except COMMAND, which also
+ * works without a subcommand.
+ */
 function isShown({ name, arity, children }: Command): boolean {
   return name !== "help" && (children.length === 0 || arity === -1);
 }
@@ -73,7 +76,7 @@ function usageOf({ fullName, syntax }: Command): string {
   return `${fullName.replace("|", " ").toUpperCase()} ${syntax}`.trimEnd();
 }
 
-/** Text within a table: a bar would end its cell. */
+/** Escapes text for a Markdown table, where a vertical bar would end the cell. */
 function cell(text: string): string {
   return text.replaceAll("|", "\\|");
 }

@@ -1,4 +1,7 @@
-/** Test files, and folders whose files share a process, that take longest: the longest first. The report tells the seconds. */
+/**
+ * The slowest test files, and folders whose files share a process, slowest first. The test report shows their
+ * durations.
+ */
 const longest: readonly string[] = [
   "test/durable/kill.slow",
   "test/chaos/chaos.slow",
@@ -23,7 +26,9 @@ const longest: readonly string[] = [
   "src/engine/commands",
 ];
 
-/** Puts the files that take long in front, so that the last ones to end are short and no processor idles at the end. */
+/**
+ * Sorts the slowest files first, so that the last files to finish are short and no CPU is idle at the end.
+ */
 export function longestFirst(files: readonly string[], nameOf: (path: string) => string): string[] {
   const placeOf = (file: string): number => {
     const place = longest.findIndex((name) => nameOf(file).startsWith(name));

@@ -2,9 +2,9 @@ import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * Removes from dist what is left of deleted sources, so that no deleted test runs and nothing stale is
- * packed. It runs behind the compiler instead of emptying dist before it: a running node and `npm start`
- * keep their files all the time, also when the build fails.
+ * Removes the output of deleted sources from dist, so that no deleted test runs and nothing stale is
+ * packaged. It runs after the compiler instead of emptying dist beforehand, so that a running node and `npm
+ * start` never lose their files, even if the build fails.
  */
 const output = join(import.meta.dirname, "..");
 const root = join(output, "..");

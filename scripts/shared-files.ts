@@ -6,19 +6,19 @@ import { pureModules } from "../test/layers.ts";
 import type { Outcome, Place } from "./test-report.ts";
 
 /**
- * Lets the quick test files of one folder share a process where they leave nothing behind in it: most of them take less
- * time than the start of a process. node:test runs a file that is made for that, and its events are translated, so that the report
- * shows each test file as if it had run alone.
+ * Runs the quick test files of a folder in one process if they leave no state behind, because most of them
+ * take less time than starting a process. node:test runs a generated file that imports them, and its events
+ * are translated so that the report shows each test file as if it had run alone.
  */
 export class SharedFiles implements Disposable {
   readonly #nameOf: (path: string) => string;
   readonly #folder = mkdtempSync(join(tmpdir(), "kvorum-tests-"));
   /** The names of the files that share a process. */
   readonly #sharing = new Set<string>();
-  /** The names of folders, by the file that was made for each. */
+  /** Maps the path of each generated file to the name of its folder. */
   readonly #made = new Map<string, string>();
 
-  /** `nameOf` gives the name for people of a built file, or of its source. */
+  /** `nameOf` returns the display name of a built file or of its source. */
   constructor(nameOf: (path: string) => string) {
     this.#nameOf = nameOf;
   }
@@ -27,7 +27,10 @@ export class SharedFiles implements Disposable {
     rmSync(this.#folder, { recursive: true });
   }
 
-  /** The files that node:test is to run. One that stands for several comes in the place of the first. */
+  /**
+   * Returns the files for node:test to run. A generated file takes the position of the first file that it
+   * replaces.
+   */
   join(files: readonly string[]): string[] {
     const together = new Map<string, string[]>();
     for (const file of files) {
@@ -50,12 +53,15 @@ export class SharedFiles implements Disposable {
     return path;
   }
 
-  /** The name of a file that was made here: the folder whose tests it runs. */
+  /** Returns the display name of a generated file, which is the folder whose tests it runs. */
   nameOf(path: string): string | undefined {
     return this.#made.get(path);
   }
 
-  /** An event as it would be if its file had run alone; undefined: there would be none. */
+  /**
+   * Translates an event to what node:test would emit if its file had run alone. Returns undefined if it would
+   * emit nothing.
+   */
   alone<E extends Place | Outcome>(event: E): E | undefined {
     if (event.nesting === 0 && this.#sharing.has(this.#nameOf(event.name))) {
       const error = "details" in event ? event.details.error : undefined;
@@ -69,8 +75,8 @@ export class SharedFiles implements Disposable {
 }
 
 /**
- * Folders whose tests leave nothing behind in their process: no handler of signals, no server, no changed setting. Other tests that start
- * servers stay alone, so that one that hangs holds up no other.
+ * Folders whose tests leave no state in their process: no signal handler, server or changed setting. Other
+ * tests that start servers run in their own process, so that one that hangs does not block the others.
  */
 const sharing = [
   ...pureModules.map((module) => `src/${module}`),
@@ -81,6 +87,7 @@ const sharing = [
 function mayShare(file: string, folder: string): boolean {
   if (file.endsWith(".slow.test.js") || !sharing.some((one) => `${folder}/`.startsWith(`${one}/`)))
     return false;
-  // A test that imports with `await` has changed something that others must find as it is, such as the table of commands.
+  // A test that uses `await import` first changes global state that other tests depend on, such as the
+  // command table.
   return !/^const .* = await import\(/m.test(readFileSync(file, "utf8"));
 }

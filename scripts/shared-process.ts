@@ -3,8 +3,9 @@ import { pathToFileURL } from "node:url";
 import { limits } from "../src/base/limits.ts";
 
 /**
- * Runs several test files in this process, one behind the other, each as a suite that bears the file's path. So the hooks at the top
- * of a file are its own, and limits that one file changes are as before for the next one.
+ * Runs several test files sequentially in this process, each as a suite named after the file's path.
+ * Top-level hooks therefore apply only to their own file, and limits that a file changes are restored before
+ * the next one.
  */
 export function runTogether(files: readonly string[]): void {
   const usual = { ...limits };
@@ -16,7 +17,8 @@ export function runTogether(files: readonly string[]): void {
       end = resolve;
     });
     describe(file, async () => {
-      // node:test finds the suite of a test by the promises that led to it, so the suite waits for a promise of its own.
+      // node:test assigns a test to its suite by async context, so each suite must await a promise that it
+      // created itself.
       await new Promise<void>((goOn) => void before.then(goOn));
       after(() => {
         Object.assign(limits, usual);

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { inspect } from "node:util";
 
-/** What node:test tells about one test, suite or file. */
+/** What node:test reports about one test, suite or file. */
 export interface Outcome {
   readonly name: string;
   readonly nesting: number;
@@ -16,20 +16,26 @@ export interface Outcome {
 
 export type Place = Pick<Outcome, "name" | "nesting" | "file">;
 
-/** What a failed run of a file carries beside its message. */
+/** The fields of a failed file's error in addition to its message. */
 interface FailureDetails {
   readonly failureType?: string;
   readonly exitCode?: number | null;
   readonly signal?: string | null;
 }
 
-/** With a reason that begins so a test may be skipped in every run: see test/support/programs.ts. */
+/**
+ * A test whose skip reason starts with this prefix lacks an OS privilege and may be skipped in any run: see
+ * test/support/programs.ts.
+ */
 export const noRight = "nobody may";
 
-/** A file whose tests take longer is reported with its time: somebody may want to name it `*.slow.test.ts`. */
+/**
+ * A file whose tests take longer than this is reported with its duration, as a hint to rename it to
+ * `*.slow.test.ts`.
+ */
 const shownFromMs = 5_000;
 
-/** Of what a file prints, this much is kept for the case that it fails. */
+/** How many characters of a file's output are kept to be shown if it fails. */
 const outputCharactersMax = 8_192;
 
 interface FileState {
@@ -37,28 +43,28 @@ interface FileState {
   passed: number;
   failed: number;
   skipped: number;
-  /** What its tests took, one after the other. */
+  /** The total duration of the file's tests. */
   tookMs: number;
-  /** The end of what the file printed and was not shown yet. */
+  /** The tail of the file's output that has not been shown yet. */
   output: string;
   /** Tests that have not completed, by nesting and name. */
   readonly unfinished: Set<string>;
 }
 
 /**
- * Counts what a run of node:test reports and prints it for people: a line for each file, every failure
- * with file, name and error, every skipped test with its reason. Suites are not counted, only the tests
- * in them; a file that crashes, hangs or runs nothing counts as one failure.
+ * Counts the results of a node:test run and prints a report: one line per file, every failure with its file,
+ * name and error, and every skipped test with its reason. Only tests are counted, not suites. A file that
+ * crashes, hangs or runs no test counts as one failure.
  */
 export class TestReport {
-  /** The name for people of a built file or of its source: node:test speaks of both. */
+  /** Returns the display name of a built file or of its source. node:test uses both paths. */
   readonly #nameOf: (path: string) => string;
-  /** Whether a skipped test counts as a failure, unless it is for want of a right. */
+  /** Whether a skipped test counts as a failure, unless it was skipped for lack of an OS privilege. */
   readonly #requireAll: boolean;
   readonly #files: Map<string, FileState> = new Map();
-  /** The file being reported; each is reported in one piece. */
+  /** The file being reported. The results of different files are never interleaved. */
   #current: FileState | undefined;
-  /** Names of the test being reported and of those around it. */
+  /** Names of the test being reported and of its enclosing suites. */
   #path: string[] = [];
   #passed = 0;
   #failed = 0;
@@ -69,7 +75,7 @@ export class TestReport {
     this.#requireAll = requireAll;
   }
 
-  /** A test waits in its file; it comes long before the test's turn to be reported. */
+  /** Records that a test was queued in its file. This event arrives long before the test is reported. */
   enqueued(place: Place): void {
     const state = this.#state(place.file);
     if (!this.#isFile(place, state)) state.unfinished.add(`${place.nesting} ${place.name}`);
@@ -79,13 +85,19 @@ export class TestReport {
     this.#state(place.file).unfinished.delete(`${place.nesting} ${place.name}`);
   }
 
-  /** Reports come in order: what follows, up to the next start of this nesting, lies within this test. */
+  /**
+   * Records the start of a test. Events arrive in order, so all events until the next start at this nesting
+   * level belong to it.
+   */
   started(place: Place): void {
     this.#path.length = place.nesting;
     this.#path.push(place.name);
   }
 
-  /** Words of the runner: errors that came after their test had ended; and sums, which we count ourselves. */
+  /**
+   * Handles a diagnostic of the runner. Errors raised after their test ended are kept; totals are ignored,
+   * since this class counts its own.
+   */
   diagnosed(message: string): void {
     const isSum = /^[a-z_]+ [\d.]+$/.test(message);
     if (!isSum && this.#current !== undefined) keepOutput(this.#current, `${message}\n`);
@@ -127,7 +139,7 @@ export class TestReport {
     return this.#failed > 0 || this.#passed === 0 ? 1 : 0;
   }
 
-  /** Shows that the file before this one is through. */
+  /** Switches to the file `next` and prints the result line of the previous file. */
   #enter(next: FileState | undefined): void {
     const last = this.#current;
     if (next === last) return;
@@ -138,7 +150,7 @@ export class TestReport {
     this.#current = next;
   }
 
-  /** A test that failed only because of tests inside it is told by those. */
+  /** Reports a failed test, unless it failed only because of its subtests, which are reported themselves. */
   #failTest(state: FileState, path: readonly string[], error: Error & FailureDetails): void {
     if (error.failureType !== "subtestsFailed") this.#fail(state, path, describe(error));
   }
@@ -162,7 +174,9 @@ export class TestReport {
     state.output = "";
   }
 
-  /** node:test reports a file as a test that bears the file's path. */
+  /**
+   * Whether an event is about a whole file, which node:test reports as a test named after the file's path.
+   */
   #isFile({ name, nesting }: Place, state: FileState): boolean {
     return nesting === 0 && name.endsWith(".test.js") && this.#nameOf(resolve(name)) === state.name;
   }
@@ -190,7 +204,7 @@ function whyFileFailed(error: Error & FailureDetails, state: FileState): string 
   const { failureType, exitCode, signal } = error;
   if (failureType === "testTimeoutFailure") return `${error.message}; ${whatHangs(state)}`;
   if (signal) return `ended by ${signal}`;
-  // A file that shares a process is told with the error itself.
+  // A file that shares a process has no exit code, so report the error itself.
   if (exitCode === undefined) return describe(error);
   return `ended with exit code ${exitCode ?? "unknown"} through an error outside its tests`;
 }

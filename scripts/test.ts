@@ -8,14 +8,14 @@ import { SharedFiles } from "./shared-files.ts";
 import { type Outcome, type Place, TestReport } from "./test-report.ts";
 
 /**
- * Runs the built tests. A file whose name ends in `.slow.test.ts` is left out of the quick run.
+ * Runs the built tests. The quick run excludes files whose names end in `.slow.test.ts`.
  *
  *     npm test                    the quick files
  *     npm run test:slow           the slow files
  *     npm run test:all            all files
- *     npm test -- keyspace        each file whose path holds the word, slow or not
+ *     npm test -- keyspace        every file whose path contains the word, slow or not
  *
- * Node.js 20 does not expand globs behind `--test`, hence a list of files made here.
+ * Node.js 20 does not expand globs after `--test`, so this script lists the files itself.
  */
 const root = join(import.meta.dirname, "../..");
 
@@ -24,9 +24,9 @@ const { values: options, positionals: words } = parseArgs({
   options: {
     slow: { type: "boolean", default: false },
     all: { type: "boolean", default: false },
-    /** Where the built tests are: another folder when this runner is itself tested. */
+    /** The folder of the built tests. The tests of this runner override it. */
     in: { type: "string", default: join(root, "dist") },
-    /** The longest a file may take: many times what the slowest needs, so only a hang reaches it. */
+    /** The timeout per file. It is many times what the slowest file needs, so only a hang reaches it. */
     "timeout-ms": { type: "string", default: "600000" },
   },
 });
@@ -46,15 +46,15 @@ if (files.length === 0) console.log(`no test file matches: ${words.join(" ") || 
 else await runAll(files);
 shared[Symbol.dispose]();
 const exitCode = report.finish(files);
-// At once: a program that a hanging test left behind may still hold the pipes of its file.
+// Exit explicitly, because a child process left by a hanging test may still hold its file's pipes open.
 process.exit(exitCode);
 
 async function runAll(list: readonly string[]): Promise<void> {
   const timeout = Number(options["timeout-ms"]);
   const entries = shared.join(longestFirst(list, nameOf));
-  // One file more than there are processors, since tests also wait: for elections, deadlines and disks.
+  // Run one more file than there are CPUs, since tests also wait for elections, timeouts and disks.
   const stream = run({ files: entries, concurrency: availableParallelism() + 1, timeout });
-  /** Lets `tell` hear of events as if each file had a process of its own. */
+  /** Wraps a listener so that it receives events as if each file had its own process. */
   const heard =
     <E extends Place>(tell: (event: E) => void) =>
     (event: Place): void => {
@@ -105,7 +105,10 @@ function isWanted(path: string): boolean {
   return words.some((word) => nameOf(path).includes(word));
 }
 
-/** "src/base/ring.test.ts" for a built file, and for its source where a source map led there. */
+/**
+ * Returns a display name such as "src/base/ring.test.ts" for a built file, or for its source if a source map
+ * pointed there.
+ */
 function nameOf(path: string): string {
   const built = relative(folder, path);
   return (built.startsWith("..") ? relative(root, path) : built).replace(/\.js$/, ".ts");

@@ -1,6 +1,8 @@
 import type { AclCategory, Command } from "./row.ts";
 
-/** The ACL categories of a command, in Redis' order: they follow from its flags, its group and its route. */
+/**
+ * Returns the ACL categories of a command, in Redis' order. They are derived from its flags, group and route.
+ */
 export function categoriesOf(command: Command): readonly string[] {
   return rules.filter(([, holds]) => holds(command)).map(([category]) => category);
 }
@@ -53,7 +55,7 @@ function isOfConnection(command: Command): boolean {
   return command.group === "connection" && !isContainer(command);
 }
 
-/** Whether a command only holds subcommands and is never carried out itself: CONFIG, OBJECT. */
+/** Whether a command only groups subcommands and is never executed itself, such as CONFIG or OBJECT. */
 function isContainer(command: Command): boolean {
   return command.children.length > 0 && command.arity === -2;
 }

@@ -1,6 +1,8 @@
 import type { CommandGroup, CommandRow } from "./row.ts";
 
-/** A command definition as a family's file states it, without the fields that `family` derives. */
+/**
+ * A command definition as written in a family's file, where the fields that `family` derives are optional.
+ */
 export interface FamilyRow extends Omit<CommandRow, "group" | "route" | "subcommands"> {
   /** Defaults to the group of the family. */
   readonly group?: CommandGroup;

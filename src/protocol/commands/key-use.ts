@@ -2,8 +2,9 @@ import type { Arguments } from "../arguments.ts";
 import type { KeyUse } from "./row.ts";
 
 /**
- * Tells how a command uses its key from its options, by the same rules as Redis. The command's name is argument `from`. Scripts'
- * permissions depend on these functions, so a change needs a new engine version.
+ * Determines from a command's options how it uses its key, by the same rules as Redis. `from` is the index of
+ * the command name in `args`. The permissions of scripts depend on these functions, so changing one requires
+ * a new engine version.
  */
 export type KeyUseByOptions = (args: Arguments, from: number) => KeyUse;
 

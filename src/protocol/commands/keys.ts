@@ -9,14 +9,14 @@ export interface KeySpec {
   /** Position of the last key; negative: counted from the end. */
   readonly last: number;
   readonly step: number;
-  /** The argument at `first` tells how many keys follow it. `last` then says nothing. */
+  /** Whether the argument at `first` is the number of keys that follow it. If so, `last` is unused. */
   readonly isCounted: boolean;
-  /** The word in front of the key, which may stand anywhere from `first` on. `last` then says nothing. */
+  /** The keyword that precedes the key. It may appear anywhere from `first` on, and `last` is unused. */
   readonly behind?: string;
-  /** Behind that word come several keys, and an id for each of them. */
+  /** The keyword is followed by several keys and then one id for each key, as in XREAD. */
   readonly hasIds?: true;
   readonly use: KeyUse;
-  /** COMMAND INFO does not tell where the keys are. */
+  /** COMMAND INFO reports the position of these keys as unknown. */
   readonly isUnknown?: true;
 }
 
@@ -26,7 +26,7 @@ export function keySpecsOf(command: Command): readonly KeySpec[] {
   return specsById[command.id]!;
 }
 
-/** What `keySpecsOf` has found, by the ids of commands. */
+/** Cache of `keySpecsOf`, indexed by command id. */
 const specsById: (readonly KeySpec[])[] = [];
 
 function readSpecs(command: Command): readonly KeySpec[] {
@@ -65,8 +65,8 @@ function readSpecs(command: Command): readonly KeySpec[] {
 }
 
 /**
- * Positions of the keys of one specification, in the command that begins at argument `from`. Undefined if an argument that
- * should tell the number of keys does not.
+ * Returns the key positions of one specification, relative to the command name at index `from`. Returns
+ * undefined if the argument that should hold the number of keys is invalid.
  */
 export function keyPositions(spec: KeySpec, args: Arguments, from: number): number[] | undefined {
   const { first, isCounted, behind, isUnknown, hasIds } = spec;
@@ -88,8 +88,9 @@ export function keyPositions(spec: KeySpec, args: Arguments, from: number): numb
 }
 
 /**
- * The position of the first key behind STREAMS, and the number of keys: as many ids follow them. The command begins at argument `from`.
- * The number is 0 where the options or the ids are wrong.
+ * Returns the index of the first key after STREAMS, and the number of keys, which equals the number of ids
+ * that follow them. The command name is at index `from`. The count is 0 if the options are invalid or the
+ * keys and ids do not pair up.
  */
 export function keysWithIds(args: Arguments, from: number = 0): readonly [first: number, count: number] {
   for (let i = from + 1; i < args.count; i++) {
@@ -104,14 +105,20 @@ export function keysWithIds(args: Arguments, from: number = 0): readonly [first:
   return [0, 0];
 }
 
-/** Position of the key behind a word, which stands somewhere from argument `at` on; none if the word is missing. */
+/**
+ * Returns the index of the key after the first `word` at or after index `at`, or an empty array if there is
+ * none.
+ */
 function keyBehind(word: string, args: Arguments, at: number): number[] {
   if (word === "") return [];
   for (let i = at; i + 1 < args.count; i++) if (args.is(i, word)) return [i + 1];
   return [];
 }
 
-/** Position of the key behind the last such word: SORT stores in the last key that STORE names, and a pattern may be "store". */
+/**
+ * Returns the index of the key after the last `word`, or an empty array if there is none. SORT uses its last
+ * STORE option, and the operands of BY and GET are skipped because a pattern may be "store".
+ */
 function keyBehindLast(word: string, args: Arguments, at: number): number[] {
   let found: number[] = [];
   for (let i = at; word !== "" && i + 1 < args.count; i++) {
@@ -122,7 +129,9 @@ function keyBehindLast(word: string, args: Arguments, at: number): number[] {
   return found;
 }
 
-/** The number of keys that an argument announces; 0 if it is no such number, or fewer arguments follow. */
+/**
+ * Parses the key count at index `at`. Returns 0 if it is not a positive integer or too few arguments follow.
+ */
 export function keysAfter(args: Arguments, at: number): number {
   if (at >= args.count) return 0;
   const count = Number(parseInt64(args.bytes, args.start[at]!, args.end[at]!) ?? 0);

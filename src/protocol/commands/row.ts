@@ -1,83 +1,105 @@
 import type { KeyUseByOptions } from "./key-use.ts";
 
 /**
- * Describes a command as data. Dispatch, COMMAND, ACL categories, the command line's help and docs/reference/commands.md all read it.
- * Sources for commands of Redis: their pages at redis.io, and COMMAND INFO of Redis 7.0.
+ * Describes a command as data. Dispatch, COMMAND, ACL categories, the CLI's help and
+ * docs/reference/commands.md all read it. The facts about Redis commands come from their pages at redis.io
+ * and from COMMAND INFO of Redis 7.0.
  */
 export interface CommandRow {
-  /** The name in lower case: "get". A subcommand has only its own word: "docs" within the row "command". */
+  /** The name in lower case, such as "get". A subcommand has only its own name: "docs" for COMMAND DOCS. */
   readonly name: string;
-  /** Number of arguments with the name, for a subcommand with both words. -n means n or more. */
+  /** Number of arguments, including the command name and any subcommand name. -n means n or more. */
   readonly arity: number;
-  /** Flags in the words of COMMAND INFO. */
+  /** Flags, named as in COMMAND INFO. */
   readonly flags: readonly CommandFlag[];
   /** Position of the first key, of the last key (negative: from the end), and the step. Absent without keys. */
   readonly keys?: readonly [first: number, last: number, step: number];
   /**
-   * Position of the argument that tells how many keys follow it: "numkeys" of LMPOP and ZUNIONSTORE. `keys` then has only the
-   * keys before it.
+   * Position of the argument that holds the number of keys after it: "numkeys" of LMPOP and ZUNIONSTORE. If
+   * set, `keys` describes only the keys before that argument.
    */
   readonly keyCount?: number;
-  /** The word behind which keys stand, each with an id in the second half of the arguments there: STREAMS of XREAD. */
+  /**
+   * The keyword, searched from position `from`, that is followed by keys and then one id per key: STREAMS of
+   * XREAD.
+   */
   readonly keysBehind?: { readonly word: string; readonly from: number };
-  /** Words among the options behind which the key for the result may stand: STORE of GEORADIUS. */
+  /** Options that are followed by a destination key, such as STORE of GEORADIUS. */
   readonly storeWords?: readonly string[];
   /**
-   * Keys in places that Redis calls unknown: what becomes of each, and the word in front of it. Without a word, its name follows
-   * from stored values: BY and GET of SORT.
+   * Keys whose position Redis reports as unknown: how each is used, and the keyword that precedes it. Without
+   * a keyword, the key name is derived from stored values, as for BY and GET of SORT.
    */
   readonly unknownKeys?: readonly (readonly [use: KeyUse, behind?: string])[];
   /**
-   * What the command does with its keys, in the words of Redis' key specifications: one entry for all keys, or one for
-   * each, the last of which is also for all further keys. Absent means "RW update" for a write and "RO access" for others.
+   * How the command uses its keys, as flags of Redis' key specifications. Holds either one entry for all keys
+   * or one per key, where the last entry also covers all remaining keys. Defaults to "RW update" for a write
+   * and "RO access" otherwise.
    */
   readonly keyUse?: readonly KeyUse[];
-  /** What the command does with its key if that depends on its options. `keyUse` is then the most that it may do. */
+  /**
+   * Computes how the command uses its key if that depends on its options. `keyUse` is then the upper bound.
+   */
   readonly keyUseByOptions?: KeyUseByOptions;
   readonly group: CommandGroup;
-  /** The release of Redis that brought the command; "kvorum" for commands that Redis does not have. */
+  /** The Redis release that introduced the command, or "kvorum" for commands that Redis does not have. */
   readonly since: string;
   /** What the command does, in one sentence without a full stop. */
   readonly summary: string;
-  /** The time that the command takes: "O(1)", "O(N) where N is …". */
+  /** The time complexity, such as "O(1)" or "O(N) where N is …". */
   readonly complexity: string;
   /** Arguments after the name, as redis.io writes them: `key value [NX | XX] [EX seconds | PX milliseconds]`. */
   readonly syntax: string;
   /**
-   * Which part carries out the command:
+   * Which component executes the command:
    *
-   *     read, write    the engine, by way of the replica
+   *     read, write    the engine, through the replica
    *     local          the connection alone (PING, HELLO, CLIENT …)
    *     transaction    the connection and the replica together (MULTI, EXEC, WATCH …)
    */
   readonly route: "read" | "write" | "local" | "transaction";
   /**
-   * What the connection does with the command between MULTI and EXEC. Absent: it queues the command.
+   * What the connection does with the command between MULTI and EXEC. By default it queues the command.
    *
-   *     select   queues it; commands that are queued after it use the database that it names (SELECT)
-   *     branch   queues it; it decides which of the commands behind it are carried out (IF, ELSE)
-   *     run      carries it out at once (MULTI, WATCH)
-   *     end      carries it out at once, which gives the transaction up (DISCARD, QUIT, RESET)
-   *     commit   carries out the queued commands, which are one item of the log (EXEC)
+   *     select   queues it; commands queued after it use the database that it names (SELECT)
+   *     branch   queues it; it decides which of the commands after it are executed (IF, ELSE)
+   *     run      executes it immediately (MULTI, WATCH)
+   *     end      executes it immediately, which discards the transaction (DISCARD, QUIT, RESET)
+   *     commit   executes the queued commands as one log item (EXEC)
    */
   readonly insideMulti?: "select" | "branch" | "run" | "end" | "commit";
-  /** Members send the command to themselves. It trusts its arguments, so clients are told that it does not exist. */
+  /**
+   * An internal command that only members submit. It trusts its arguments, so clients get an unknown-command
+   * error.
+   */
   readonly isOfMembers?: true;
-  /** The command carries another one behind so many arguments: SESSION ID. */
+  /** The command wraps another command, whose name is at this position: SESSION ID. */
   readonly carriesAt?: number;
-  /** The command opens a session, or names one by its first argument. A user with limited rights has only its own sessions. */
+  /**
+   * The command opens a session, or names one in its first argument. A restricted user can use only its own
+   * sessions.
+   */
   readonly session?: "opens" | "names";
-  /** The command runs a script, which its first argument names: by its text, by the hash of that, or as a function. */
+  /**
+   * The command runs a script. Its first argument is the source text, the SHA1 of the source, or a function
+   * name.
+   */
   readonly script?: "text" | "hash" | "function";
-  /** A command that runs a script begins at this argument: KVORUM AS. */
+  /** The command wraps a script command, whose name is at this position: KVORUM AS. */
   readonly scriptAt?: number;
-  /** The command sends a message to this kind of channel. */
+  /** The command publishes a message to this kind of channel. */
   readonly publishes?: "channel" | "shard";
   /** A client of RESP2 may send the command while it is subscribed. */
   readonly whileSubscribed?: true;
-  /** Overrides whether CLIENT PAUSE WRITE holds the command: it holds PFCOUNT, which may write in Redis, but not SCRIPT LOAD. */
+  /**
+   * Overrides whether CLIENT PAUSE WRITE pauses the command. It pauses PFCOUNT, which may write in Redis, but
+   * not SCRIPT LOAD.
+   */
   readonly pausesAsWrite?: boolean;
-  /** CLIENT PAUSE never holds the command. Leases expire during a pause, so holding their renewal would release locks. */
+  /**
+   * CLIENT PAUSE never pauses the command. Leases expire during a pause, so delaying their renewal would
+   * release locks.
+   */
   readonly ignoresPause?: true;
   /** The command subscribes to all its arguments, which ACL rules for channels must allow. */
   readonly subscribes?: "channels" | "patterns";
@@ -85,7 +107,7 @@ export interface CommandRow {
   readonly changesConnection?: true;
   /** The command does not have exactly one reply: SUBSCRIBE, MONITOR. */
   readonly hasManyReplies?: true;
-  /** The command holds up its connection, although Redis does not give it the flag "blocking": WAIT. */
+  /** The command blocks its connection, although Redis does not give it the "blocking" flag: WAIT. */
   readonly blocksConnection?: true;
   /** One argument may be longer than limits.elementBytesMax, although the command's group does not allow that. */
   readonly takesLongArgument?: true;
@@ -94,24 +116,28 @@ export interface CommandRow {
    * data and has no key specification, or has `storeWords` or `unknownKeys`.
    */
   readonly reaches?: KeyReach;
-  /** The option with which a command of the engine waits for a key. Absent: one with the flag "blocking" always may. */
+  /**
+   * The option that makes an engine command block on a key. If absent, a command with the "blocking" flag can
+   * always block.
+   */
   readonly waitsWith?: "block";
   /**
-   * The engine version that all members need before MULTI may queue the command: see `broughtBy` in engine/version.ts. Only for
-   * new commands that the connection carries out. Commands of the engine name theirs beside their handler.
+   * The engine version that all members need before MULTI may queue the command: see `broughtBy` in
+   * engine/version.ts. Set only for new commands that the connection executes. Engine commands declare their
+   * version with their handler.
    */
   readonly queuedSince?: number;
   /**
-   * Arguments that the slow log does not show: all of them, or so many behind each place where a word stands, such as the two
-   * behind AUTH in HELLO.
+   * Arguments that the slow log redacts: all of them, or `count` arguments after each occurrence of a
+   * keyword, such as the two after AUTH in HELLO.
    */
   readonly secret?: "all" | { readonly behind: string; readonly count: number };
   /**
-   * For Redis the second word is an argument and no subcommand (DEBUG). So a wrong word and wrong arguments get the same error.
-   * Subcommands inherit this.
+   * Redis treats the second argument as an ordinary argument and not as a subcommand (DEBUG), so an unknown
+   * subcommand and a wrong number of arguments produce the same error. Subcommands inherit this.
    */
   readonly parsesWords?: true;
-  /** ACL categories beside those that follow from flags and group. Subcommands inherit them. */
+  /** ACL categories in addition to those derived from the flags and group. Subcommands inherit them. */
   readonly categories?: readonly AclCategory[];
   readonly subcommands?: readonly CommandRow[];
 }
@@ -175,7 +201,7 @@ export type KeyUse =
   | "OW insert"
   | "OW update"
   | "RM delete"
-  /** No key: a shard channel, by which clients of Redis Cluster choose the node. */
+  /** Not a key but a shard channel, which Redis Cluster clients use to choose the node. */
   | "not_key";
 
 export type CommandFlag =
@@ -198,12 +224,12 @@ export type CommandFlag =
   | "skip_monitor"
   | "pubsub";
 
-/** A row whose absent fields are there, and undefined. */
+/** A definition in which every optional field is present, possibly as undefined. */
 type WholeRow = { readonly [Field in keyof Required<CommandRow>]: CommandRow[Field] };
 
-/** A row with the fields that are computed when the table of commands is built. */
+/** A command definition plus the fields that are computed when the command table is built. */
 export interface Command extends WholeRow {
-  /** Position in the table, by which handlers are found without a string. */
+  /** Index in the command table, used to find handlers without a string lookup. */
   readonly id: number;
   /** The name, or both names of a subcommand: "get", "config|get". */
   readonly fullName: string;
@@ -212,14 +238,14 @@ export interface Command extends WholeRow {
   readonly becomesItem: boolean;
   /** Whether the command is refused while memory exceeds maxmemory. */
   readonly denyOom: boolean;
-  /** Whether the command may wait for a key: BLPOP. */
+  /** Whether the command may block on a key, as BLPOP does. */
   readonly waits: boolean;
   /**
-   * A read or write of one key of which its name says all: no argument makes it wait, makes a read of it, or is a command itself. Most
-   * requests are such, so they pass by what looks for that.
+   * Whether this is a single-key read or write that the name alone classifies: no argument can make it block
+   * or turn it into a read, and it wraps no other command. Most requests are plain and skip those checks.
    */
   readonly isPlain: boolean;
-  /** Position of the first key. 0, as `lastKey` and `keyStep`, if the command has no keys. */
+  /** Position of the first key. It is 0, as are `lastKey` and `keyStep`, if the command has no keys. */
   readonly firstKey: number;
   readonly lastKey: number;
   readonly keyStep: number;

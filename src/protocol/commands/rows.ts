@@ -25,7 +25,7 @@ import { stringRows } from "./families/string.ts";
 import { transactionsRows } from "./families/transactions.ts";
 import type { CommandRow } from "./row.ts";
 
-/** The rows of all commands, family by family. A new family is added here. */
+/** The definitions of all commands, family by family. Add new families here. */
 export const commandRows: readonly CommandRow[] = [
   ...stringRows,
   ...bitmapRows,

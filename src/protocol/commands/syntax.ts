@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.ts";
 export interface SyntaxArgument {
   readonly name: string;
   readonly type: SyntaxType;
-  /** The word that stands before the argument, or is the argument. */
+  /** The keyword that precedes the argument, or that is the whole argument. */
   readonly token?: string;
   readonly optional: boolean;
   readonly multiple: boolean;
@@ -26,17 +26,17 @@ export type SyntaxType =
   | "block";
 
 /**
- * Parses the syntax of a row, which is written as at redis.io:
+ * Parses the syntax of a command definition, which uses the notation of redis.io:
  *
- *     key value [NX | XX]      arguments in their order; those in brackets may be left out
- *     <ON | OFF>               one of several; a word in capitals is written as it is: a token
- *     [AUTH user password]     a token with what belongs to it
- *     key value [key value ...]   the same once more, and so on; for a choice also `<A | B> [...]`
+ *     key value [NX | XX]         arguments in order; those in brackets are optional
+ *     <ON | OFF>                  alternatives; an upper-case word is a literal token
+ *     [AUTH user password]        a token with its operands
+ *     key value [key value ...]   repetition; for alternatives also `<A | B> [...]`
  */
 export function parseSyntax(syntax: string): readonly SyntaxArgument[] {
   const parser = new SyntaxParser(syntax);
   const found = parser.sequence();
-  assert(parser.isAtEnd, `a closing bracket too many in: ${syntax}`);
+  assert(parser.isAtEnd, `unmatched closing bracket in: ${syntax}`);
   return found;
 }
 
@@ -137,7 +137,7 @@ function isToken(word: string): boolean {
   return /^[A-Z][A-Z-]*$/.test(word) || signNames.has(word);
 }
 
-/** Signs that are written as they are, by the names of their arguments. */
+/** Maps the symbols that are literal tokens to their argument names. */
 const signNames: ReadonlyMap<string, string> = new Map([
   ["=", "equal"],
   ["~", "approximately"],

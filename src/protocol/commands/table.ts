@@ -6,17 +6,20 @@ import { commandRows } from "./rows.ts";
 /** All commands by id. Subcommands follow their parents. */
 export const commands: readonly Command[] = buildTable(commandRows);
 
-/** Commands that are no subcommands, in the order of their rows. */
+/** All commands except subcommands, in definition order. */
 export const topCommands: readonly Command[] = commands.filter((c) => !c.fullName.includes("|"));
 
-/** The command that carries out a transaction: EXEC. */
+/** The command that executes a transaction: EXEC. */
 export const committing: Command = commands.find(({ insideMulti }) => insideMulti === "commit")!;
 
 const byFullName: ReadonlyMap<string, Command> = new Map(commands.map((c) => [c.fullName, c]));
 const slotCount = 1024;
 const slots: readonly (Command | undefined)[] = buildSlots();
 
-/** Finds the command that an argument names, in any case. Makes no string, since each request comes here. */
+/**
+ * Finds the command named by argument `at`, ignoring case. It runs for every request, so it allocates no
+ * string.
+ */
 export function findCommand(args: Arguments, at = 0): Command | undefined {
   const { bytes } = args;
   const start = args.start[at]!;
@@ -29,13 +32,16 @@ export function findCommand(args: Arguments, at = 0): Command | undefined {
   }
 }
 
-/** Finds the subcommand that the second argument names, in any case. */
+/** Finds the subcommand named by the second argument, ignoring case. */
 export function findSubcommand(parent: Command, args: Arguments): Command | undefined {
   for (const child of parent.children) if (args.is(1, child.name)) return child;
   return undefined;
 }
 
-/** The command or subcommand of arguments that were checked before: queued by MULTI, or read from the log. */
+/**
+ * Returns the command or subcommand for arguments that were already validated: queued by MULTI, or read from
+ * the log.
+ */
 export function commandOf(args: Arguments): Command {
   const top = findCommand(args);
   const command =
@@ -45,8 +51,8 @@ export function commandOf(args: Arguments): Command {
 }
 
 /**
- * The command as a read, if it would change something only behind a word that is missing: SORT without STORE. Such a read needs
- * neither the log nor a disk. Other commands stay as they are.
+ * Returns the read variant of a command that writes only with an option that `args` lacks, such as SORT
+ * without STORE. The read needs neither the log nor the disk. Other commands are returned unchanged.
  */
 export function asRead(command: Command, args: Arguments): Command {
   const reading = readings[command.id];
@@ -56,7 +62,7 @@ export function asRead(command: Command, args: Arguments): Command {
   return reading.command;
 }
 
-/** Whether a command may have to wait for a key: BLPOP, also under a number of a session, and XREAD with BLOCK. */
+/** Whether a command may block on a key: BLPOP, also when wrapped in SESSION ID, and XREAD with BLOCK. */
 export function mayWait(command: Command, args: Arguments): boolean {
   return !command.isPlain && waitsByWords(command, args);
 }
@@ -69,7 +75,7 @@ function waitsByWords({ waits, carriesAt, waitsWith }: Command, args: Arguments)
   return false;
 }
 
-/** A copy of a command that is carried out as a read or as a write. */
+/** Returns a copy of a command that is routed as a read or as a write. */
 export function routed(command: Command, route: "read" | "write"): Command {
   return toCommand({ ...command, route } as CommandRow, command.id, command.fullName, [...command.children]);
 }
@@ -92,7 +98,7 @@ export function commandNamed(fullName: string): Command | undefined {
   return byFullName.get(fullName);
 }
 
-/** Whether a command accepts this number of arguments, with its name. */
+/** Whether a command accepts `count` arguments, including its name. */
 export function arityFits(command: Command, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
 }
@@ -114,8 +120,8 @@ function buildTable(rows: readonly CommandRow[]): Command[] {
 }
 
 /**
- * Names each field, so that all commands are objects of one shape to the JavaScript engine: a request then reads fields of its
- * command without a search. Copied with `...row`, each command would have a shape of its own.
+ * Lists every field explicitly, so that all commands share one V8 hidden class and field access stays
+ * monomorphic. With object spread, each command would have its own hidden class.
  */
 function toCommand(row: CommandRow, id: number, fullName: string, children: Command[]): Command {
   const [firstKey, lastKey, keyStep] = row.keys ?? [0, 0, 0];

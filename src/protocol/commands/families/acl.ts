@@ -1,7 +1,7 @@
 import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-/** `queuedSince`: the engine version that brings users. */
+/** Fields shared by all ACL subcommands. `queuedSince` is the engine version that introduced users. */
 const own = { since: "6.0.0", route: "local", queuedSince: 7 } as const;
 const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
 const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
@@ -12,7 +12,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
     name: "acl",
     arity: -2,
     flags: [],
-    summary: "Looks after the users and their rights",
+    summary: "Manages users and their permissions",
     complexity: "Depends on the subcommand",
     syntax: "",
     subcommands: [
@@ -20,7 +20,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAll,
         name: "cat",
         arity: -2,
-        summary: "Lists the categories of commands, or the commands of one",
+        summary: "Lists the command categories, or the commands in one category",
         complexity: "O(1)",
         syntax: "[categoryname]",
       },
@@ -28,7 +28,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAdmins,
         name: "deluser",
         arity: -3,
-        summary: "Removes users, and disconnects their clients",
+        summary: "Deletes users and disconnects their clients",
         complexity: "O(N) where N is the number of users",
         syntax: "username [username ...]",
       },
@@ -37,7 +37,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         name: "dryrun",
         arity: -4,
         since: "7.0.0",
-        summary: "Tells whether a user may carry out a command, without carrying it out",
+        summary: "Checks whether a user may execute a command, without executing it",
         complexity: "O(1)",
         syntax: "username command [arg [arg ...]]",
       },
@@ -45,7 +45,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAll,
         name: "genpass",
         arity: -2,
-        summary: "Makes a password that nobody can guess",
+        summary: "Generates a secure random password",
         complexity: "O(1)",
         syntax: "[bits]",
       },
@@ -78,7 +78,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAdmins,
         name: "load",
         arity: 2,
-        summary: "Reads the users from a file: they are kept in the cluster's log, so there is none",
+        summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to load",
         complexity: "O(1)",
         syntax: "",
       },
@@ -86,7 +86,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAdmins,
         name: "log",
         arity: -2,
-        summary: "Shows which commands and logins were denied last",
+        summary: "Shows the most recently denied commands and logins",
         complexity: "O(N) where N is the number of entries shown",
         syntax: "[count | RESET]",
       },
@@ -94,7 +94,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAdmins,
         name: "save",
         arity: 2,
-        summary: "Writes the users to a file: they are kept in the cluster's log, so there is none",
+        summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to save",
         complexity: "O(1)",
         syntax: "",
       },
@@ -102,7 +102,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAdmins,
         name: "setuser",
         arity: -3,
-        summary: "Makes a user, or changes its rules",
+        summary: "Creates a user or changes its rules",
         complexity: "O(N) where N is the number of rules",
         syntax: "username [rule [rule ...]]",
         secret: { behind: "setuser", count: Number.POSITIVE_INFINITY },
@@ -119,7 +119,7 @@ export const aclRows: readonly CommandRow[] = family("server", [
         ...forAll,
         name: "whoami",
         arity: 2,
-        summary: "Tells the user of the connection",
+        summary: "Returns the name of the connection's user",
         complexity: "O(1)",
         syntax: "",
       },

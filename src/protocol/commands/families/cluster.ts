@@ -6,7 +6,10 @@ const mode = { route: "local", complexity: "O(1)" } as const;
 const own = { ...mode, since: "kvorum", flags: ["stale", "fast"] } as const;
 const ofMembers = "O(N) where N is the number of members";
 
-/** Commands of Redis Cluster clients. A kvorum cluster answers as one shard, whose slots all belong to the leader. */
+/**
+ * Commands for Redis Cluster clients. A kvorum cluster presents itself as one shard whose slots all belong to
+ * the leader.
+ */
 export const clusterRows: readonly CommandRow[] = family("cluster", [
   {
     ...asked,
@@ -49,7 +52,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "myid",
         arity: 2,
         since: "3.0.0",
-        summary: "Tells the name of the node within the cluster",
+        summary: "Returns the id of this node in the cluster",
         complexity: "O(1)",
       },
       {
@@ -57,7 +60,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "nodes",
         arity: 2,
         since: "3.0.0",
-        summary: "Describes the members, a line each",
+        summary: "Describes the members, one per line",
         complexity: ofMembers,
       },
       {
@@ -65,7 +68,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "shards",
         arity: 2,
         since: "7.0.0",
-        summary: "Gives the one shard, with its slots and its members",
+        summary: "Returns the only shard, with its slots and members",
         complexity: ofMembers,
       },
       {
@@ -73,7 +76,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "slots",
         arity: 2,
         since: "3.0.0",
-        summary: "Gives the members that serve the slots: the leader, then the others",
+        summary: "Returns the members that serve the slots, the leader first",
         complexity: ofMembers,
       },
     ],
@@ -85,7 +88,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
     flags: ["loading", "stale", "fast"],
     since: "3.0.0",
     changesConnection: true,
-    summary: "Lets the reads of the connection see what this node has, which may be old",
+    summary: "Lets this connection read the node's local data, which may be stale",
     syntax: "",
     categories: ["connection"],
   },
@@ -96,7 +99,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
     flags: ["loading", "stale", "fast"],
     since: "3.0.0",
     changesConnection: true,
-    summary: "Takes READONLY back: reads are answered as configured",
+    summary: "Undoes READONLY: reads use the configured consistency again",
     syntax: "",
     categories: ["connection"],
   },
@@ -105,7 +108,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
     name: "consistency",
     arity: -2,
     flags: [],
-    summary: "Chooses what the reads and writes of the connection promise",
+    summary: "Controls the read and write consistency of the connection",
     complexity: "Depends on the subcommand",
     syntax: "",
     subcommands: [
@@ -122,7 +125,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "await",
         arity: 4,
         flags: ["stale", "blocking"],
-        summary: "Waits until this node has applied a revision of the store, and tells which one it has",
+        summary: "Waits until this node has applied a revision of the store, and returns its current revision",
         syntax: "revision timeout-milliseconds",
       },
       {
@@ -131,14 +134,14 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         arity: -3,
         changesConnection: true,
         summary:
-          "Chooses how reads are answered, how many voters a quorum read asks, and how old a stale one may be",
+          "Sets the read mode, the number of voters for a quorum read, or the maximum lag of a stale read",
         syntax: "<LINEARIZABLE | QUORUM [R voters] | STALE [MAXLAG milliseconds]>",
       },
       {
         ...own,
         name: "show",
         arity: 2,
-        summary: "Tells how many voters there are, and how many of them writes and reads take",
+        summary: "Returns the number of voters, and how many of them writes and reads require",
         syntax: "",
       },
       {
@@ -146,7 +149,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "write",
         arity: 3,
         changesConnection: true,
-        summary: "Chooses how many voters hold a write before it is answered; 0: as configured",
+        summary: "Sets how many voters must store a write before the reply; 0 restores the configured number",
         syntax: "voters",
       },
     ],

@@ -12,19 +12,22 @@ function write(name: string, summary: string, complexity: string): FamilyRow {
   return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], route: "write" };
 }
 
-/** A write that a full store takes, as etcd does: clients must be able to make room, and to keep their leases. */
+/**
+ * Defines a write that is accepted even when the store is full, as in etcd: clients must be able to free
+ * space and renew leases.
+ */
 function upkeep(name: string, summary: string, complexity: string): FamilyRow {
   return { ...write(name, summary, complexity), flags: ["write", ...flags] };
 }
 
-/** Commands by which a node passes on the requests of etcd's clients. */
+/** Commands that a node uses to submit the requests of etcd clients. */
 export const etcdRows: readonly CommandRow[] = family("cluster", [
   {
     name: "etcd",
     arity: -2,
     flags: ["no_multi"],
     since: "kvorum",
-    summary: "Carries out requests of etcd's API, in Protocol Buffers",
+    summary: "Executes requests of the etcd API, encoded as Protocol Buffers",
     complexity: "Depends on the subcommand",
     syntax: "",
     subcommands: [
@@ -39,49 +42,49 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
       },
       read(
         "range",
-        "Answers a RangeRequest",
-        "O(log(N)+M) where N is the number of keys and M those in the range",
+        "Executes a RangeRequest",
+        "O(log(N)+M) where N is the number of keys and M the number of keys in the range",
       ),
-      write("put", "Carries out a PutRequest", "O(log(N)) where N is the number of keys"),
+      write("put", "Executes a PutRequest", "O(log(N)) where N is the number of keys"),
       upkeep(
         "deleterange",
-        "Carries out a DeleteRangeRequest",
+        "Executes a DeleteRangeRequest",
         "O(M*log(N)) where M is the number of deleted keys",
       ),
-      write("txn", "Carries out a TxnRequest", "O(M*log(N)) where M is the number of keys that it names"),
+      write("txn", "Executes a TxnRequest", "O(M*log(N)) where M is the number of keys that it names"),
       upkeep(
         "txndelete",
-        "Carries out a TxnRequest that puts no key",
+        "Executes a TxnRequest that puts no key",
         "O(M*log(N)) where M is the number of keys that it names",
       ),
-      upkeep("compact", "Carries out a CompactionRequest", "O(1)"),
-      // The history has to start before the first write that a pause holds.
-      { ...upkeep("keep", "Begins to keep what keys were before they changed", "O(1)"), ignoresPause: true },
-      write("leasegrant", "Carries out a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
+      upkeep("compact", "Executes a CompactionRequest", "O(1)"),
+      // The history must start before the first write that CLIENT PAUSE delays.
+      { ...upkeep("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
+      write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
         "leasecopy",
-        "Begins a lease of which some life is left elsewhere",
+        "Copies a lease from another store with its remaining time to live",
         "O(log(N)) where N is the number of leases",
       ),
       upkeep(
         "leaserevoke",
-        "Carries out a LeaseRevokeRequest",
+        "Executes a LeaseRevokeRequest",
         "O(M*log(N)) where M is the number of its keys",
       ),
       {
         ...upkeep(
           "leasekeepalive",
-          "Carries out a LeaseKeepAliveRequest",
+          "Executes a LeaseKeepAliveRequest",
           "O(log(N)) where N is the number of leases",
         ),
         ignoresPause: true,
       },
       read(
         "leasetimetolive",
-        "Answers a LeaseTimeToLiveRequest",
+        "Executes a LeaseTimeToLiveRequest",
         "O(log(N)+M) where M is the number of its keys",
       ),
-      read("leases", "Answers a LeaseLeasesRequest", "O(N) where N is the number of leases"),
+      read("leases", "Executes a LeaseLeasesRequest", "O(N) where N is the number of leases"),
       {
         ...upkeep("raise", "Raises the revision, and compacts the history up to it", "O(1)"),
         syntax: "revision",

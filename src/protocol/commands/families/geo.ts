@@ -9,8 +9,8 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     keys: [1, 1, 1],
     keyUse: ["RW update"],
     since: "3.2.0",
-    summary: "Adds places, or moves them",
-    complexity: "O(log N) for each place where N is the number of all places",
+    summary: "Adds members with their coordinates to a geospatial index, or updates their coordinates",
+    complexity: "O(log N) for each member where N is the size of the index",
     syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
     route: "write",
   },
@@ -20,7 +20,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "3.2.0",
-    summary: "Tells how far two places are apart",
+    summary: "Computes the distance between two members",
     complexity: "O(1)",
     syntax: "key member1 member2 [M | KM | FT | MI]",
   },
@@ -30,7 +30,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "3.2.0",
-    summary: "Gets the geohashes of places, by which other programs know them",
+    summary: "Gets the standard geohash strings of members",
     complexity: "O(1) for each member",
     syntax: "key [member [member ...]]",
     route: "read",
@@ -41,7 +41,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "3.2.0",
-    summary: "Gets the longitudes and latitudes of places",
+    summary: "Gets the longitudes and latitudes of members",
     complexity: "O(1) for each member",
     syntax: "key [member [member ...]]",
     route: "read",
@@ -52,9 +52,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "6.2.0",
-    summary: "Finds the places in a circle or in a box",
+    summary: "Finds the members within a circle or a box",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
   },
@@ -65,9 +65,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
     since: "6.2.0",
-    summary: "Stores the places in a circle or in a box as a new sorted set",
+    summary: "Stores the members within a circle or a box as a new sorted set",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
   },
@@ -80,9 +80,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     keyUse: ["RO access"],
     since: "3.2.0",
     reaches: "destinations",
-    summary: "Finds the places around a place, and may store them",
+    summary: "Finds the members within a radius of a point, and can store them",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
   },
@@ -92,9 +92,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "3.2.10",
-    summary: "Finds the places around a place",
+    summary: "Finds the members within a radius of a point",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
   },
@@ -107,9 +107,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     keyUse: ["RO access"],
     since: "3.2.0",
     reaches: "destinations",
-    summary: "Finds the places around a member, and may store them",
+    summary: "Finds the members within a radius of a member, and can store them",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
   },
@@ -119,9 +119,9 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "3.2.10",
-    summary: "Finds the places around a member",
+    summary: "Finds the members within a radius of a member",
     complexity:
-      "O(N + log M) where N is the number of places in the cells around the area and M the number of all places",
+      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
   },

@@ -1,7 +1,7 @@
 import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-/** Commands that estimate how many different elements they have seen. */
+/** Commands that estimate the number of distinct elements. */
 export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
   {
     name: "pfadd",
@@ -10,7 +10,7 @@ export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
     keys: [1, 1, 1],
     keyUse: ["RW insert"],
     since: "2.8.9",
-    summary: "Adds elements to a HyperLogLog, creating the key where it is absent",
+    summary: "Adds elements to a HyperLogLog, creating the key if needed",
     complexity: "O(N) where N is the number of elements",
     syntax: "key [element [element ...]]",
     route: "write",
@@ -23,7 +23,7 @@ export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
     keys: [1, -1, 1],
     keyUse: ["RW access"],
     since: "2.8.9",
-    summary: "Estimates how many different elements were added to one or several HyperLogLogs together",
+    summary: "Estimates the number of distinct elements in one HyperLogLog or in the union of several",
     complexity: "O(N) where N is the number of keys",
     syntax: "key [key ...]",
     route: "read",
@@ -35,7 +35,7 @@ export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
     keys: [1, -1, 1],
     keyUse: ["RW access insert", "RO access"],
     since: "2.8.9",
-    summary: "Adds all that other HyperLogLogs have seen to one of them",
+    summary: "Merges HyperLogLogs into a destination key",
     complexity: "O(N) where N is the number of keys",
     syntax: "destkey [sourcekey [sourcekey ...]]",
     route: "write",
@@ -47,7 +47,7 @@ export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
     keys: [2, 2, 1],
     keyUse: ["RW access"],
     since: "2.8.9",
-    summary: "Shows the inside of a HyperLogLog: GETREG, DECODE, ENCODING, or converts it: TODENSE",
+    summary: "Inspects a HyperLogLog (GETREG, DECODE, ENCODING) or converts it (TODENSE)",
     complexity: "O(1)",
     syntax: "subcommand key",
   },

@@ -1,7 +1,7 @@
 import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-/** COMMAND: what programs can ask about commands. */
+/** COMMAND and its subcommands, which describe the command table to clients. */
 export const introspectionRows: readonly CommandRow[] = family("server", [
   {
     name: "command",
@@ -27,7 +27,7 @@ export const introspectionRows: readonly CommandRow[] = family("server", [
         arity: -2,
         flags: ["loading", "stale"],
         since: "7.0.0",
-        summary: "Gives the documentation of commands",
+        summary: "Returns the documentation of commands",
         complexity: "O(N) where N is the number of commands to look up",
         syntax: "[command-name [command-name ...]]",
         route: "local",
@@ -47,7 +47,7 @@ export const introspectionRows: readonly CommandRow[] = family("server", [
         arity: -4,
         flags: ["loading", "stale"],
         since: "7.0.0",
-        summary: "Finds the keys in a command and what it does with them",
+        summary: "Finds the keys in a command and how it accesses them",
         complexity: "O(N) where N is the number of arguments of the command",
         syntax: "command arg [arg ...]",
         route: "local",
@@ -66,7 +66,7 @@ export const introspectionRows: readonly CommandRow[] = family("server", [
         arity: -2,
         flags: ["loading", "stale"],
         since: "2.8.13",
-        summary: "Describes the given commands, or all",
+        summary: "Describes the given commands, or all commands",
         complexity: "O(N) where N is the number of commands to look up",
         syntax: "[command-name [command-name ...]]",
         route: "local",

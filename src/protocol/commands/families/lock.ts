@@ -6,18 +6,21 @@ const own = { since: "kvorum" } as const;
 const named = {
   ...own,
   keys: [2, 2, 1],
-  complexity: "O(N) where N is the number of leases that wait for the lock",
+  complexity: "O(N) where N is the number of leases waiting for the lock",
 } as const;
 const write = { ...named, arity: 4, syntax: "key lease", route: "write" } as const;
 
-/** Locks that leases hold: engine/commands/locks.ts, and server/commands/lock.ts for the wait. */
+/**
+ * Locks held by leases. The engine's lock commands keep their state, and the server implements the wait of
+ * LOCK ACQUIRE.
+ */
 export const lockRows: readonly CommandRow[] = family("generic", [
   {
     ...own,
     name: "lock",
     arity: -2,
     flags: ["no_multi"],
-    summary: "Gives a lock to one lease at a time, with a fencing token",
+    summary: "Manages locks, each held by one lease at a time with a fencing token",
     complexity: "Depends on the subcommand",
     syntax: "",
     route: "local",
@@ -39,7 +42,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         flags: ["blocking", "noscript", "no_multi"],
         keyUse: ["RW update"],
         reaches: "joinsLockQueue",
-        summary: "Waits until a lease holds a lock, and gives the fencing token; null: the time is over",
+        summary: "Waits until a lease holds a lock and returns the fencing token, or null on timeout",
         syntax: "key lease [TIMEOUT milliseconds]",
         route: "local",
       },
@@ -48,14 +51,14 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         name: "try",
         flags: ["write", "denyoom"],
         reaches: "joinsLockQueue",
-        summary: "Takes a lock for a lease, and gives the fencing token; null: another lease holds it",
+        summary: "Acquires a lock for a lease and returns the fencing token, or null if another lease holds it",
       },
       {
         ...write,
         name: "release",
         flags: ["write"],
         reaches: "writesLockQueue",
-        summary: "Gives a lock to the next lease that waits; 0: this lease did not hold it",
+        summary: "Releases a lock to the next waiting lease; returns 0 if this lease did not hold it",
       },
       {
         ...named,
@@ -64,7 +67,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         flags: ["readonly"],
         reaches: "readsLockQueue",
         summary:
-          "Tells which lease holds a lock, with its token and key, and how many wait; null: it is free",
+          "Returns the lease that holds a lock, its token and key, and the number of waiters, or null if the lock is free",
         syntax: "key",
         route: "read",
       },
@@ -72,7 +75,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         ...write,
         name: "join",
         flags: ["write", "denyoom", "noscript", "no_multi"],
-        summary: "Puts a lease into the queue of a lock; a member sends this to itself, for its client",
+        summary: "Adds a lease to the queue of a lock; internal, sent by members for their clients",
         isOfMembers: true,
       },
       {
@@ -80,7 +83,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         name: "leave",
         flags: ["write", "noscript", "no_multi"],
         summary:
-          "Takes a lease that still waits out of the queue; a member sends this to itself, for its client",
+          "Removes a waiting lease from the queue of a lock; internal, sent by members for their clients",
         isOfMembers: true,
       },
     ],

@@ -3,7 +3,7 @@ import type { CommandRow } from "../row.ts";
 
 const own = { since: "kvorum" } as const;
 
-/** Keys in order, their changes, and keys that end with their owner. */
+/** Commands for ordered key ranges, change feeds and leases. */
 export const orderedRows: readonly CommandRow[] = family("generic", [
   {
     ...own,
@@ -11,8 +11,8 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
     arity: -3,
     flags: ["readonly"],
     reaches: "range",
-    summary: "Reads keys in the order of their bytes, as they are or as they were at an earlier revision",
-    complexity: "O(log(N)+M) where N is the number of keys and M of those in the reply",
+    summary: "Reads keys in byte order, at the current or an earlier revision",
+    complexity: "O(log(N)+M) where N is the number of keys and M the number of keys in the reply",
     syntax:
       "<PREFIX prefix | FROM start-key [TO end-key]> [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]]",
     route: "read",
@@ -24,8 +24,8 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
     arity: -3,
     flags: ["blocking", "noscript", "no_multi"],
     reaches: "range",
-    summary: "Waits for changes of keys behind a revision, and gives them in order",
-    complexity: "O(M) where M is the number of changes behind the revision",
+    summary: "Waits for changes to keys after a revision and returns them in order",
+    complexity: "O(M) where M is the number of changes after the revision",
     syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision] [TIMEOUT milliseconds]",
     route: "local",
   },
@@ -38,7 +38,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
     reaches: "range",
     changesConnection: true,
     summary:
-      "Pushes the changes of keys to this connection as they come, and gives the number of the watch; for RESP3",
+      "Pushes changes to keys to this connection as they happen, and returns the watch id; requires RESP3",
     complexity: "O(log(N)) where N is the number of watches, then O(1) for each change",
     syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision]",
     route: "local",
@@ -50,7 +50,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
     arity: 2,
     flags: ["noscript", "no_multi", "fast"],
     changesConnection: true,
-    summary: "Ends a watch of WATCHKEYS; 0: there is none with this number",
+    summary: "Cancels a watch created by WATCHKEYS; returns 0 if no watch has this id",
     complexity: "O(log(N)) where N is the number of watches",
     syntax: "watch",
     route: "local",
@@ -60,7 +60,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
     name: "lease",
     arity: -2,
     flags: ["no_multi"],
-    summary: "Owns keys that end when their owner does not renew the lease",
+    summary: "Manages leases, whose keys are deleted unless the lease is renewed in time",
     complexity: "Depends on the subcommand",
     syntax: "",
     route: "local",
@@ -81,7 +81,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         arity: 3,
         flags: ["write", "denyoom", "fast"],
         reaches: "nothing",
-        summary: "Begins a lease that ends after so long if it is not renewed, and gives its number",
+        summary: "Creates a lease with the given time to live and returns its id",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "milliseconds",
         route: "write",
@@ -93,7 +93,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         arity: 3,
         flags: ["write", "fast"],
         reaches: "writesLease",
-        summary: "Gives a lease its whole life again, and tells how long that is; 0: it has ended",
+        summary: "Resets a lease to its full time to live and returns that time, or 0 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
         route: "write",
@@ -104,7 +104,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         arity: 3,
         flags: ["write"],
         reaches: "writesLease",
-        summary: "Ends a lease, and deletes its keys",
+        summary: "Revokes a lease and deletes its keys",
         complexity: "O(M*log(N)) where M is the number of its keys",
         syntax: "lease",
         route: "write",
@@ -117,7 +117,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         keys: [3, 3, 1],
         keyUse: ["OW update"],
         reaches: "writesLease",
-        summary: "Sets a key that ends with a lease, and gives the revision that created the key",
+        summary: "Sets a key attached to a lease and returns the revision that created the key",
         complexity: "O(log(N)) where N is the number of keys with a lease",
         syntax: "lease key value [NX]",
         route: "write",
@@ -128,7 +128,7 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         arity: 3,
         flags: ["readonly", "fast"],
         reaches: "nothing",
-        summary: "Tells how many milliseconds a lease has left; -2: it has ended",
+        summary: "Returns the remaining time to live of a lease in milliseconds, or -2 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
         route: "read",

@@ -1,7 +1,10 @@
 import { family } from "../family.ts";
 import type { CommandRow } from "../row.ts";
 
-/** The engine version with which PUBLISH and its like may stand in a transaction: `applications` in engine/version.ts. */
+/**
+ * The engine version from which Pub/Sub commands may be queued in a transaction: `applications` in
+ * engine/version.ts.
+ */
 const queuedSince = 7;
 
 const subscribing = {
@@ -19,7 +22,7 @@ const showing = {
 
 const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfies Partial<CommandRow>;
 
-/** Messages from clients to clients. */
+/** Pub/Sub commands. */
 export const pubsubRows: readonly CommandRow[] = family("pubsub", [
   {
     name: "subscribe",
@@ -29,7 +32,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     changesConnection: true,
     hasManyReplies: true,
     subscribes: "channels",
-    summary: "Sends the messages of channels to this connection",
+    summary: "Subscribes this connection to channels",
     syntax: "channel [channel ...]",
     ...subscribing,
   },
@@ -40,7 +43,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     since: "2.0.0",
     changesConnection: true,
     hasManyReplies: true,
-    summary: "Ends the subscriptions of channels, by default of all",
+    summary: "Unsubscribes from the given channels, or from all channels",
     syntax: "[channel [channel ...]]",
     ...subscribing,
   },
@@ -52,7 +55,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     changesConnection: true,
     hasManyReplies: true,
     subscribes: "patterns",
-    summary: "Sends the messages of all channels that match a pattern to this connection",
+    summary: "Subscribes this connection to all channels that match the patterns",
     syntax: "pattern [pattern ...]",
     ...subscribing,
   },
@@ -63,7 +66,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     since: "2.0.0",
     changesConnection: true,
     hasManyReplies: true,
-    summary: "Ends the subscriptions of patterns, by default of all",
+    summary: "Unsubscribes from the given patterns, or from all patterns",
     syntax: "[pattern [pattern ...]]",
     ...subscribing,
   },
@@ -75,7 +78,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     changesConnection: true,
     hasManyReplies: true,
     subscribes: "channels",
-    summary: "Sends the messages of shard channels to this connection",
+    summary: "Subscribes this connection to shard channels",
     syntax: "shardchannel [shardchannel ...]",
     ...subscribing,
     ...shardChannels,
@@ -87,7 +90,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     since: "7.0.0",
     changesConnection: true,
     hasManyReplies: true,
-    summary: "Ends the subscriptions of shard channels, by default of all",
+    summary: "Unsubscribes from the given shard channels, or from all shard channels",
     syntax: "[shardchannel [shardchannel ...]]",
     ...subscribing,
     ...shardChannels,
@@ -97,7 +100,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     arity: 3,
     flags: ["pubsub", "loading", "stale", "fast"],
     since: "2.0.0",
-    summary: "Sends a message to all subscribers of a channel, at all members",
+    summary: "Sends a message to the subscribers of a channel on all members",
     complexity: "O(N+M) where N is the number of subscribers and M the number of patterns that may match",
     syntax: "channel message",
     publishes: "channel",
@@ -110,7 +113,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     keys: [1, 1, 1],
     keyUse: ["not_key"],
     since: "7.0.0",
-    summary: "Sends a message to all subscribers of a shard channel, at all members",
+    summary: "Sends a message to the subscribers of a shard channel on all members",
     complexity: "O(N) where N is the number of subscribers",
     syntax: "shardchannel message",
     publishes: "shard",
@@ -121,7 +124,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
     arity: -2,
     flags: [],
     since: "2.8.0",
-    summary: "Tells who has subscribed to what",
+    summary: "Inspects Pub/Sub subscriptions",
     complexity: "Depends on the subcommand",
     syntax: "",
     queuedSince,
@@ -158,7 +161,7 @@ export const pubsubRows: readonly CommandRow[] = family("pubsub", [
         name: "numsub",
         arity: -2,
         since: "2.8.0",
-        summary: "Counts the subscribers of channels, without those of patterns",
+        summary: "Counts the subscribers of channels, excluding pattern subscriptions",
         complexity: "O(N) where N is the number of channels in the request",
         syntax: "[channel [channel ...]]",
         ...showing,

@@ -2,7 +2,7 @@ import { family } from "../family.ts";
 import type { CommandFlag, CommandRow, KeyUse } from "../row.ts";
 
 const shared = { complexity: "Depends on the script" } as const;
-/** The engine version that brings the commands which the connection answers. */
+/** The engine version that introduced the scripting commands that the connection executes itself. */
 const queuedSince = 7;
 const flags: readonly CommandFlag[] = [
   "noscript",
@@ -42,7 +42,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
     name: "evalsha",
     script: "hash",
     since: "2.6.0",
-    summary: "Runs a Lua script that is known already, by the SHA1 of its text",
+    summary: "Runs a cached Lua script, identified by the SHA1 of its source",
     syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
   },
   {
@@ -50,7 +50,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
     name: "eval_ro",
     script: "text",
     since: "7.0.0",
-    summary: "Runs a Lua script that only reads",
+    summary: "Runs a read-only Lua script",
     syntax: "script numkeys [key [key ...]] [arg [arg ...]]",
   },
   {
@@ -58,7 +58,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
     name: "evalsha_ro",
     script: "hash",
     since: "7.0.0",
-    summary: "Runs a known Lua script that only reads",
+    summary: "Runs a cached read-only Lua script",
     syntax: "sha1 numkeys [key [key ...]] [arg [arg ...]]",
   },
   {
@@ -74,7 +74,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
     name: "fcall_ro",
     script: "function",
     since: "7.0.0",
-    summary: "Calls a function that only reads",
+    summary: "Calls a read-only function",
     syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
   },
   {
@@ -105,7 +105,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         flags: [known],
         since: "7.0.0",
         reaches: "nothing",
-        summary: "Gives all libraries as one payload for FUNCTION RESTORE",
+        summary: "Serializes all libraries as one payload for FUNCTION RESTORE",
         complexity: "O(N) where N is the length of all libraries",
         syntax: "",
         route: "read",
@@ -138,7 +138,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         flags: [known, "allow_busy"],
         since: "7.0.0",
         summary:
-          "Ends the running function: there is none, since functions are stopped at busy-reply-threshold",
+          "Finds no running function to stop, because functions are stopped at busy-reply-threshold",
         complexity: "O(1)",
         syntax: "",
         route: "local",
@@ -172,7 +172,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         arity: -3,
         flags: ["write", "denyoom", known],
         reaches: "nothing",
-        summary: "Adds the libraries of a payload that FUNCTION DUMP has given",
+        summary: "Loads the libraries in a payload from FUNCTION DUMP",
         complexity: "O(N) where N is the length of all libraries",
         syntax: "serialized-value [FLUSH | APPEND | REPLACE]",
       },
@@ -196,7 +196,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
     arity: -2,
     flags: [],
     since: "2.6.0",
-    summary: "Manages the Lua scripts that the cluster knows",
+    summary: "Manages the cluster's cache of Lua scripts",
     complexity: "Depends on the subcommand",
     syntax: "",
     route: "local",
@@ -208,7 +208,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         arity: 3,
         flags: [known],
         since: "3.2.0",
-        summary: "Switches the debugger of scripts, which kvorum does not have",
+        summary: "Sets the mode of the script debugger, which kvorum does not have",
         complexity: "O(1)",
         syntax: "<YES | SYNC | NO>",
         route: "local",
@@ -221,7 +221,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         flags: [known],
         since: "2.6.0",
         reaches: "nothing",
-        summary: "Tells which scripts are known",
+        summary: "Checks which of the given scripts are cached",
         complexity: "O(N) where N is the number of scripts to check",
         syntax: "sha1 [sha1 ...]",
         route: "read",
@@ -233,7 +233,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         flags: [known],
         since: "2.6.0",
         reaches: "nothing",
-        summary: "Forgets all scripts",
+        summary: "Empties the script cache",
         complexity: "O(N) where N is the number of scripts",
         syntax: "[ASYNC | SYNC]",
         route: "write",
@@ -256,7 +256,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         arity: 2,
         flags: [known, "allow_busy"],
         since: "2.6.0",
-        summary: "Ends the running script: there is none, since scripts are stopped at busy-reply-threshold",
+        summary: "Finds no running script to stop, because scripts are stopped at busy-reply-threshold",
         complexity: "O(1)",
         syntax: "",
         route: "local",
@@ -270,7 +270,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         since: "2.6.0",
         reaches: "nothing",
         pausesAsWrite: false,
-        summary: "Makes a script known, without running it",
+        summary: "Caches a script without running it",
         complexity: "O(N) where N is the length of the script",
         syntax: "script",
         route: "write",

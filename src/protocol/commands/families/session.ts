@@ -4,7 +4,7 @@ import type { Command, CommandFlag, CommandRow } from "../row.ts";
 const flags: readonly CommandFlag[] = ["write", "noscript", "no_multi"];
 const own = { since: "kvorum", complexity: "O(1)" } as const;
 
-/** Number of arguments of SESSION ID before the write. */
+/** Number of arguments of SESSION ID that precede the wrapped write. */
 export const numberArguments = 5;
 
 /** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/sessions.ts. */
@@ -14,7 +14,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
     name: "session",
     arity: -2,
     flags: [],
-    summary: "Numbers writes, so that each is applied once however often it is sent",
+    summary: "Manages sessions, which number writes so that each is applied once even if it is retried",
     complexity: "Depends on the subcommand",
     syntax: "",
     route: "local",
@@ -34,7 +34,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         arity: 3,
         flags: [...flags, "fast"],
         reaches: "nothing",
-        summary: "Opens a session that expires when it is not used for so long, and gives its id",
+        summary: "Opens a session that expires after the given idle time, and returns its id",
         syntax: "milliseconds",
         session: "opens",
         route: "write",
@@ -46,7 +46,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         flags: [...flags, "movablekeys"],
         reaches: "nothing",
         summary:
-          "Carries out a write, or EXEC, under a number of a session, unless that was done before: then gives its reply",
+          "Executes a write or EXEC under a session's sequence number; a retry returns the original reply",
         complexity: "Depends on the write",
         syntax: "session-id sequence lowest-sequence command [arg [arg ...]]",
         route: "write",
@@ -59,7 +59,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         arity: 3,
         flags: [...flags, "fast"],
         reaches: "nothing",
-        summary: "Closes a session and drops its replies",
+        summary: "Closes a session and discards its stored replies",
         syntax: "session-id",
         session: "names",
         route: "write",
@@ -68,7 +68,10 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
   },
 ]);
 
-/** Whether SESSION ID may number a command: a write or EXEC. Reads need no number, since repeating them is harmless. */
+/**
+ * Whether SESSION ID may wrap a command: a write or EXEC. Reads need no sequence number, since repeating them
+ * is harmless.
+ */
 export function mayBeNumbered({ isWrite, insideMulti, flags }: Command): boolean {
   return insideMulti === "commit" || (isWrite && !flags.includes("no_multi"));
 }
