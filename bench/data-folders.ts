@@ -3,21 +3,24 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { words } from "./words.ts";
 
-/** Room that a row may need at most: all of its servers together, with what they have not cut away yet. */
+/**
+ * The most disk space that a row may need, for all its servers, including logs that are not yet compacted.
+ */
 const roomBytes = { full: 8 * 1024 ** 3, quick: 1024 ** 3 } as const;
 
-/** Linux' numbers of file systems that have no disk. */
+/** Linux magic numbers of the memory-backed file systems tmpfs and ramfs. */
 const inMemoryTypes: readonly number[] = [0x01021994, 0x858458f6];
 
-/** Those that are there now. */
+/** The root folders that currently exist. */
 const present = new Set<string>();
 
-// Behind the handler in programs.ts, which ends the servers: they may still be dying, so it is tried again.
+// Runs after the handler in programs.ts that kills the servers. They may still be exiting, so removal is
+// retried.
 process.once("exit", () => {
   for (const root of present) remove(root);
 });
 
-/** Folders for what servers write, side by side on one file system. Disposed of, all are gone. */
+/** Creates the servers' data folders on one file system, and removes them all on disposal. */
 export class DataFolders implements Disposable {
   #root: string | undefined;
   #count = 0;
@@ -49,13 +52,13 @@ export interface FileSystem {
   readonly freeBytes: number;
 }
 
-/** Why rows that write to the disk cannot be measured here, or undefined. */
+/** Returns why rows that write to disk cannot run here, or undefined if they can. */
 export function whyNoData(
   isQuick: boolean,
   fileSystem: FileSystem = fileSystemOf(tmpdir()),
 ): string | undefined {
   const { type, freeBytes } = fileSystem;
-  const elsewhere = "set TMPDIR to another folder, or leave the rows out that write to the disk";
+  const elsewhere = "set TMPDIR to another folder, or omit the rows that write to disk";
   if (inMemoryTypes.includes(type)) return `${tmpdir()} is in memory, not on a disk: ${elsewhere}`;
   const needed = isQuick ? roomBytes.quick : roomBytes.full;
   if (freeBytes >= needed) return undefined;

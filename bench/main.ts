@@ -11,7 +11,7 @@ import type { Row } from "./row.ts";
 import { rows } from "./rows/index.ts";
 import { runRow } from "./run-row.ts";
 
-/** `npm run bench`: measures kvorum side by side with its peers. See README.md here. */
+/** `npm run bench` measures kvorum side by side with its peers. See bench/README.md. */
 const resultsFolder = join(import.meta.dirname, "../../bench-results");
 
 try {
@@ -41,20 +41,20 @@ async function measure(options: Options): Promise<void> {
   const done: RowResult[] = [];
   for (const row of wanted) {
     done.push(await runRow(row, { ...options, note: (text) => console.error(text) }));
-    // After each row: what was measured stays, whatever becomes of the next one.
+    // Save after each row, so that results survive a failure of the next one.
     save({ ...head, rows: done }, folder, options.json);
   }
   show({ ...head, rows: done });
   console.log(`\n${join(folder, "report.html")}`);
 }
 
-/** Without the rows of clusters where other servers are named than this checkout and its peers. */
+/** Returns the selected rows. Cluster rows are omitted if --ours or --against names another server. */
 function wantedRows({ only, ours, against }: Options): Row[] {
   const named = rows.filter((row) => only.length === 0 || only.includes(row.name));
   return ours === undefined && against === undefined ? named : named.filter((row) => !row.isCluster);
 }
 
-/** Ending by exit() lets go of the servers: see programs.ts. */
+/** Turns signals into process.exit(), whose handler in programs.ts kills the servers. */
 function endOnSignals(): void {
   process.once("SIGINT", () => process.exit(130));
   process.once("SIGTERM", () => process.exit(143));

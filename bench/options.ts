@@ -1,37 +1,39 @@
 import { parseArgs } from "node:util";
 
 export interface Options {
-  /** Names of rows; empty: all of them. */
+  /** Names of the rows to run. Empty means all. */
   readonly only: readonly string[];
   readonly isQuick: boolean;
-  /** Pairs of runs; undefined: as usual. */
+  /** Number of pairs of runs, or undefined for the default. */
   readonly pairs: number | undefined;
-  /** Where the results go besides bench-results/. */
+  /** A file that receives the results in addition to bench-results/. */
   readonly json: string | undefined;
-  /** Results to make the page of, instead of measuring. */
+  /** An existing results file to render as a report, instead of measuring. */
   readonly from: string | undefined;
-  /** What is measured instead of this checkout; PORT stands for the port, DATA for a folder. */
+  /**
+   * The command of a server to measure instead of this checkout. PORT stands for the port, DATA for a folder.
+   */
   readonly ours: readonly string[] | undefined;
-  /** What it is measured beside, instead of Redis. */
+  /** The command of a server to compare with instead of Redis. */
   readonly against: readonly string[] | undefined;
   readonly help: boolean;
 }
 
-/** A mistake on the command line: told without a stack. */
+/** A command-line error, which is printed without a stack trace. */
 export class UsageError extends Error {}
 
 export const usage = `npm run bench -- [options]
 
-  --only NAME[,NAME]   only these rows
-  --quick              two pairs and small sizes: shows that everything works
-  --pairs N            so many pairs of runs instead of five
-  --json FILE          write the results there too
-  --from FILE          make the page of results that were written before
-  --against "COMMAND"  measure beside another server than Redis; PORT stands for its port,
+  --only NAME[,NAME]   run only these rows
+  --quick              smoke test with two pairs and small sizes
+  --pairs N            number of pairs of runs (default: 5)
+  --json FILE          also write the results to FILE
+  --from FILE          render the report from existing results
+  --against "COMMAND"  compare with this server instead of Redis; PORT stands for its port,
                        as in "node ../other/bin/kvorum.js start --memory --listen 127.0.0.1:PORT",
                        and DATA for its folder, which rows that write to the disk need
-  --ours "COMMAND"     measure another server than this checkout, in the same way
-  --help               this`;
+  --ours "COMMAND"     measure this server instead of this checkout; same syntax
+  --help               show this help`;
 
 export function readOptions(args: readonly string[], rowNames: readonly string[]): Options {
   const values = parse(args);

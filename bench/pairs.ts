@@ -1,4 +1,4 @@
-/** What both sides measured, pair by pair. */
+/** The measurements of both sides, with one entry per pair of runs. */
 export interface Pairs<T> {
   readonly ours: readonly T[];
   readonly peer: readonly T[];
@@ -8,8 +8,8 @@ export interface Pairs<T> {
 export type PairRun<T> = (pair: number) => Promise<T>;
 
 /**
- * Runs ours and the peer's by turns, A B B A A B …, so that both see the same machine, and neither always comes first. Where there is
- * no peer, ours alone.
+ * Alternates our runs with the peer's (A B B A A B …), so that both see the same machine conditions and
+ * neither always runs first. Without a peer, only ours runs.
  */
 export async function inPairs<T>(
   count: number,
@@ -26,7 +26,7 @@ export async function inPairs<T>(
   return pairs;
 }
 
-/** One number of each run. */
+/** Extracts one number from each run. */
 export function pick<T>({ ours, peer }: Pairs<T>, of: (run: T) => number): Pairs<number> {
   return { ours: ours.map(of), peer: peer.map(of) };
 }

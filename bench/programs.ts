@@ -3,33 +3,35 @@ import { accessSync, constants } from "node:fs";
 import { availableParallelism } from "node:os";
 import { delimiter, join } from "node:path";
 
-/** Cores, as taskset takes them. */
+/** A CPU list in the format of `taskset -c`. */
 export type Cores = string;
 
-/** What is measured has a core to itself; what makes the load, and this program, have another one. */
+/** The measured server has its own core. The load generator and this program share another one. */
 export const serverCore: Cores = "0";
 export const loadCore: Cores = "1";
-/** Where a cluster is measured, all its servers and what makes their load share both cores, on either side. */
+/**
+ * In cluster benchmarks, all servers and the load generator share both cores, for kvorum and the peer alike.
+ */
 export const sharedCores: Cores = "0,1";
 
-/** Programs that a run needs, with the Debian packages that bring them. */
+/** The programs that a run needs, with the Debian packages that provide them. */
 const debianPackages = {
   taskset: "util-linux",
   "redis-server": "redis-server",
   "redis-benchmark": "redis-tools",
 } as const;
 
-/** Started by us and not ended yet. */
+/** Child processes that have not exited yet. */
 const running = new Set<ChildProcess>();
 
 process.once("exit", () => {
   for (const child of running) child.kill("SIGKILL");
 });
 
-/** Why nothing can be measured here, or undefined. */
+/** Returns why the benchmark cannot run on this machine, or undefined if it can. */
 export function whyImpossible(): string | undefined {
   if (process.platform !== "linux") return "the benchmark reads /proc: it needs Linux";
-  if (availableParallelism() < 2) return "the benchmark needs two cores: one serves, one makes the load";
+  if (availableParallelism() < 2) return "the benchmark needs two cores: one for the server and one for the load generator";
   const missing = Object.entries(debianPackages).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return undefined;
   const names = missing.map(([program]) => program).join(", ");
@@ -47,12 +49,12 @@ export function isInstalled(program: string): boolean {
   });
 }
 
-/** Keeps this program, and what it starts without a core of its own, off the servers' core. */
+/** Keeps this process, and any child that is not pinned explicitly, off the servers' core. */
 export function leaveServerCore(): void {
   execFileSync("taskset", ["-acp", loadCore, String(process.pid)], { stdio: "ignore" });
 }
 
-/** Starts a program on its cores. taskset becomes the program: the process id is the program's. */
+/** Starts a program pinned to `cores`. taskset execs the program, so the child's pid is the program's. */
 export function spawnPinned(cores: Cores, command: readonly string[], stdio: StdioOptions): ChildProcess {
   const child = spawn("taskset", pinned(cores, command).slice(1), { stdio });
   running.add(child);
@@ -60,12 +62,12 @@ export function spawnPinned(cores: Cores, command: readonly string[], stdio: Std
   return child;
 }
 
-/** The command as it would be typed. */
+/** Prefixes a command with the taskset call that pins it to `cores`. */
 export function pinned(cores: Cores, command: readonly string[]): string[] {
   return ["taskset", "-c", cores, ...command];
 }
 
-/** A command for the report: as short as it can be typed from the project's folder. */
+/** Formats a command for the report, with paths relative to the project folder. */
 export function shown(command: readonly string[]): string {
   return command
     .map((word) => (word === process.execPath ? "node" : word.replace(`${process.cwd()}/`, "")))

@@ -3,29 +3,31 @@ import type { Machine } from "./measure/machine.ts";
 
 export type Unit = "op/s" | "µs/op" | "ms" | "B/key" | "B/element" | "B/op" | "%" | "x" | "writes" | "errors";
 
-/** One thing that was measured on both sides. */
+/** One metric, measured on both sides. */
 export interface Figure {
   readonly name: string;
   readonly unit: Unit;
   readonly better: "higher" | "lower";
   /** One value for each pair of runs, in the order of the runs. */
   readonly ours: readonly number[];
-  /** As many, or none where the peer cannot tell. */
+  /** The peer's values, in the same order, or empty if the peer cannot provide this metric. */
   readonly peer: readonly number[];
   readonly goal?: Goal | undefined;
 }
 
-/** What the median is to reach: of the ratios ours : peer pair by pair, or of our own values. */
+/** The target for a median: either of the per-pair ratios ours : peer, or of our own values. */
 export interface Goal {
   readonly on: "ratio" | "value";
   readonly limit: number;
-  /** Beyond the goal: what would be remarkable. */
+  /** A stretch target beyond `limit`. */
   readonly moonshot?: number;
 }
 
 export type Side = "ours" | "peer";
 
-/** Bars in groups, ours beside the peer's: medians, with whiskers from the least to the greatest value. */
+/**
+ * Grouped bars for kvorum and the peer. Each shows the median, with whiskers from the minimum to the maximum.
+ */
 export interface BarChart {
   readonly kind: "bars";
   readonly title: string;
@@ -53,17 +55,17 @@ export interface Line {
   readonly side: Side;
   readonly label: string;
   readonly isDashed: boolean;
-  /** Points by rising x. */
+  /** Points in ascending order of x. */
   readonly points: readonly (readonly [x: number, y: number])[];
 }
 
 export type Chart = BarChart | LineChart;
 
-/** What a row found out. */
+/** The measurements of one row. */
 export interface Findings {
   readonly figures: readonly Figure[];
   readonly charts: readonly Chart[];
-  /** What a reader must know to judge the figures, in sentences. */
+  /** Sentences that a reader needs to interpret the results. */
   readonly remarks?: readonly string[];
 }
 
@@ -71,13 +73,13 @@ export interface RowResult extends Findings {
   readonly name: string;
   readonly work: string;
   readonly peer: string;
-  /** What was started, in the order of the first time. PORT stands for a free port. */
+  /** The commands that were run, in order of first use. PORT stands for a free port. */
   readonly commands: readonly string[];
   readonly seconds: number;
   readonly disturbance: Disturbance;
 }
 
-/** Everything of one run of the benchmark: the JSON file, and what the page is made of. */
+/** The results of one benchmark run: the content of the JSON file and the input of the HTML report. */
 export interface Results {
   readonly machine: Machine;
   readonly isQuick: boolean;

@@ -4,42 +4,45 @@ import type { Storage } from "./peers/storage.ts";
 import type { Findings } from "./results.ts";
 
 /**
- * One row of the benchmark: work that kvorum and a peer do in turns. A new row is a file in rows/ that
- * exports one, and a line in rows/index.ts.
+ * One benchmark, called a row: a workload that kvorum and a peer run alternately. To add one, export it from
+ * a file in rows/ and list it in rows/index.ts.
  */
 export interface Row {
   readonly name: string;
-  /** What is done, in one sentence. */
+  /** The workload, in one sentence. */
   readonly work: string;
-  /** Beside whom. */
+  /** A description of the system that kvorum is compared with. */
   readonly peer: string;
-  /** Whether it needs room on a disk. */
+  /** Whether the row needs disk space. */
   readonly writesData?: boolean;
-  /** Whether it starts several servers that know each other, which --ours and --against cannot name. */
+  /** Whether the row starts a cluster, which --ours and --against cannot replace. */
   readonly isCluster?: boolean;
   run(bench: Bench): Promise<Findings>;
 }
 
-/** Starts a server that writes to the disk, or one in memory. */
+/** Starts a server that persists to `storage`, or an in-memory server if `storage` is omitted. */
 export type Start = (storage?: Storage) => Promise<Server>;
 
-/** What a row is given. */
+/** The context that a row runs in. */
 export interface Bench {
-  /** Only show that everything works: fewer pairs, smaller sizes. */
+  /** Whether this is a smoke test, with fewer pairs and smaller sizes. */
   readonly isQuick: boolean;
   readonly pairs: number;
-  /** What to call the peer in a sentence or beside a line. */
+  /** The peer's name for remarks and chart legends. */
   readonly peerName: string;
-  /** Whether both sides can write to the disk: not where a command on the command line leaves it no folder. */
+  /**
+   * Whether both sides can write to disk. False if the command of --ours or --against has no DATA
+   * placeholder.
+   */
   readonly canStore: boolean;
   readonly startKvorum: Start;
   readonly startPeer: Start;
-  /** A new folder on the disk, which goes with the row. */
+  /** Creates a folder on disk that is removed when the row ends. */
   dataFolder(): string;
-  /** Runs ours and the peer's by turns: A B A B … */
+  /** Alternates our runs with the peer's: A B B A … */
   inPairs<T>(what: string, ours: PairRun<T>, peer: PairRun<T> | undefined, count?: number): Promise<Pairs<T>>;
-  /** Says on the terminal how far the row is. */
+  /** Prints a progress message. */
   note(text: string): void;
-  /** Notes a command for the report. */
+  /** Records a command for the report. */
   started(command: string): void;
 }

@@ -20,7 +20,7 @@ export interface RunOptions {
 const pairs = 5;
 const quickPairs = 2;
 
-/** Runs one row and puts down what it took. */
+/** Runs one row and records its commands, its duration and any interference from other processes. */
 export async function runRow(row: Row, options: RunOptions): Promise<RowResult> {
   using folders = new DataFolders();
   const commands = new Set<string>();
@@ -41,7 +41,7 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   };
 }
 
-/** What is to be reached beside Redis says nothing beside another peer. */
+/** Removes a ratio goal, since those apply only to the default peer. */
 function withoutRatioGoal(figure: Figure): Figure {
   return figure.goal?.on === "ratio" ? { ...figure, goal: undefined } : figure;
 }
@@ -79,7 +79,10 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
   };
 }
 
-/** Starts what an option names. How it writes to the disk is its own business, as long as it does. */
+/**
+ * Returns a function that starts the server given by --ours or --against. The command itself determines the
+ * durability settings.
+ */
 function startOf(option: string, command: readonly string[], folders: DataFolders): Start {
   return async (storage) => {
     const hasFolder = saysData(command);

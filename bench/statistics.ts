@@ -6,7 +6,7 @@ export interface Spread {
   readonly max: number;
 }
 
-/** The value below which `percent` of the values lie, between neighbours in proportion. */
+/** Returns the given percentile, interpolating linearly between neighboring values. */
 export function percentile(values: readonly number[], percent: number): number {
   assert(values.length > 0, "a percentile of nothing");
   assert(percent >= 0 && percent <= 100, "a percentile lies within 0 and 100");
@@ -26,8 +26,8 @@ export function spreadOf(values: readonly number[]): Spread {
 }
 
 /**
- * ours : peer, pair by pair. What disturbs a shared machine for a while disturbs both runs of a pair, so
- * the ratio within a pair is steadier than either value.
+ * Returns the ratio ours : peer for each pair. Temporary interference on a shared machine affects both runs
+ * of a pair, so the ratio is more stable than either value.
  */
 export function ratios(ours: readonly number[], peer: readonly number[]): number[] {
   assert(ours.length === peer.length, "every run of ours has its run of the peer");

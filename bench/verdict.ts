@@ -2,7 +2,7 @@ import { assert } from "../src/base/assert.ts";
 import type { Figure, RowResult } from "./results.ts";
 import { ratios, type Spread, spreadOf } from "./statistics.ts";
 
-/** A figure, summed up and held against its goal. */
+/** The summary of one metric, compared with its goal. */
 export interface Verdict {
   readonly row: string;
   readonly figure: Figure;
@@ -10,7 +10,7 @@ export interface Verdict {
   readonly peer: Spread | undefined;
   readonly ratio: Spread | undefined;
   readonly outcome: "reached" | "moonshot" | "missed" | "no goal";
-  /** How far the median lies on the wrong side of the goal, as a part of the goal; 0 where it does not. */
+  /** How far the median misses the goal, as a fraction of the goal, or 0 if it meets it. */
   readonly shortBy: number;
 }
 
@@ -42,11 +42,11 @@ function outcomeOf(
 }
 
 function shortfall(value: number, limit: number, better: Figure["better"]): number {
-  // Of nothing there are no parts: each one too many counts whole.
+  // A fraction of 0 is undefined, so return the absolute excess.
   if (limit === 0) return Math.max(0, value);
   const part = (better === "higher" ? limit - value : value - limit) / limit;
   return part > roundingError ? part : 0;
 }
 
-/** 0.9 / 1 and 1.26 / 1.4 are not the same number. */
+/** Tolerance for floating-point error: 0.9 / 1 and 1.26 / 1.4 are not the same number. */
 const roundingError = 1e-9;

@@ -1,7 +1,7 @@
 import type { Figure, Goal, Unit } from "./results.ts";
 import type { Spread } from "./statistics.ts";
 
-/** How numbers are written, on the terminal and on the page. */
+/** Number formats for the terminal and the HTML report. */
 export const words = {
   /** "20 M", "100 k", "512" */
   count(value: number): string {
@@ -38,12 +38,12 @@ export const words = {
   },
 } as const;
 
-/** Three digits that count: "1230000", "123", "12.3", "0.120". */
+/** Formats a value with at least three significant digits: "1230000", "123", "12.3", "0.120". */
 function digits(value: number): string {
   return Math.abs(value) >= 100 ? String(Math.round(value)) : value.toPrecision(3);
 }
 
-/** The same without zeros that say nothing: for round numbers such as sizes and limits. */
+/** Rounds like `digits`, but drops trailing zeros. Used for round numbers such as sizes and limits. */
 function round(value: number): number {
   return Number(digits(value));
 }

@@ -6,7 +6,7 @@ import { run } from "./run.ts";
 export interface ClientLoad {
   readonly client: ClientKind;
   readonly command: "set" | "get" | "range" | "transaction";
-  /** Who call at once, each waiting for its answer. */
+  /** Number of concurrent callers, each of which waits for its reply. */
   readonly callers: number;
   readonly keys: number;
   readonly requests: number;
@@ -14,15 +14,15 @@ export interface ClientLoad {
 
 export interface ClientMeasured {
   readonly opsPerSecond: number;
-  /** Of the client's process. */
+  /** CPU time of the client process per operation. */
   readonly cpuMicrosPerOp: number;
   readonly latencyMs: { readonly p50: number; readonly p99: number };
-  /** JavaScript objects that one operation leaves behind, the caller's own among them. */
+  /** Bytes of JavaScript heap allocated per operation, including the caller's own allocations. */
   readonly allocatedBytesPerOp: number;
 }
 
 const program = join(import.meta.dirname, "programs/client-load.js");
-/** So that objects can be counted, none are collected meanwhile. */
+/** A large young generation ensures that no garbage collection runs while allocations are measured. */
 const flags = ["--expose-gc", "--max-semi-space-size=128", "--min-semi-space-size=128"];
 
 export async function clientLoad(

@@ -5,19 +5,19 @@ import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { KvClient } from "../../src/client/index.ts";
 
-/** One request; resolves with its answer. */
+/** The requests that every client supports. Each resolves with its reply. */
 export interface Calls {
   set(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<unknown>;
 }
 
-/** What only the clients of kvorum and etcd can do. */
+/** The requests that only kvorum and etcd clients support. */
 interface CoordinationCalls extends Calls {
   /** Reads the keys with a prefix. */
   range(prefix: string): Promise<readonly unknown[]>;
   /** Writes a key if it exists, and reads it. Resolves with whether it existed. */
   transaction(key: string, value: string): Promise<boolean>;
-  /** Resolves when the watch stands. */
+  /** Resolves when the watch is established. */
   watch(key: string, told: () => void): Promise<void>;
 }
 
@@ -32,7 +32,9 @@ export type ClientKind =
   | "etcd3"
   | "unpooled";
 
-/** For so many callers, to all ports or to the first one. */
+/**
+ * Connects a client for `callers` concurrent callers, to all ports or, if it supports only one, to the first.
+ */
 type Connect = (ports: readonly number[], callers: number) => Promise<ConnectedClient>;
 
 const clients: Readonly<Record<ClientKind, Connect>> = {
@@ -59,7 +61,7 @@ const clients: Readonly<Record<ClientKind, Connect>> = {
   "kvorum-stale": (ports) => staleClient(ports, "least-in-flight"),
   "kvorum-stale-leader": (ports) => staleClient(ports, "leader"),
   ioredis: async ([port], callers) => {
-    // What it does for itself where many call at once; for one it would only wait.
+    // Auto-pipelining helps with concurrent callers, but only adds delay for a single one.
     const client = new Redis({ port: port!, enableAutoPipelining: callers > 1 });
     return withEnd(client, () => client.quit());
   },
@@ -120,7 +122,7 @@ function withEnd(calls: Calls, end: () => Promise<unknown>): ConnectedClient {
   };
 }
 
-/** A new connection for one request. */
+/** Sends one request on a new connection. */
 async function connectAndCall(port: number, words: readonly string[]): Promise<Buffer> {
   const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
   const request = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("");

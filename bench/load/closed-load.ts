@@ -7,16 +7,16 @@ import type { Protocol } from "./write-lane.ts";
 
 export interface ClosedLoad {
   readonly protocol: Protocol;
-  /** To kvorum only reads. */
+  /** With the Redis protocol, only reads are supported. */
   readonly command: EtcdCommand;
   readonly connections: number;
   readonly keys: number;
   readonly requests: number;
-  /** Each key once, in sequence, instead of random ones. */
+  /** Whether to use each key once, in sequence, instead of random keys. */
   readonly inSequence?: boolean;
 }
 
-/** Where the connections go, in turns. */
+/** The servers of a load. Connections are distributed over the ports round-robin. */
 export interface ClosedTarget {
   readonly ports: readonly number[];
   readonly pids: readonly number[];
@@ -24,7 +24,10 @@ export interface ClosedTarget {
 
 const program = join(import.meta.dirname, "programs/closed-load.js");
 
-/** Puts the load on a cluster, once: what redisBenchmark() does, for etcd, and for reads from several members. */
+/**
+ * Runs a closed-loop load once. It is the equivalent of `redisBenchmark` for etcd and for reads from several
+ * members.
+ */
 export function closedLoad({ ports, pids }: ClosedTarget, load: ClosedLoad): Promise<Measured> {
   const command = closedLoadCommand(ports.join(","), load);
   return measured(pids, load.requests, async () => JSON.parse(await run(command, sharedCores)));

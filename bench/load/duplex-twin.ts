@@ -4,11 +4,11 @@ import { Duplex } from "node:stream";
 export interface DuplexTwin {
   readonly socket: Duplex;
   readonly written: readonly Buffer[];
-  /** Lets bytes arrive, and waits until they were read. */
+  /** Delivers `text` to the socket and waits until it has been read. */
   readonly answer: (text: string) => Promise<void>;
 }
 
-/** A socket's twin for tests: what was written is kept, and answers come when a test says so. */
+/** Creates a fake socket for tests. It records writes and delivers replies on demand. */
 export function duplexTwin(): DuplexTwin {
   const written: Buffer[] = [];
   const socket = new Duplex({
@@ -19,7 +19,7 @@ export function duplexTwin(): DuplexTwin {
     },
   });
   const answer = async (text: string): Promise<void> => {
-    // Before the push: a stream that flows gives the bytes out at once.
+    // Subscribe before the push, because a flowing stream emits the data synchronously.
     const arrived = once(socket, "data");
     socket.push(text);
     await arrived;

@@ -5,12 +5,18 @@ import type { Draft, MessageName } from "../../src/etcd/messages/schema.ts";
 import { GrpcChannel, GrpcRequest } from "./grpc-channel.ts";
 import { keyOf, valueBytes } from "./set-batch.ts";
 
-/** What is asked of etcd; "stale-get" is its serializable read, "txn" writes a key if it exists, and reads it. */
+/**
+ * An etcd operation. "stale-get" is a serializable read, and "txn" writes a key if it exists and then reads
+ * it.
+ */
 export type EtcdCommand = "put" | "get" | "stale-get" | "txn";
 
 const greater = 1;
 
-/** One call after the other over a connection to etcd; `onAnswer` gets the error of each, or undefined. */
+/**
+ * Returns a function that sends one call at a time over an etcd connection. `onAnswer` receives each call's
+ * error, or undefined.
+ */
 export function etcdCalls(
   command: EtcdCommand,
   socket: Duplex,
@@ -27,7 +33,9 @@ export function etcdCalls(
   };
 }
 
-/** One call as bytes, and where the key stands in its message: keys are as the other side has them. */
+/**
+ * An encoded call and the offsets of the key in its message. Keys have the same format as in the Redis loads.
+ */
 interface EtcdRequest {
   readonly request: GrpcRequest;
   readonly keysAt: readonly number[];

@@ -5,18 +5,20 @@ import { runLines } from "./run.ts";
 export interface FillOptions {
   readonly from: number;
   readonly to: number;
-  /** Every second key gets a deadline. */
+  /** Whether every second key gets a TTL. */
   readonly withDeadlines?: boolean;
-  /** Each key waits for the answer to the one before: in the server's log each is written by itself. */
+  /**
+   * Whether each write waits for the previous reply, so that it becomes a separate entry in the server's log.
+   */
   readonly oneByOne?: boolean;
-  /** Called about every so many keys, with the number of keys there are. */
+  /** `onReport` is called with the current number of keys about every `reportEvery` keys. */
   readonly reportEvery?: number;
   readonly onReport?: (keys: number) => void;
 }
 
 const program = join(import.meta.dirname, "programs/fill.js");
 
-/** Fills a server with keys of 16 bytes and values of 64, as fast as it takes them. */
+/** Fills a server with 16-byte keys and 64-byte values as fast as it accepts them. */
 export async function fill(server: Pick<Target, "port">, options: FillOptions): Promise<void> {
   await runLines(fillCommand(String(server.port), options), (line) => options.onReport?.(Number(line)));
 }

@@ -10,17 +10,19 @@ export interface FillerOptions {
 }
 
 /**
- * Sets keys in sequence over one connection, with some batches on their way. A batch's bytes are used
- * again once its keys are acknowledged: then they were sent for certain.
+ * Sets keys in sequence over one connection, with several batches in flight. A batch's buffer is reused once
+ * its keys are acknowledged, which proves that it was sent.
  */
 export class Filler {
   readonly #socket: Duplex;
   readonly #batches: readonly SetBatch[];
-  /** Replies over and over, more than a chunk of a socket holds: what arrives is compared with a part of it. */
+  /**
+   * Repeated OK replies, longer than any socket chunk. Received data is compared with a slice of this buffer.
+   */
   readonly #expected: Buffer = Buffer.from(OK.repeat(20_000));
   #sentBatches = 0;
   #acknowledgedBytes = 0;
-  /** Keys of each batch on its way, oldest first. */
+  /** The number of keys in each batch in flight, oldest first. */
   readonly #inFlight: number[] = [];
   #doneKeys = 0;
 

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 
-/** Kinds of frames, flags and settings of HTTP/2: RFC 9113, sections 4 and 6. */
+/** HTTP/2 frame types, flags and settings: RFC 9113, sections 4 and 6. */
 const frame = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 } as const;
 const flag = { ack: 1, endStream: 1, endHeaders: 4 } as const;
 const setting = { headerTableSize: 1, initialWindowSize: 4 } as const;
@@ -9,21 +9,23 @@ const prefixBytes = 5;
 const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 const windowMax = 2 ** 31 - 1;
 const windowAtFirst = 65_535;
-/** A server is let send as much as it likes; so often it is told so again. */
+/**
+ * The server gets an effectively unlimited flow-control window, which is replenished after this many bytes.
+ */
 const windowRenewal = 2 ** 30;
 
-/** One unary gRPC call as bytes, to be sent again and again: only the number of its stream changes. */
+/** A pre-encoded gRPC call that can be sent repeatedly. Only its stream id changes. */
 export class GrpcRequest {
   readonly bytes: Buffer;
   readonly #message: Buffer;
 
   /**
-   * `path` is "/package.Service/Method". The message may be changed between calls, not in length. The call may stay open for more
-   * messages, which is how watches live.
+   * `path` is "/package.Service/Method". The message may be modified between calls, but must keep its length.
+   * With `staysOpen` the stream is not half-closed, as a watch requires.
    */
   constructor(path: string, message: Buffer, staysOpen: boolean = false) {
     const fields = Buffer.concat([
-      // Of the static table (RFC 7541, appendix A): POST, http, then names with values of their own.
+      // HPACK static table (RFC 7541, appendix A): POST and http, then header names with literal values.
       Buffer.from([0x83, 0x86]),
       literal([0x04], path),
       literal([0x01], "localhost"),
@@ -42,7 +44,7 @@ export class GrpcRequest {
 
   readonly #streamPlaces: readonly number[];
 
-  /** What may be changed. */
+  /** The message bytes, which may be modified in place between calls. */
   get message(): Buffer {
     return this.#message;
   }
@@ -54,8 +56,8 @@ export class GrpcRequest {
 }
 
 /**
- * The client's side of one HTTP/2 connection for unary gRPC calls, one at a time. It does what this benchmark needs and
- * nothing else, so that the generator takes as little of the servers' cores as the one for the other side does.
+ * The client side of one HTTP/2 connection for unary gRPC calls, one at a time. It implements only what this
+ * benchmark needs, so that it takes as little CPU from the servers as redis-benchmark does.
  */
 export class GrpcChannel {
   readonly #socket: Duplex;
@@ -64,12 +66,13 @@ export class GrpcChannel {
   #stream = -1;
   #isUnderWay = false;
   #left: Buffer = Buffer.alloc(0);
-  /** Of the call's answer: the message with its prefix. None comes where the call failed. */
+  /** Bytes received for the current response, including the message prefix. A failed call has no message. */
   #answerBytes = 0;
   #receivedBytes = 0;
 
   /**
-   * `onDone` is called at the end of each call, `onMessage` for each message, which must fit into one frame. What the server ends or refuses altogether is an error of the socket.
+   * `onDone` is called at the end of each call, and `onMessage` for each message, which must fit in one
+   * frame. If the server shuts down or rejects the connection, the socket emits an error.
    */
   constructor(socket: Duplex, onDone: (error: string | undefined) => void, onMessage: () => void = () => {}) {
     this.#socket = socket;
@@ -85,7 +88,7 @@ export class GrpcChannel {
     );
   }
 
-  /** Bytes of the last answer's message. */
+  /** The size of the last response message in bytes. */
   get answerBytes(): number {
     return this.#answerBytes;
   }
@@ -115,11 +118,12 @@ export class GrpcChannel {
     else if (kind === frame.settings && (flags & flag.ack) === 0) this.#send(frame.settings, flag.ack);
     else if (kind === frame.ping && (flags & flag.ack) === 0) this.#send(frame.ping, flag.ack, payload);
     else if (kind === frame.goAway) this.#socket.destroy(new Error("the server says GOAWAY"));
-    // A server that has answered before it saw the end of the request resets a call that is over (RFC 9113, 8.1).
+    // A server that responds before it sees the end of the request resets the finished stream (RFC 9113,
+    // 8.1), which is not an error.
     else if (kind === frame.reset && stream === this.#stream && this.#isUnderWay)
       this.#done(`the server reset the call: ${payload.toString("hex")}`);
     if (kind === frame.headers && (flags & flag.endStream) !== 0) {
-      // A call that fails has no message: its status comes with the first headers, which are also the last.
+      // A failed call has no message: its status arrives in a trailers-only response.
       this.#done(this.#answerBytes > 0 ? undefined : `the call failed: ${payload.toString("latin1")}`);
     }
   }
@@ -132,7 +136,7 @@ export class GrpcChannel {
   #takeData(payload: Buffer): void {
     this.#answerBytes += payload.length;
     this.#receivedBytes += payload.length;
-    // The prefix of a message may come in a frame of its own.
+    // The prefix of a message may arrive in a separate frame.
     if (payload.length > prefixBytes) this.#onMessage();
     if (this.#receivedBytes < windowRenewal) return;
     this.#socket.write(windowUpdate(this.#receivedBytes));
@@ -144,7 +148,7 @@ export class GrpcChannel {
   }
 }
 
-/** Of the connection itself: stream 0. */
+/** Builds a frame on stream 0, the connection's control stream. */
 function frameOf(kind: number, flags: number, payload: Buffer): Buffer {
   const bytes = Buffer.alloc(frameHeaderBytes + payload.length);
   bytes.writeUIntBE(payload.length, 0, 3);
@@ -160,7 +164,9 @@ function windowUpdate(bytes: number): Buffer {
   return frameOf(frame.windowUpdate, 0, payload);
 }
 
-/** A header field that goes into no table: its name as it is given, and a value below 127 bytes. */
+/**
+ * Encodes a header field without indexing. `name` is already encoded, and `value` must be under 127 bytes.
+ */
 function literal(name: readonly number[], value: string): Buffer {
   return Buffer.concat([Buffer.from([...name, value.length]), Buffer.from(value, "latin1")]);
 }

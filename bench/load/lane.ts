@@ -4,32 +4,32 @@ import { valueBytes } from "./set-batch.ts";
 export interface LaneRequest {
   readonly bytes: Buffer;
   readonly kind: "set" | "get";
-  /** When it was to be sent, whether or not it was. */
+  /** The time at which the request was scheduled to be sent, even if it was sent later. */
   readonly intendedMs: number;
 }
 
 const plus = 43;
 const minus = 45;
 const dollar = 36;
-/** How a right answer begins, and its length: keys exist, and every value has the same size. */
+/** The first byte and length of a correct reply. All keys exist and all values have the same size. */
 const answers = {
   set: { firstByte: plus, bytes: "+OK\r\n".length },
   get: { firstByte: dollar, bytes: `$${valueBytes}\r\n\r\n`.length + valueBytes },
 } as const;
 
-/** Requests that may wait on one connection: minutes of any load that makes sense. */
+/** The maximum number of outstanding requests per connection, enough for minutes of any realistic load. */
 const waitingMax = 1 << 16;
 
-/** One connection of an open load: requests go out whether or not earlier ones were answered. */
+/** One connection of an open-loop load: requests are sent without waiting for earlier replies. */
 export class Lane {
   readonly #socket: Duplex;
   readonly #onAnswer: (latencyMs: number) => void;
-  /** A ring: requests sent, not answered. */
+  /** A ring buffer of the scheduled times of outstanding requests. */
   readonly #intendedMs: Float64Array = new Float64Array(waitingMax);
   readonly #isGet: Uint8Array = new Uint8Array(waitingMax);
   #sent = 0;
   #answered = 0;
-  /** Bytes still to come of the answer that has begun. */
+  /** Bytes remaining in the partially received reply. */
   #bytesLeft = 0;
 
   constructor(socket: Duplex, onAnswer: (latencyMs: number) => void) {
@@ -61,7 +61,7 @@ export class Lane {
     }
   }
 
-  /** The length of the answer that begins here. */
+  /** Validates the reply that starts at offset `at` and returns its length. */
   #begin(chunk: Buffer, at: number): number {
     const answer = this.#isGet[this.#answered % waitingMax] === 1 ? answers.get : answers.set;
     const isMiss = chunk[at] === dollar && chunk[at + 1] === minus;

@@ -3,14 +3,21 @@ import { join } from "node:path";
 import { loadCore, spawnPinned } from "../programs.ts";
 
 /**
- * storm: 1,000 connections a second come and go. pipeline: 100,000 SETs in one piece, each second. drip: 500 connections send one byte a
- * second. oversize: a value over the limit, each second. slowRead: 20 connections ask for 64 MiB each, and take a little ten times a second.
+ * The ways in which a noisy neighbour misbehaves:
+ * - storm: opens and closes 1,000 connections per second.
+ * - pipeline: sends 100,000 SETs in one write, every second.
+ * - drip: 500 connections each send one byte per second.
+ * - oversize: sends a value over the size limit, every second.
+ * - slowRead: 20 connections request 64 MiB each and read a little, ten times per second.
  */
 export type Misconduct = "storm" | "pipeline" | "drip" | "oversize" | "slowRead";
 
 const program = join(import.meta.dirname, "programs/neighbour.js");
 
-/** Starts a bad neighbour in a process of its own. Disposing of it throws if it has given up before: its figures would mean nothing. */
+/**
+ * Starts a noisy neighbour in its own process. Disposal throws if it exited early, since that invalidates the
+ * measurement.
+ */
 export async function misbehave(port: number, misconduct: Misconduct): Promise<Disposable> {
   const command = [process.execPath, program, String(port), misconduct];
   const child = spawnPinned(loadCore, command, ["pipe", "pipe", "inherit"]);

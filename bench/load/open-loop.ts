@@ -5,16 +5,16 @@ import { run } from "./run.ts";
 export interface OpenLoad {
   readonly requestsPerSecond: number;
   readonly connections: number;
-  /** Requests go to keys below this one, which must exist. */
+  /** Requests use keys with an index below this number. These keys must exist. */
   readonly keys: number;
-  /** At least; with a filler or a snapshot, until that is through. */
+  /** The minimum duration. With a filler or a snapshot, the load continues until that is complete. */
   readonly seconds: number;
   readonly filler?: Filling;
-  /** Asks for a snapshot at the start. */
+  /** Whether to request a snapshot at the start. */
   readonly takesSnapshot?: boolean;
 }
 
-/** Keys that are written beside the load. */
+/** A range of keys that is written concurrently with the load. */
 export interface Filling {
   readonly from: number;
   readonly to: number;
@@ -24,20 +24,20 @@ export interface Filling {
 export interface OpenLoopResult {
   readonly requests: number;
   readonly seconds: number;
-  /** From the intended start. */
+  /** Latency measured from each request's scheduled send time. */
   readonly latencyMs: Readonly<Record<"p50" | "p99" | "p999" | "max", number>>;
-  /** How late the generator itself was: latency that is not the server's. */
+  /** How late the generator sent requests. This part of the latency is not the server's. */
   readonly generatorLateMs: Readonly<Record<"p999" | "max", number>>;
-  /** The longest latency of the requests answered in each window of the run, in sequence. */
+  /** The maximum latency of the requests completed in each window of the run, in order. */
   readonly worstMs: readonly number[];
 }
 
-/** The length of a window. */
+/** The length of one window of `worstMs`. */
 export const windowMs = 100;
 
 const program = join(import.meta.dirname, "programs/open-loop.js");
 
-/** Puts an open load on a server: see programs/open-loop.ts. */
+/** Runs an open-loop load against a server: see programs/open-loop.ts. */
 export async function openLoop(server: Server, load: OpenLoad): Promise<OpenLoopResult> {
   return JSON.parse(await run(openLoopCommand(String(server.port), load))) as OpenLoopResult;
 }
@@ -57,6 +57,6 @@ export function openLoopCommand(port: string, load: OpenLoad): string[] {
   };
   const words = Object.entries(numbers).flatMap(([name, value]) => [`--${name}`, String(value)]);
   if (takesSnapshot) words.push("--take-snapshot");
-  // A large nursery: collections of the generator would look like pauses of the server.
+  // Use a large young generation, because the generator's garbage collections would look like server pauses.
   return [process.execPath, "--max-semi-space-size=64", program, "--port", port, ...words];
 }

@@ -18,7 +18,7 @@ export class Pipeline {
     return new Pipeline(await connect(port));
   }
 
-  /** The words are ASCII. An error reply is thrown. */
+  /** Sends commands with ASCII arguments and returns their replies. Throws on an error reply. */
   async call(commands: readonly (readonly string[])[]): Promise<Reply[]> {
     let text = "";
     for (const words of commands) {

@@ -3,16 +3,19 @@ import { type Measured, measured, type Target } from "./redis-benchmark.ts";
 import { run } from "./run.ts";
 
 export interface PublishLoad {
-  /** Clients that hear each message. */
+  /** Number of clients that receive each message. */
   readonly subscribers: number;
   readonly batches: number;
 }
 
-/** Messages of a batch: see programs/publish-load.ts. */
+/** Messages per batch: see programs/publish-load.ts. */
 const batch = 16;
 const program = join(import.meta.dirname, "programs/publish-load.js");
 
-/** Publishes to subscribers of a server, once. An operation is a message, whoever hears it. */
+/**
+ * Runs the Pub/Sub load once. One operation is one published message, regardless of the number of
+ * subscribers.
+ */
 export function publishLoad({ port, pids }: Target, load: PublishLoad): Promise<Measured> {
   return measured(pids, load.batches * batch, async () =>
     JSON.parse(await run(publishLoadCommand(String(port), load))),

@@ -3,14 +3,14 @@ import { type Cores, loadCore, sharedCores } from "../programs.ts";
 import { type Measured, measured, type Target } from "./redis-benchmark.ts";
 import { run } from "./run.ts";
 
-/** Work that goes through a queue, by one of the programs that make such a load. */
+/** A queue workload: the generator's command, the number of elements that it processes, and its cores. */
 export interface QueueLoad {
   readonly command: (port: string) => string[];
   readonly elements: number;
   readonly cores: Cores;
 }
 
-/** `batches` of one element for each of the clients that wait: see programs/queue-load.ts. */
+/** A load of `batches` batches, each with one element per blocked worker: see programs/queue-load.ts. */
 export function elementsOf(kind: "list" | "stream", workers: number, batches: number): QueueLoad {
   const options = { "--kind": kind, "--workers": workers, "--batches": batches };
   return {
@@ -20,7 +20,9 @@ export function elementsOf(kind: "list" | "stream", workers: number, batches: nu
   };
 }
 
-/** Jobs of BullMQ, for a cluster that shares its cores with the load: see programs/job-load.ts. */
+/**
+ * A load of BullMQ jobs, for a cluster that shares its cores with the generator: see programs/job-load.ts.
+ */
 export function jobsOf(jobs: number): QueueLoad {
   return {
     command: (port) => programOf("job-load", { "--port": port, "--jobs": jobs }),
@@ -29,7 +31,7 @@ export function jobsOf(jobs: number): QueueLoad {
   };
 }
 
-/** Puts the load on a server, once. An operation is an element that was added and taken. */
+/** Runs a queue load once. One operation is one element that is added and consumed. */
 export function queueLoad(
   { port, pids }: Target,
   { command, elements, cores }: QueueLoad,

@@ -6,7 +6,10 @@ const dollar = 36;
 const minus = 45;
 const answerBytes = `$${valueBytes}\r\n\r\n`.length + valueBytes;
 
-/** GET of one key after the other over a connection to kvorum; `onAnswer` gets the error of each, or undefined. */
+/**
+ * Returns a function that sends one GET at a time over a kvorum connection. `onAnswer` receives each GET's
+ * error, or undefined.
+ */
 export async function readsOver(
   socket: Duplex,
   isStale: boolean,

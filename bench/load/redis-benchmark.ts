@@ -3,20 +3,26 @@ import { type Cores, loadCore } from "../programs.ts";
 import { run } from "./run.ts";
 
 export interface Load {
-  /** SET or GET of one value; or the words of another command, in which __rand_int__ becomes a number below `keys`. */
+  /**
+   * SET or GET of one value, or the arguments of another command, in which __rand_int__ becomes a number
+   * below `keys`.
+   */
   readonly command: "set" | "get" | readonly string[];
   readonly connections: number;
   /** Requests that a connection sends at once. */
   readonly pipeline: number;
-  /** Keys are picked at random among so many. */
+  /** Number of distinct keys, from which each request picks one at random. */
   readonly keys: number;
   readonly valueBytes: number;
   readonly requests: number;
-  /** Options by which the connections are encrypted and log in; absent: they are plain. */
+  /**
+   * redis-benchmark options for TLS and authentication. If absent, connections are plaintext and
+   * unauthenticated.
+   */
   readonly login?: readonly string[];
 }
 
-/** Of a batch of a pipeline where there is one. */
+/** Latency percentiles. With pipelining, they describe whole batches. */
 export interface LatencyMs {
   readonly p50: number;
   readonly p95: number;
@@ -27,26 +33,26 @@ export interface LatencyMs {
 export interface Measured {
   readonly opsPerSecond: number;
   readonly latencyMs: LatencyMs;
-  /** Of the server, with all its threads and children. */
+  /** CPU time of the server per operation, including all its threads and child processes. */
   readonly cpuMicrosPerOp: number;
-  /** How much of its core each was busy: what is near 1 was the bottleneck. */
+  /** CPU utilization of the server and of the generator. A value near 1 identifies the bottleneck. */
   readonly serverBusy: number;
   readonly generatorBusy: number;
 }
 
-/** What the load goes to: a port, and the processes that have work with it. */
+/** The target of a load: a port, and the processes whose CPU time is measured. */
 export interface Target {
   readonly port: number;
   readonly pids: readonly number[];
 }
 
-/** Puts the load on a server, once. */
+/** Runs redis-benchmark against a server once. */
 export function redisBenchmark(server: Target, load: Load, cores: Cores = loadCore): Promise<Measured> {
   const command = redisBenchmarkCommand(String(server.port), load);
   return measured(server.pids, load.requests, async () => parseCsv(await run(command, cores)));
 }
 
-/** Runs a generator, and watches meanwhile what it and the servers use of their cores. */
+/** Runs a load generator and measures the CPU usage of both it and the servers. */
 export async function measured(
   pids: readonly number[],
   requests: number,

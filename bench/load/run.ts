@@ -2,17 +2,17 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { type Cores, loadCore, spawnPinned } from "../programs.ts";
 
-/** Of a failed program, the end of what it complained is shown. */
+/** How many characters from the end of a failed program's stderr are shown. */
 const complaintCharacters = 2_000;
 
-/** Runs a program that makes load, on the load's core unless others are named, and gives what it printed. */
+/** Runs a load generator, by default on the load core, and returns its output. */
 export async function run(command: readonly string[], cores: Cores = loadCore): Promise<string> {
   const lines: string[] = [];
   await runLines(command, (line) => lines.push(line), cores);
   return lines.join("\n");
 }
 
-/** The same for one that reports while it runs. */
+/** Runs a load generator and calls `onLine` for each line of its output as it arrives. */
 export async function runLines(
   command: readonly string[],
   onLine: (line: string) => void,

@@ -7,17 +7,17 @@ const keyPrefix = "key:";
 const digits = keyBytes - keyPrefix.length;
 const value = "x".repeat(valueBytes);
 
-/** Deadlines lie between one and ten days away, each key's elsewhere: far enough to outlive every run. */
+/** TTLs vary by key between one and ten days, so that no key expires during a run. */
 const deadlineSecondsMin = 100_000;
 const deadlineSecondsRange = 800_000;
 
-/** The key that redis-benchmark picks as number `index`. */
+/** Returns the key that redis-benchmark uses for the number `index`. */
 export function keyOf(index: number): string {
   return keyPrefix + String(index).padStart(digits, "0");
 }
 
 /**
- * SET commands for keys in sequence. The bytes are made once; for each use only digits change:
+ * SET commands for consecutive keys. The buffer is encoded once, and each use rewrites only the digits:
  *
  *     *3 $3 SET $16 key:000000000042 $64 xxxx…
  *                       └─ digits ─┘
@@ -25,11 +25,11 @@ export function keyOf(index: number): string {
 export class SetBatch {
   readonly #bytes: Buffer;
   readonly #withDeadlines: boolean;
-  /** Where each command's digits begin, and behind the last one the end of all. */
+  /** The start offset of each command, followed by the end offset of the last one. */
   readonly #starts: number[] = [];
   readonly #digitsAt: number[] = [];
 
-  /** With deadlines, every second key has one. */
+  /** With `withDeadlines`, every second key gets a TTL. */
   constructor(keysMax: number, withDeadlines: boolean) {
     const commands: string[] = [];
     let length = 0;
@@ -49,7 +49,7 @@ export class SetBatch {
     return this.#digitsAt.length;
   }
 
-  /** SET commands for `count` keys. The bytes hold until the next call. */
+  /** Returns SET commands for `count` keys. The buffer is valid until the next call. */
   commands(firstIndex: number, count: number): Buffer {
     assert(count <= this.keysMax, "a batch takes only so many keys");
     assert(!this.#withDeadlines || firstIndex % 2 === 0, "every second key: a batch begins with an even one");

@@ -1,6 +1,6 @@
 import { createHistogram } from "node:perf_hooks";
 
-/** Measures a load inside its generator, and prints the result as `measured` reads it. */
+/** Measures a load inside its generator and prints the result in the format that `measured` parses. */
 export class Stopwatch {
   readonly #latency = createHistogram();
   readonly #startMs = performance.now();

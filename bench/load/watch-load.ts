@@ -7,13 +7,13 @@ import { run } from "./run.ts";
 export interface WatchLoad {
   readonly watchers: number;
   readonly changes: number;
-  /** The library that watches; absent: the generator speaks gRPC itself. */
+  /** The client library to use. If absent, the generator sends gRPC calls directly. */
   readonly client?: "kvorum" | "etcd3";
 }
 
 const program = join(import.meta.dirname, "programs/watch-load.js");
 
-/** Changes a key that many watch, once. An operation is a change that has reached one watch. */
+/** Runs the watch load once: many watchers on one key. One operation is one change delivered to one watch. */
 export function watchLoad({ ports, pids }: ClosedTarget, load: WatchLoad): Promise<Measured> {
   return measured(pids, load.watchers * load.changes, async () =>
     JSON.parse(await run(watchLoadCommand(ports.join(","), load), sharedCores)),

@@ -5,10 +5,13 @@ import { SetBatch } from "./set-batch.ts";
 
 export type Protocol = "redis" | "etcd";
 
-/** Sends the write of one key; its answer is told to whoever made it. */
+/** Sends a write of the key with this index. The reply goes to the `onAnswer` callback of `writesOver`. */
 type Send = (index: number) => void;
 
-/** How one write after the other goes over a connection: `onAnswer` gets the error of each, or undefined. */
+/**
+ * Returns a function that sends one write at a time over a connection. `onAnswer` receives each write's
+ * error, or undefined.
+ */
 function writesOver(protocol: Protocol, socket: Duplex, onAnswer: (error: string | undefined) => void): Send {
   return protocol === "redis" ? redisWrites(socket, onAnswer) : etcdCalls("put", socket, onAnswer);
 }
@@ -23,28 +26,28 @@ function redisWrites(socket: Duplex, onAnswer: (error: string | undefined) => vo
     text = "";
     onAnswer(answer === "+OK" ? undefined : answer);
   });
-  // A copy: it may still be on its way when the next connection sends the next one.
+  // Copy the buffer, because the socket may still hold it when the next write is encoded.
   return (index) => socket.write(Buffer.from(set.commands(index, 1)));
 }
 
 export interface LaneOptions {
   readonly protocol: Protocol;
-  /** Of all members; the lane begins at the first one, its home. */
+  /** The ports of all members. The first is the lane's home member, where it starts. */
   readonly ports: readonly number[];
-  /** Writes of keys from here on, each once. */
+  /** The index of the first key to write. Each following key is written once. */
   readonly firstIndex: number;
   readonly paceMs: number;
 }
 
-/** A member that does not answer for so long is left for the next one, on either side. */
+/** The timeout after which the client moves to the next member. It is the same for kvorum and etcd. */
 const answerMs = 500;
-/** Between two tries to connect: all members may be away for a moment. */
+/** The delay between connection attempts, since all members may be briefly unavailable. */
 const retryMs = 5;
 
 /**
- * A client that writes one key after the other and waits for each answer. Where a connection breaks, a write is refused
- * or no answer comes, it repeats the same write at the next member until it is acknowledged, as a client does that
- * wants its write done. It knows how long it ever went without an acknowledgement.
+ * A client that writes keys sequentially and waits for each reply. After a broken connection, an error or a
+ * timeout, it retries the same write on the next member until it is acknowledged. It records the longest
+ * interval without an acknowledgement.
  */
 export class WriteLane {
   readonly #options: LaneOptions;
@@ -57,7 +60,7 @@ export class WriteLane {
   #lastMs = performance.now();
   #patience: NodeJS.Timeout | undefined;
   acknowledged = 0;
-  /** Since they were last set back. */
+  /** The longest interval without an acknowledgement, and the error count, since they were last reset. */
   longestMs = 0;
   errors = 0;
 
@@ -74,12 +77,12 @@ export class WriteLane {
     return this.#isStopping && !this.#isWaiting;
   }
 
-  /** Back to the first member, with the next write. */
+  /** Returns to the home member with the next write. */
   goHome(): void {
     this.#isGoingHome = this.#port !== 0;
   }
 
-  /** Ends with the write that is on its way. */
+  /** Stops once the write in flight is acknowledged. */
   stop(): void {
     this.#isStopping = true;
   }
@@ -125,7 +128,7 @@ export class WriteLane {
   }
 
   #next(): void {
-    // The connection broke meanwhile, and the next one has written already.
+    // The connection broke in the meantime, and its replacement has already sent the write.
     if (this.#isWaiting) return;
     if (this.#isStopping) this.#leave();
     else if (this.#isGoingHome) this.#goTo(0);
@@ -135,7 +138,7 @@ export class WriteLane {
   #failed(): void {
     this.errors++;
     this.#leave();
-    // Where it stopped, the write that is on its way is still to be acknowledged.
+    // A stopping lane keeps retrying until its write in flight is acknowledged.
     if (this.isStopped) return;
     setTimeout(() => this.#goTo((this.#port + 1) % this.#options.ports.length), retryMs);
   }

@@ -5,11 +5,14 @@ import { createInterface } from "node:readline";
 import { sharedCores, spawnPinned } from "../programs.ts";
 import type { Protocol } from "./write-lane.ts";
 
-/** Since the last mark. */
+/** What the clients experienced since the last call of `mark`. */
 export interface Waits {
-  /** Of each client: its longest time without an acknowledgement. Client i began at member i modulo their number. */
+  /**
+   * Each client's longest interval without an acknowledgement. Client i starts at member i modulo the number
+   * of members.
+   */
   readonly longestMs: readonly number[];
-  /** Refusals, broken connections and answers that did not come, of all clients. */
+  /** The total number of error replies, broken connections and timeouts. */
   readonly errors: number;
 }
 
@@ -17,15 +20,15 @@ export interface WriteLoadOptions {
   readonly protocol: Protocol;
   readonly ports: readonly number[];
   readonly clients: number;
-  /** From an acknowledgement to the next write of the client. */
+  /** The delay between an acknowledgement and the client's next write. */
   readonly paceMs: number;
 }
 
 const program = join(import.meta.dirname, "programs/write-load.js");
-/** Clients that wait longer than this for a write will wait for ever. */
+/** The timeout of a control command. Clients that wait longer than this for a write are considered stuck. */
 const orderMsMax = 120_000;
 
-/** Writes beside which something happens to the members: see programs/write-load.ts. */
+/** A continuous write load that runs while members fail or leadership changes: see programs/write-load.ts. */
 export class WriteLoad implements Disposable {
   readonly #child: ChildProcess;
   readonly #answers: AsyncIterator<string>;
@@ -36,7 +39,7 @@ export class WriteLoad implements Disposable {
     this.#answers = createInterface(this.#child.stdout!)[Symbol.asyncIterator]();
   }
 
-  /** All clients are at the members where they began, and writing. */
+  /** Resolves when all clients are writing to their home members again. */
   async goHome(): Promise<void> {
     await this.#order("home");
   }
@@ -49,7 +52,10 @@ export class WriteLoad implements Disposable {
     return (await this.#order("report")) as Waits;
   }
 
-  /** Ends the load with nothing on its way. Gives how many writes were acknowledged, of a new key each. */
+  /**
+   * Stops the load once no write is in flight. Returns the number of acknowledged writes, each of which
+   * created a key.
+   */
   async stop(): Promise<number> {
     const acknowledged = (await this.#order("stop")) as number;
     if (this.#child.exitCode === null) await once(this.#child, "exit");

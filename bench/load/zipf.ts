@@ -1,4 +1,7 @@
-/** Draws numbers below `count`: number n with a chance in proportion to 1 / (n + 1) ** exponent. Each run draws the same ones. */
+/**
+ * Returns a deterministic generator of numbers below `count`, where n has a probability proportional to 1 /
+ * (n + 1) ** exponent.
+ */
 export function zipf(count: number, exponent: number): () => number {
   const sums = new Float64Array(count);
   let sum = 0;

@@ -1,29 +1,29 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-/** The unit of times in /proc, fixed in Linux' interface to programs: USER_HZ. */
+/** USER_HZ, the unit of times in /proc, which is fixed by the Linux ABI. */
 export const ticksPerSecond = 100;
 
-/** Times of a process with all its threads, in ticks. */
+/** CPU times of a process including all its threads, in ticks. */
 export interface StatTimes {
   readonly own: number;
-  /** Of children that have ended and were waited for. */
+  /** CPU time of children that have exited and been reaped. */
   readonly endedChildren: number;
 }
 
 /** Reads user and system time out of /proc/PID/stat. */
 export function parseStat(text: string): StatTimes {
-  // The program's name stands in parentheses and may itself hold spaces and parentheses.
+  // The program name is in parentheses and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [user, system, childUser, childSystem] = fields.slice(11, 15).map(Number);
   return { own: user! + system!, endedChildren: childUser! + childSystem! };
 }
 
-/** User and system time of processes and all that descends from them, so far. */
+/** Returns the total user and system time of these processes and all their descendants. */
 export function cpuMicros(pids: readonly number[]): number {
   return micros(pids.reduce((sum, pid) => sum + ticksOf(pid), 0));
 }
 
-/** What children of this very process have used that have ended. */
+/** Returns the CPU time of this process's children that have exited. */
 export function endedChildrenMicros(): number {
   return micros(parseStat(readFileSync("/proc/self/stat", "latin1")).endedChildren);
 }
@@ -37,7 +37,7 @@ function ticksOf(pid: number): number {
   return childrenOf(pid).reduce((sum, child) => sum + ticksOfChild(child), own + endedChildren);
 }
 
-/** A child may end while we look. */
+/** Returns a child's CPU time, or 0 if it exits while being sampled. */
 function ticksOfChild(pid: number): number {
   try {
     return ticksOf(pid);

@@ -1,24 +1,24 @@
 import { readFileSync } from "node:fs";
 import { cpuMicros, ticksPerSecond } from "./cpu.ts";
 
-/** What else ran on the machine, in cores: 1 is a whole core all the time. */
+/** CPU used by other work on the machine, in cores: 1 means one core for the whole time. */
 export interface Disturbance {
   /** Programs that are not part of the benchmark. */
   readonly othersCores: number;
-  /** What the host gave to other virtual machines. */
+  /** Steal time, which the host gave to other virtual machines. */
   readonly stolenCores: number;
 }
 
-/** More than this moves what is measured on two cores. */
+/** Interference above this many cores affects measurements on a two-core machine. */
 export const disturbedCores = 0.1;
 
-/** Times of all processors together, in ticks. */
+/** Total times of all CPUs, in ticks. */
 export interface MachineTimes {
   readonly programs: number;
   readonly stolen: number;
 }
 
-/** Reads /proc/stat. Interrupts are left out: they are counted to no program, ours or another's. */
+/** Parses /proc/stat. Interrupt time is excluded because it is not attributed to any process. */
 export function parseMachineTimes(text: string): MachineTimes {
   const [user, nice, system, , , , , stolen] = text
     .slice(0, text.indexOf("\n"))
@@ -28,7 +28,7 @@ export function parseMachineTimes(text: string): MachineTimes {
   return { programs: user! + nice! + system!, stolen: stolen ?? 0 };
 }
 
-/** Begins to watch. The function that is returned tells what was seen since. */
+/** Starts monitoring, and returns a function that reports the interference since then. */
 export function watchDisturbance(): () => Disturbance {
   const before = sample();
   return () => {

@@ -4,7 +4,7 @@ import os from "node:os";
 import { version } from "../../src/base/version.ts";
 import { isInstalled } from "../programs.ts";
 
-/** Where it was measured, in general words: nothing here names a machine or its owner. */
+/** A generic description of the benchmark machine. Nothing in it identifies the machine or its owner. */
 export interface Machine {
   readonly cores: number;
   readonly memoryGiB: number;
@@ -18,7 +18,7 @@ export interface Machine {
 export function describeMachine(): Machine {
   const processorInfo = readFileSync("/proc/cpuinfo", "latin1");
   return {
-    // All of them: this program itself has left one to the servers.
+    // Count all CPUs, not the available ones, since this process is pinned away from the servers' core.
     cores: os.cpus().length,
     memoryGiB: Math.round(os.totalmem() / 2 ** 30),
     processor: processorOf(processorInfo),
@@ -35,13 +35,13 @@ export function describeMachine(): Machine {
   };
 }
 
-/** Some machines do not name their processor. */
+/** Returns the CPU model, or the architecture if /proc/cpuinfo does not name one. */
 export function processorOf(processorInfo: string): string {
   const name = /^model name\s*:\s*(.+)$/m.exec(processorInfo)?.[1] ?? "";
   return name.replace(/\((?:R|TM)\)/gi, "").trim() || process.arch;
 }
 
-/** "6.1" of "6.1.0-18-amd64": the rest may name who built it. */
+/** Shortens "6.1.0-18-amd64" to "6.1", since the rest may identify who built the kernel. */
 export function shortRelease(release: string): string {
   return release.split(".").slice(0, 2).join(".");
 }

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 
 export interface Memory {
-  /** Resident now. */
+  /** The current resident set size. */
   readonly residentBytes: number;
-  /** The most that ever was. */
+  /** The peak resident set size. */
   readonly peakBytes: number;
 }
 

@@ -3,10 +3,10 @@ import { systemClock } from "../../src/platform/clock.ts";
 import { systemDialer } from "../../src/platform/net/net-connect.ts";
 import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 
-/** Long enough for a server that has just been flooded, or that saves everything before it answers. */
+/** The timeout, long enough for a server that was just flooded or that saves all data before replying. */
 const answerMs = 120_000;
 
-/** Asks a server one thing, on a connection of its own. An error reply is thrown. */
+/** Sends one command on a new connection. Throws on an error reply. */
 export async function ask(port: number, ...words: readonly string[]): Promise<Reply> {
   const connection = await connect(
     { host: "127.0.0.1", port, bulkForm: "text", connectMs: answerMs, callMs: answerMs },
@@ -21,7 +21,7 @@ export async function ask(port: number, ...words: readonly string[]): Promise<Re
   }
 }
 
-/** A number that INFO shows, or undefined where the server does not have the field. */
+/** Returns a numeric INFO field, or undefined if the server does not have it. */
 export async function infoNumber(port: number, field: string): Promise<number | undefined> {
   return fieldOf(String(await ask(port, "INFO")), field);
 }

@@ -1,30 +1,30 @@
 import { pinned, sharedCores, shown } from "../programs.ts";
 import { lastingPort, Program } from "./program.ts";
 
-/** Where a member of a cluster is. */
+/** The id, ports and data folder of one cluster member. */
 export interface Seat {
   /** "n1" */
   readonly id: string;
-  /** Of its clients. */
+  /** The client port. */
   readonly port: number;
   readonly peerPort: number;
-  /** Where a member of kvorum serves clients of etcd, if it does. */
+  /** The port on which a kvorum member serves etcd clients, if enabled. */
   readonly etcdPort: number;
   readonly folder: string;
 }
 
-/** What tells the members of one cluster from those of another product's. */
+/** The product-specific part of a cluster: how to start and probe its members. */
 export interface ClusterKind {
   readonly name: string;
   command(seat: Seat, seats: readonly Seat[]): string[];
-  /** What has to be there before the members start. */
+  /** Sets up anything that must exist before the members start. */
   prepare?(seats: readonly Seat[]): Promise<void>;
-  /** Rejects until the member there serves its clients and has what the others have. */
+  /** Rejects until the member on this port serves clients and has caught up. */
   serves(port: number): Promise<unknown>;
   leads(port: number): Promise<boolean>;
 }
 
-/** Servers that replicate to each other, on the cores that they share with the load. Dispose of it to end them all. */
+/** A cluster of servers that share their cores with the load generator. Disposal kills them all. */
 export class Cluster implements AsyncDisposable {
   readonly seats: readonly Seat[];
   readonly #kind: ClusterKind;
@@ -35,7 +35,7 @@ export class Cluster implements AsyncDisposable {
     this.seats = seats;
   }
 
-  /** All members of a new cluster, serving. */
+  /** Starts a new cluster and waits until all members serve clients. */
   static async start(kind: ClusterKind, size: number, dataFolder: () => string): Promise<Cluster> {
     const seats: Seat[] = [];
     for (let i = 1; i <= size; i++) {
@@ -49,7 +49,7 @@ export class Cluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** How its members were started; PORT stands for a port, and DATA for a folder. */
+  /** The commands that started the members. PORT stands for a port, and DATA for a folder. */
   get commands(): string[] {
     const placeless = (word: string): string =>
       this.seats.reduce(
@@ -83,7 +83,7 @@ export class Cluster implements AsyncDisposable {
     this.#programs.delete(seat);
   }
 
-  /** Who leads now. Rejects where nobody does. */
+  /** Returns the current leader. Rejects if there is none. */
   async leader(): Promise<Seat> {
     for (const seat of this.#programs.keys()) {
       if (await this.#kind.leads(seat.port)) return seat;
@@ -92,7 +92,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    // As in a crash: what they would still write on their way out is of no use to anybody.
+    // Use SIGKILL, since nothing needs the data that a graceful shutdown would write.
     await Promise.all([...this.#programs.values()].map((program) => program.end("SIGKILL")));
   }
 }

@@ -1,6 +1,6 @@
 import type { ClusterKind } from "./cluster.ts";
 
-/** Debian's etcd, otherwise as it comes: it syncs every write at a majority before it answers. */
+/** Debian's etcd with default durability: it syncs every write on a majority before responding. */
 export const etcdVoters: ClusterKind = {
   name: "etcd",
   command: ({ id, port, peerPort, folder }, seats) => [
@@ -8,7 +8,7 @@ export const etcdVoters: ClusterKind = {
     ...["--listen-client-urls", url(port), "--advertise-client-urls", url(port)],
     ...["--listen-peer-urls", url(peerPort), "--initial-advertise-peer-urls", url(peerPort)],
     ...["--initial-cluster", seats.map((seat) => `${seat.id}=${url(seat.peerPort)}`).join(",")],
-    // For the long runs here; a cluster of any size in use is told the same.
+    // Long runs exceed the default quota. Production clusters of any size raise it too.
     ...["--quota-backend-bytes", String(8 * 1024 ** 3)],
   ],
   serves: (port) => etcdCall(port, "kv/range", { key: Buffer.from("no such key").toString("base64") }),
@@ -27,7 +27,7 @@ function url(port: number): string {
   return `http://127.0.0.1:${port}`;
 }
 
-/** Asks over etcd's JSON gateway, which is good for single questions. */
+/** Calls etcd through its JSON gateway, which is adequate for occasional requests. */
 export async function etcdCall(port: number, method: string, request: object): Promise<unknown> {
   const response = await fetch(`${url(port)}/v3/${method}`, {
     method: "POST",

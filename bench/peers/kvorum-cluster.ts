@@ -2,7 +2,7 @@ import { ask } from "./ask.ts";
 import type { ClusterKind, Seat } from "./cluster.ts";
 import { kvorumProgram } from "./kvorum.ts";
 
-/** Voters of this checkout, with every write on the disks of a majority before it is answered. */
+/** Voters from this checkout, which sync every write on a majority before replying. */
 export const kvorumVoters: ClusterKind = {
   name: "kvorum",
   command: (seat, seats) => [
@@ -10,12 +10,12 @@ export const kvorumVoters: ClusterKind = {
     "--cluster",
     seats.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(","),
   ],
-  // Linearizable: it is answered by a member that knows its leader and has caught up with it.
+  // The read is linearizable, so it succeeds only on a member that knows its leader and has caught up.
   serves: (port) => ask(port, "GET", "no such key"),
   leads: async (port) => ((await ask(port, "ROLE")) as unknown[])[0] === "master",
 };
 
-/** Voters of kvorum that serve clients of etcd, too. */
+/** kvorum voters that also serve etcd clients. */
 export const kvorumForEtcd: ClusterKind = {
   ...kvorumVoters,
   command: (seat, seats) => [
@@ -24,7 +24,7 @@ export const kvorumForEtcd: ClusterKind = {
   ],
 };
 
-/** The same, where members find each other at proxies: at the same ports of `host`. */
+/** kvorum voters that reach each other through proxies, which listen on the same ports of `host`. */
 export function kvorumBehind(host: string): ClusterKind {
   return {
     ...kvorumVoters,
@@ -36,12 +36,12 @@ export function kvorumBehind(host: string): ClusterKind {
   };
 }
 
-/** One voter, and learners that follow it: each is on the disk within a second. */
+/** One voter with learners that follow it. Each syncs writes to disk within a second. */
 export const kvorumLearners: ClusterKind = {
   ...kvorumVoters,
   command: (seat, seats) => [
     ...kvorumMember(seat, "interval"),
-    // Its port for members: that one is not 10000 above the clients' here, where it would be looked for.
+    // Give the voter's peer port explicitly, because here it is not the default of client port + 10000.
     ...(seat === seats[0] ? [] : ["--replica-of", `127.0.0.1:${seats[0]!.peerPort}`]),
   ],
 };

@@ -2,10 +2,10 @@ import { join } from "node:path";
 import { type Server, startServer } from "./server.ts";
 import type { Storage } from "./storage.ts";
 
-/** What this checkout is started with. */
+/** The path of this checkout's executable. */
 export const kvorumProgram: string = join(import.meta.dirname, "../../../bin/kvorum.js");
 
-/** Starts this checkout: one node, in memory where no storage is given. */
+/** Starts one node from this checkout, in memory if no storage is given. */
 export function startKvorum(storage?: Storage): Promise<Server> {
   const command = [
     process.execPath,

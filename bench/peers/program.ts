@@ -4,15 +4,15 @@ import net from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Cores, spawnPinned } from "../programs.ts";
 
-/** Some load millions of keys first. One that ends is noticed at once. */
+/** The startup timeout, long enough to load millions of keys. A server that exits is detected immediately. */
 const readyMsMax = 120_000;
 const stopMsMax = 10_000;
-/** Between two tries to reach a server that is starting. */
+/** The delay between attempts to reach a starting server. */
 const retryMs = 20;
-/** Of a failed start, the end of what the server said is shown. */
+/** How many characters from the end of the server's output are shown if it fails to start. */
 const complaintCharacters = 2_000;
 
-/** A process of a server. */
+/** A server process. */
 export class Program {
   readonly #child: ChildProcess;
   #output = "";
@@ -30,7 +30,10 @@ export class Program {
     return this.#child.pid!;
   }
 
-  /** Asks again and again until it does not reject. One that never answers is ended, and its last words are thrown. */
+  /**
+   * Retries `ask` until it resolves. If the server exits or times out, kills it and throws an error with its
+   * last output.
+   */
   async answers(name: string, ask: () => Promise<unknown>): Promise<void> {
     const deadline = performance.now() + readyMsMax;
     for (;;) {
@@ -70,15 +73,15 @@ async function failureOf(ask: () => Promise<unknown>): Promise<string | undefine
   }
 }
 
-/** A port of 127.0.0.1 that nobody listens on. */
+/** Returns a free port on 127.0.0.1. */
 export function freePort(): Promise<number> {
   return listenOnce(0);
 }
 
-/** Below the ports that Linux gives to outgoing connections: whoever is started again finds its own free. */
+/** A range below Linux's ephemeral ports, so that a restarted server finds its port still free. */
 const lastingPorts = { from: 16_000, to: 32_000 } as const;
 
-/** A free port that stays so while its server is away. */
+/** Returns a free port that no outgoing connection will take while its server is down. */
 export async function lastingPort(): Promise<number> {
   const { from, to } = lastingPorts;
   for (;;) {

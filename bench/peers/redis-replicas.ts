@@ -1,7 +1,7 @@
 import { ask, textOf } from "./ask.ts";
 import type { ClusterKind, Seat } from "./cluster.ts";
 
-/** Debian's Redis with replicas, each with an AOF that is on the disk within a second. */
+/** Debian's Redis with replicas, each with an AOF that is synced every second. */
 export const redisReplicas: ClusterKind = {
   name: "redis",
   command: (seat, seats) => [
@@ -15,7 +15,7 @@ export const redisReplicas: ClusterKind = {
   leads: async (port) => ((await ask(port, "ROLE")) as unknown[])[0] === "master",
 };
 
-/** One that has every write on its disk before it is answered, on the cores that a cluster has. */
+/** A single Redis that syncs every write before replying, on the same cores that a cluster gets. */
 export const redisAlone: ClusterKind = { ...redisReplicas, command: (seat) => redisServer(seat, "always") };
 
 function redisServer({ port, folder }: Seat, appendfsync: "always" | "everysec"): string[] {

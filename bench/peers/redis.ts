@@ -1,7 +1,7 @@
 import { type Server, startServer } from "./server.ts";
 import type { Storage } from "./storage.ts";
 
-/** Debian's Redis, otherwise as it comes: with everything in memory where no storage is given. */
+/** Starts Debian's Redis with default settings, and without persistence if no storage is given. */
 export function startRedis(storage?: Storage): Promise<Server> {
   const command = [
     ...["redis-server", "--bind", "127.0.0.1", "--port", "PORT", "--save", ""],

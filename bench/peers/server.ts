@@ -6,18 +6,18 @@ import { freePort, Program } from "./program.ts";
 export interface Server extends AsyncDisposable {
   readonly name: string;
   readonly port: number;
-  /** Its processes; their threads and children are found when they are measured. */
+  /** The server's processes. Their threads and children are discovered at measurement time. */
   readonly pids: readonly number[];
   /** How it was started; PORT stands for its port, and DATA for its folder. */
   readonly command: string;
-  /** From the start of its process to the first answer that is no error. */
+  /** The time from process start to the first successful reply. */
   readonly readyMs: number;
 }
 
 /**
- * Starts a server on the servers' core and waits until it answers PING. In its command PORT becomes the
- * port and DATA the folder. With a folder it ends as in a crash, and what it leaves there can be started
- * from: a stop in order may take one more snapshot first.
+ * Starts a server on the server core and waits until it replies to PING. PORT and DATA in the command are
+ * replaced by the port and the folder. A server with a folder is stopped with SIGKILL, so that it can be
+ * restarted from its data as after a crash: a graceful shutdown might take another snapshot first.
  */
 export async function startServer(
   name: string,

@@ -3,13 +3,13 @@ import { ask, fieldOf, textOf } from "./ask.ts";
 
 const lookMs = 100;
 
-/** Takes a snapshot beside what else the server does, and waits for it. */
+/** Takes a snapshot in the background and waits until it is complete. */
 export async function takeSnapshot(port: number): Promise<void> {
   await ask(port, "BGSAVE");
   await until(port, ["rdb_bgsave_in_progress"], "rdb_last_bgsave_status");
 }
 
-/** Puts all data into a snapshot. What is written from now on is in the log behind it. */
+/** Compacts all data into a snapshot, so that the log contains only later writes. */
 export async function foldLog(port: number): Promise<void> {
   if (textOf(String(await ask(port, "INFO", "server")), "kvorum_version") !== undefined) {
     await ask(port, "SAVE");
@@ -19,7 +19,7 @@ export async function foldLog(port: number): Promise<void> {
   await until(port, ["aof_rewrite_scheduled", "aof_rewrite_in_progress"], "aof_last_bgrewrite_status");
 }
 
-/** Waits until all of the fields are 0, and looks how it ended. */
+/** Waits until all `running` INFO fields are 0, then throws unless the `status` field is "ok". */
 async function until(port: number, running: readonly string[], status: string): Promise<void> {
   for (;;) {
     await pause(lookMs);

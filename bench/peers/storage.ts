@@ -1,9 +1,9 @@
 /** How a server writes to the disk. */
 export interface Storage {
-  /** Of this server alone. */
+  /** The data folder, which no other server uses. */
   readonly folder: string;
-  /** When a write is on the disk: before it is answered, or within a second. */
+  /** When a write is synced: before the reply, or within a second. */
   readonly fsync: "always" | "interval";
-  /** Whether it cuts its log back by itself when that has grown, as it would in use. */
+  /** Whether the server compacts its log automatically as it grows, as in production. */
   readonly cutsLog: boolean;
 }

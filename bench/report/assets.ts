@@ -3,11 +3,11 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { Html } from "./html.ts";
 
-/** The page's own style and script are written as such; the compiler leaves them where they are. */
+/** The report's CSS and JavaScript are read from the source tree, since the compiler does not copy them. */
 const sources = join(import.meta.dirname, "../../../bench/report");
 const uplot = join(createRequire(import.meta.url).resolve("uplot"), "..");
 
-/** Everything the page needs lies in the page: it works from a file, without a network. */
+/** Returns the styles to inline, so that the report works as a local file without a network. */
 export function styles(): Html {
   return inline(join(uplot, "uPlot.min.css"), join(sources, "page.css"));
 }

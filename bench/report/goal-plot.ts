@@ -8,9 +8,9 @@ const middle = height / 2;
 const margin = 6;
 
 /**
- * A goal at one glance, from nothing to twice the goal's scale:
+ * Draws a small plot of a result against its goal:
  *
- *     ░░░░░░░░░░░░░░│         the goal's side
+ *     ░░░░░░░░░░░░░░│         the range that meets the goal
  *          ├──●──┤  ○         ours with its spread, and the peer
  *
  * A ratio is shown between 0 and 2, where the peer is always 1; a value between 0 and twice its limit.

@@ -1,5 +1,5 @@
 /* global uPlot */
-// Draws the charts of the page. It is put into the page as it is, behind uPlot.
+// Draws the report's charts. This file is inlined into the page, after uPlot.
 (() => {
   const charts = JSON.parse(document.getElementById("charts").textContent);
   const drawn = new Map();
@@ -11,14 +11,14 @@
     return { ours: of("ours"), peer: of("peer"), text: of("text"), muted: of("muted"), line: of("line") };
   }
 
-  /** Three digits that count, with k and M. */
+  /** Formats a number with three significant digits and a k or M suffix. */
   function short(value) {
     if (value === null || value === undefined) return "";
     const [divisor, sign] = value >= 999_500 ? [1e6, " M"] : value >= 9_999.5 ? [1e3, " k"] : [1, ""];
     return Number((value / divisor).toPrecision(3)) + sign;
   }
 
-  /** Over a narrow bar two digits have to do. */
+  /** A narrow bar has space for only two digits. */
   function shorter(value) {
     return value < 100 ? String(Number(value.toPrecision(2))) : short(value);
   }
@@ -98,7 +98,7 @@
     return { options, data: [chart.groups.map((_, i) => i), ...columns] };
   }
 
-  /** The whisker from the least to the greatest value, and the median in words above it. */
+  /** Draws the whisker from the minimum to the maximum, and the median as a label above it. */
   function drawSpread(plot, { side, index, middle }, groups, palette) {
     const values = groups[index][side];
     const y = (value) => plot.valToPos(value, "y", true);
@@ -178,7 +178,7 @@
           value: (_plot, y) => short(y),
         })),
       ],
-      // Until somebody points at the chart, the legend shows where the lines end.
+      // Until the pointer is over the chart, the legend shows where the lines end.
       hooks: { ready: [(plot) => plot.setLegend({ idx: lastOfAll(data) })] },
     };
     return { options, data };

@@ -54,7 +54,7 @@ function header(results: Results, verdicts: readonly Verdict[]): Html {
 ${results.isQuick ? html`<p class="quick">${quickSentence}</p>` : []}
 ${missed.length === 0 ? [] : html`<ul class="missed">${missed.map((verdict) => html`<li>${missedSentence(verdict)}</li>`)}</ul>`}
 <p class="machine">${machineSentence(results.machine)}. Started ${results.startedAt.slice(0, 16).replace("T", " ")} UTC.</p>
-<p class="legend"><span class="key ours"></span>kvorum <span class="key peer"></span>peer, measured in turns on the same core</p>
+<p class="legend"><span class="key ours"></span>kvorum <span class="key peer"></span>peer, measured alternately on the same core</p>
 </header>`;
 }
 
@@ -62,9 +62,9 @@ function goals(verdicts: readonly Verdict[]): Html {
   const judged = verdicts.filter(({ outcome }) => outcome !== "no goal");
   return html`<section>
 <h2>Goals</h2>
-<p>The shaded side of each bar is the goal's. The dot is the median of the pairs, the line its spread, the ring the peer.</p>
+<p>The shaded side of each bar meets the goal. The dot is the median of the pairs, the line its spread, the ring the peer.</p>
 <div class="wide"><table>
-<thead><tr><th>Row</th><th>Figure</th><th class="number">kvorum</th><th class="number">Peer</th><th></th><th class="number">Ratio</th><th class="number">Goal</th><th></th></tr></thead>
+<thead><tr><th>Row</th><th>Metric</th><th class="number">kvorum</th><th class="number">Peer</th><th></th><th class="number">Ratio</th><th class="number">Goal</th><th></th></tr></thead>
 <tbody>${judged.map(goalLine)}</tbody>
 </table></div>
 </section>`;
@@ -88,7 +88,7 @@ function rowSection(row: RowResult, chartsBefore: number): Html {
 <p>${row.work}. Peer: ${row.peer}.</p>
 <div class="charts">${row.charts.map((chart, i) => figure(chart, chartsBefore + i, barCharts))}</div>
 ${remarksOf(row).map((remark) => html`<p class="remark">${remark}</p>`)}
-<details><summary>All figures</summary>${allFigures(row)}</details>
+<details><summary>All metrics</summary>${allFigures(row)}</details>
 <details><summary>Commands</summary><pre>${row.commands.join("\n")}</pre></details>
 </section>`;
 }
@@ -106,7 +106,7 @@ function figure(chart: Chart, index: number, barCharts: number): Html {
 function allFigures(row: RowResult): Html {
   const lines = row.figures.map((each) => judge(row.name, each));
   return html`<div class="wide"><table>
-<thead><tr><th>Figure</th><th class="number">kvorum</th><th class="number">Peer</th><th class="number">Ratio</th></tr></thead>
+<thead><tr><th>Metric</th><th class="number">kvorum</th><th class="number">Peer</th><th class="number">Ratio</th></tr></thead>
 <tbody>${lines.map((verdict) => html`<tr><th scope="row">${verdict.figure.name}</th>${numbers(verdict, [])}</tr>`)}</tbody>
 </table></div>`;
 }
@@ -114,6 +114,6 @@ function allFigures(row: RowResult): Html {
 function method(): Html {
   return html`<section>
 <h2>How it was measured</h2>
-<p>Both servers run on the same core, the load generator on another one. Runs alternate, A B B A …, after both servers were warmed up; a ratio is taken within each pair, and the median of the ratios is quoted with the least and the greatest. CPU is the user and system time of all processes and threads of a server, over the operations done.</p>
+<p>Both servers run on the same core, the load generator on another one. Runs alternate, A B B A …, after both servers were warmed up; a ratio is taken within each pair, and the median of the ratios is quoted with the minimum and maximum. CPU is the user and system time of all processes and threads of a server, divided by the number of operations.</p>
 </section>`;
 }

@@ -12,7 +12,7 @@ export const marks: Readonly<Record<Verdict["outcome"], string>> = {
 };
 
 export const quickSentence: string =
-  "A quick run, with few pairs and small sizes: it shows that everything works, and measures roughly.";
+  "A quick run with few pairs and small sizes: it is a smoke test, and its measurements are rough.";
 
 export function summarySentence(verdicts: readonly Verdict[]): string {
   const judged = verdicts.filter(({ outcome }) => outcome !== "no goal");
@@ -29,7 +29,7 @@ export function missedSentence({ row, figure, ours, ratio, shortBy }: Verdict): 
   return `${row} ${figure.name}: ${found}, goal ${words.goal(goal, figure)}: ${distance}`;
 }
 
-/** The machine in general words. */
+/** Describes the machine in one sentence. */
 export function machineSentence({
   cores,
   memoryGiB,
@@ -43,9 +43,9 @@ export function machineSentence({
   return `A ${kind} with ${cores} cores (${processor}) and ${memoryGiB} GiB of memory, ${kernel}; ${programs.join(", ")}`;
 }
 
-/** What else went on while a row ran; undefined where it was too little to matter. */
+/** Describes interference from other processes during a row, or returns undefined if it was negligible. */
 export function disturbanceSentence({ disturbance }: RowResult): string | undefined {
   const { othersCores, stolenCores } = disturbance;
   if (othersCores + stolenCores < disturbedCores) return undefined;
-  return `Disturbed: meanwhile other programs used ${othersCores.toFixed(2)} cores, and the host took ${stolenCores.toFixed(2)}. Measure again on a machine that is left alone.`;
+  return `Disturbed: meanwhile other programs used ${othersCores.toFixed(2)} cores, and the host took ${stolenCores.toFixed(2)}. Measure again on an idle machine.`;
 }

@@ -12,7 +12,7 @@ const noLines = Object.fromEntries(
   ),
 );
 
-/** All figures as a table for the terminal. */
+/** Formats all metrics as a table for the terminal. */
 export function table({ rows }: Results): string {
   const lines = new Table({
     head: head.map(pc.bold),
@@ -41,7 +41,7 @@ function cellsOf({ figure, ours, peer, ratio, outcome }: Verdict, row: string): 
   ];
 }
 
-/** How many goals were reached, and each that was not, with the distance. */
+/** Summarizes how many goals were reached, and by how much each of the others was missed. */
 export function summary({ rows, isQuick }: Results): string {
   const verdicts = verdictsOf(rows);
   const disturbed = rows.flatMap((row) => {

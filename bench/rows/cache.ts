@@ -14,7 +14,10 @@ const quick = { zipfKeys: 200_000, requests: 400_000, cacheBytes: 50_000_000, ne
 type Sizes = typeof full;
 
 const exponent = 0.99;
-/** So long that both sides have room for about the same number of keys, and the choice of keys decides. */
+/**
+ * Values are long enough that both sides fit about the same number of keys, so the eviction policy decides
+ * the hit rate.
+ */
 const zipfValue = "x".repeat(500);
 const requestsPerCall = 200;
 const writesPerCall = 16;
@@ -23,7 +26,7 @@ const callsPerLook = 100;
 
 export const cache: Row = {
   name: "cache",
-  work: `GET, and SET after a miss, by Zipf's law (${exponent}) with room for a tenth of the values; then a full cache of 1 GB under a stream of new keys`,
+  work: `GET, and SET after a miss, with a Zipf distribution (${exponent}) and capacity for a tenth of the values; then a full cache of 1 GB under a stream of new keys`,
   peer: "Redis without persistence",
   run: measure,
 };
@@ -64,13 +67,13 @@ async function measure(bench: Bench): Promise<Findings> {
     lower("longest wait while evicting", "ms", "longestMs", 5),
   );
   const remarks = [
-    `The hit rate is that of the second half of ${words.count(sizes.requests)} requests for ${words.count(sizes.zipfKeys)} keys. Redis notes a use to the second, which costs its LRU some hits in a run of seconds.`,
-    `New keys have ${keyBytes} B and values of ${valueBytes} B. A wait is the round trip of ${writesPerCall} writes, with any pause of the generator. Memory is used_memory of INFO.`,
+    `The hit rate is that of the second half of ${words.count(sizes.requests)} requests for ${words.count(sizes.zipfKeys)} keys. Redis records access times in whole seconds, which costs its LRU some hits in such a short run.`,
+    `New keys have ${keyBytes} B and values of ${valueBytes} B. A wait is the round trip of ${writesPerCall} writes, including any pause of the generator. Memory is used_memory of INFO.`,
   ];
   return { figures, charts: [], remarks };
 }
 
-/** Gives an empty server room for so much data. Returns its maxmemory. */
+/** Limits an empty server to `bytes` bytes of data and returns the resulting maxmemory. */
 async function limit({ port }: Server, bytes: number, policy: string): Promise<number> {
   const limitBytes = (await infoNumber(port, "used_memory"))! + bytes;
   await ask(port, "CONFIG", "SET", "maxmemory", String(limitBytes), "maxmemory-policy", policy);

@@ -11,33 +11,33 @@ import type { Bench, Row } from "../row.ts";
 import { startVoters } from "./cluster-peers.ts";
 
 const keys = 10_000;
-/** Callers, and the requests of one run: about two seconds. */
+/** The number of callers and of requests per run. A run takes about two seconds. */
 const levels: readonly { readonly callers: number; readonly requests: number }[] = [
   { callers: 1, requests: 15_000 },
   { callers: 10, requests: 60_000 },
   { callers: 100, requests: 120_000 },
 ];
-/** In a quick run, so many times fewer requests; of new connections there are fewer in any case. */
+/** Request counts are divided by these factors in a quick run and for the connection-per-request client. */
 const quickDivisor = 10;
 const unpooledDivisor = 10;
 const clusterRequests = { set: 40_000, get: 80_000 } as const;
 
 export const client: Row = {
   name: "client",
-  work: `SET and GET of ${valueBytes} B by 1, 10 and 100 callers in one process of Node.js; one node in memory on one core, then three durable nodes that share both cores with the client`,
+  work: `SET and GET of ${valueBytes} B by 1, 10 and 100 callers in one Node.js process; one node in memory on one core, then three durable nodes that share both cores with the client`,
   peer: "ioredis and node-redis, on kvorum and on Redis; a new connection for each request",
   writesData: true,
   run: measure,
 };
 
-/** KvClient beside another client, or the same one otherwise. */
+/** A comparison of KvClient with another client, or with another configuration of itself. */
 interface Comparison {
   readonly label: string;
   readonly runs: Pairs<ClientMeasured>;
   readonly goal?: Goal;
 }
 
-/** Others, each at its server. */
+/** A client that KvClient is compared with, and the server that it connects to. */
 interface Rival {
   readonly name: string;
   readonly kind: ClientKind;
@@ -59,7 +59,7 @@ async function measure(bench: Bench): Promise<Findings> {
     figures: comparisons.flatMap(figuresOf),
     charts: chartsOf(comparisons),
     remarks: [
-      "CPU is the client's own. Writes of KvClient carry a number, so that a repeated one is applied once; those of the others do not.",
+      "CPU is the client's own. KvClient numbers its writes, so that a retried write is applied once; the other clients do not.",
     ],
   };
 }
@@ -89,7 +89,7 @@ async function besideRivals(
   for (const kind of ["kvorum", ...rivals.map((rival) => rival.kind)] as const)
     bench.started(shown(pinned(loadCore, clientLoadCommand("PORT", loadOf(kind)))));
   const label = `${command.toUpperCase()} ${callers}`;
-  // One run of ours stands beside one of each of the others.
+  // Each of our runs is paired with one run of every other client.
   const rounds = await bench.inPairs<readonly ClientMeasured[]>(
     label,
     async () => [await at(servers.kvorum, "kvorum")],
@@ -106,7 +106,10 @@ async function besideRivals(
   }));
 }
 
-/** On three nodes: beside ioredis at the leader; and stale reads from all nodes beside those from the leader alone. */
+/**
+ * On three nodes, compares KvClient with ioredis on the leader, and stale reads from all nodes with those
+ * from the leader only.
+ */
 async function clustered(bench: Bench): Promise<Comparison[]> {
   await using cluster = await startVoters(bench);
   await fill(await cluster.leader(), { from: 0, to: keys });

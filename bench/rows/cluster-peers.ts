@@ -7,20 +7,20 @@ import { redisReplicas } from "../peers/redis-replicas.ts";
 import { isInstalled } from "../programs.ts";
 import type { Bench } from "../row.ts";
 
-/** Of each cluster. */
+/** The number of members in each cluster. */
 const members = 3;
 
-/** Three voters of this checkout. */
+/** Starts three voters from this checkout. */
 export async function startVoters(bench: Bench): Promise<Cluster> {
   return noted(bench, await Cluster.start(kvorumVoters, members, bench.dataFolder));
 }
 
-/** Starts three voters of kvorum that serve clients of etcd, too. */
+/** Starts three kvorum voters that also serve etcd clients. */
 export async function startVotersForEtcd(bench: Bench): Promise<Cluster> {
   return noted(bench, await Cluster.start(kvorumForEtcd, members, bench.dataFolder));
 }
 
-/** A voter of this checkout with two learners, and Redis with two replicas. */
+/** Starts one voter and two learners from this checkout, the counterpart of Redis with two replicas. */
 export async function startLearners(bench: Bench): Promise<Cluster> {
   return noted(bench, await Cluster.start(kvorumLearners, members, bench.dataFolder));
 }
@@ -29,7 +29,10 @@ export async function startReplicas(bench: Bench): Promise<Cluster> {
   return noted(bench, await Cluster.start(redisReplicas, members, bench.dataFolder));
 }
 
-/** Three members of etcd, or undefined where it is not installed: then ours is measured alone. */
+/**
+ * Starts three etcd members. Returns undefined if etcd is not installed, in which case only kvorum is
+ * measured.
+ */
 export async function startEtcd(bench: Bench): Promise<Cluster | undefined> {
   if (!isInstalled("etcd")) {
     bench.note(etcdMissing);
@@ -39,14 +42,14 @@ export async function startEtcd(bench: Bench): Promise<Cluster | undefined> {
 }
 
 const etcdMissing =
-  "etcd is not installed (Debian: apt-get install etcd-server): nothing was measured beside it.";
+  "etcd is not installed (Debian: apt-get install etcd-server): kvorum was measured alone.";
 
-/** What a report has to say of a peer that is missing. */
+/** Returns the report's remark about a missing peer, if any. */
 export function missingRemarks(peer: Cluster | undefined): string[] {
   return peer === undefined ? [etcdMissing] : [];
 }
 
-/** Load for who leads now, and for the processes of all. */
+/** Returns a target that sends load to the current leader and measures the CPU time of all members. */
 export async function leaderOf(cluster: Cluster): Promise<Target> {
   return { port: (await cluster.leader()).port, pids: cluster.pids };
 }

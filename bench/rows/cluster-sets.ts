@@ -4,16 +4,16 @@ import type { Findings, Goal } from "../results.ts";
 import type { Bench } from "../row.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
-/** Both sides, wherever their leaders are now. */
+/** Functions that return the current leader of each side. */
 export interface Sides {
   readonly ours: () => Promise<Target>;
   readonly peer: () => Promise<Target>;
 }
 
-/** In a quick run, so many times fewer requests. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
-/** SET by redis-benchmark on both sides, where a side is several servers that share the cores with the load. */
+/** Runs SET with redis-benchmark on two clusters whose servers share their cores with the load generator. */
 export async function measureSets(
   bench: Bench,
   { ours, peer }: Sides,

@@ -7,9 +7,9 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 interface Work {
   readonly label: string;
   readonly words: readonly string[];
-  /** __rand_int__ stays below this. */
+  /** The exclusive upper bound of __rand_int__. */
   readonly numbers: number;
-  /** Requests with a pipeline of 16: about three seconds. */
+  /** The number of requests with a pipeline of 16, which takes about three seconds. */
   readonly requests: number;
 }
 
@@ -17,7 +17,7 @@ const random = "__rand_int__";
 const value = "v".repeat(16);
 const tenFields: readonly string[] = Array.from({ length: 10 }, (_, i) => [`field${i}`, value]).flat();
 
-/** What has to be there before anything is measured. */
+/** The data that is created before the measurements. */
 const fills: readonly Work[] = [
   { label: "hashes", words: ["hset", `ten:${random}`, ...tenFields], numbers: 10_000, requests: 100_000 },
   { label: "a list", words: ["lpush", "long", value], numbers: 1, requests: 1_000 },
@@ -53,11 +53,13 @@ const works: readonly Work[] = [
 const throughput: Goal = { on: "ratio", limit: 1 };
 const cpu: Goal = { on: "ratio", limit: 1 };
 const connections = 50;
-/** Without pipelining, and in a quick run, so many times fewer requests. */
+/** Request counts are divided by these factors without pipelining and in a quick run. */
 const singleDivisor = 8;
 const quickDivisor = 4;
 
-/** Hashes, lists, sets and sorted sets in memory, beside Redis without persistence. */
+/**
+ * Defines a row that compares in-memory hashes, lists, sets and sorted sets with Redis without persistence.
+ */
 function collectionsRow(name: string, pipeline: number): Row {
   const batches = pipeline === 1 ? "no pipelining" : `pipelines of ${pipeline}`;
   return {

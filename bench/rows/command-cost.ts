@@ -2,14 +2,17 @@ import { makers, shareOfTime } from "../../test/support/engine/costly-transactio
 import type { Figure, Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 
-/** A transaction holds up all clients: it is undone once it has taken its time, and to undo it takes some more. */
+/**
+ * A transaction blocks all clients. It is rolled back when it reaches its time limit, and the rollback takes
+ * additional time.
+ */
 const goal: Goal = { on: "value", limit: 2 };
 
 const warmUps = 3;
 
 export const commandCost: Row = {
   name: "command-cost",
-  work: "Transactions as long as may be, of each kind of command, carried out by the engine in this process: processor time over the 20 ms that a transaction may take",
+  work: "The longest allowed transactions of each kind of command, executed by the engine in this process: CPU time relative to the 20 ms limit of a transaction",
   peer: "none",
   run: measure,
 };
@@ -17,7 +20,7 @@ export const commandCost: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   const figures: Figure[] = [];
   for (const [what, make] of Object.entries(makers)) {
-    // New code is slow at first.
+    // Warm up, since code is slow until it is compiled.
     for (let i = 0; i < warmUps; i++) shareOfTime(make);
     const { ours, peer } = await bench.inPairs(what, async () => shareOfTime(make), undefined);
     figures.push({ name: what, unit: "x", better: "lower", ours, peer, goal });
@@ -26,7 +29,7 @@ async function measure(bench: Bench): Promise<Findings> {
     figures,
     charts: [],
     remarks: [
-      "1.00x is all of the time that a transaction may take. One that would take more is undone, which counts, too.",
+      "1.00x is the time limit of a transaction. A transaction that exceeds it is rolled back, and the rollback is included.",
     ],
   };
 }

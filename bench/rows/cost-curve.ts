@@ -39,7 +39,7 @@ async function measure(bench: Bench): Promise<Findings> {
     for (const command of ["set", "get"] as const) {
       const load = loadOf(command, size, bench.isQuick);
       bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
-      // Caches and compiled code are those of the last size and command.
+      // Warm up, since CPU caches and compiled code still reflect the previous size and command.
       for (const server of [ours, peer]) await redisBenchmark(server, { ...load, requests: quickRequests });
       const cost = await bench.inPairs(
         `${command.toUpperCase()} over ${words.count(size)} keys`,
@@ -78,7 +78,7 @@ function findingsOf(costs: Readonly<Record<Command, Costs>>, peerName: string): 
       },
     ],
     remarks: [
-      "Beyond the processor's caches each step to memory costs more, in any table: the peer's curve shows how much of the rise that is.",
+      "In any hash table, memory accesses get slower once the data exceeds the CPU caches. The peer's curve shows how much of the increase this explains.",
     ],
   };
 }

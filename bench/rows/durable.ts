@@ -8,19 +8,19 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
 const keys = 100_000;
 
-/** The number of requests is about three seconds where a sync takes a tenth of a millisecond. */
+/** Each run takes about three seconds if an fsync takes 0.1 ms. */
 const loads: readonly Load[] = [
   { connections: 50, pipeline: 1, requests: 200_000 },
   { connections: 200, pipeline: 1, requests: 200_000 },
   { connections: 50, pipeline: 16, requests: 1_200_000 },
   { connections: 200, pipeline: 16, requests: 1_200_000 },
 ].map((each) => ({ command: "set", keys, valueBytes, ...each }));
-/** In a quick run, so many times fewer requests. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
 export const durable: Row = {
   name: "durable",
-  work: `SET of ${valueBytes} B over 100 k random keys, each on the disk before it is answered; 50 and 200 connections (c), no pipelining and pipelines of 16 (P); one node on one core`,
+  work: `SET of ${valueBytes} B over 100 k random keys, each synced to disk before the reply; 50 and 200 connections (c), no pipelining and pipelines of 16 (P); one node on one core`,
   peer: "Redis with appendfsync always",
   writesData: true,
   run: measure,
@@ -46,7 +46,7 @@ async function measure(bench: Bench): Promise<Findings> {
     cases.push({ label, runs, throughput: { on: "ratio", limit: 1 } });
   }
   return findingsOf(cases, [
-    "Both cut their logs back when they have grown, as they come. All threads of a server share its core, those too that wait for the disk; a core waits idle for a disk.",
+    "Both compact their logs automatically, with default settings. All threads of a server, including I/O threads, share its core, which is idle while they wait for the disk.",
     busyRemark(cases, bench.peerName),
   ]);
 }

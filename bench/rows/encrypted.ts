@@ -18,7 +18,7 @@ const [user, password] = ["bench", "a long password"];
 interface Batches {
   readonly pipeline: number;
   readonly requests: number;
-  /** The least throughput beside plain connections. */
+  /** The minimum throughput relative to plaintext connections. */
   readonly ratio: number;
 }
 
@@ -29,8 +29,8 @@ const batches: readonly Batches[] = [
 
 export const encrypted: Row = {
   name: "encrypted",
-  work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, by TLS and as a user with rights for some keys; one node in memory on one core`,
-  peer: "the same node, plain and without a login",
+  work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, over TLS and as a user with permissions for some keys; one node in memory on one core`,
+  peer: "the same node, without TLS or authentication",
   run: measure,
 };
 
@@ -60,5 +60,5 @@ async function measure(bench: Bench): Promise<Findings> {
       cases.push({ label, runs, throughput: { on: "ratio", limit: ratio } });
     }
   }
-  return findingsOf(cases, [busyRemark(cases, "the plain one")]);
+  return findingsOf(cases, [busyRemark(cases, "the node without TLS")]);
 }

@@ -15,17 +15,20 @@ const keys = 10_000;
 const connections = 51;
 const callers = 100;
 
-/** Requests of one run, a few seconds. */
+/** The operations, with the number of requests per run. A run takes a few seconds. */
 const calls: readonly { readonly command: EtcdCommand; readonly label: string; readonly requests: number }[] =
   [
     { command: "put", label: "put", requests: 24_000 },
     { command: "get", label: "range", requests: 32_000 },
     { command: "txn", label: "transaction", requests: 24_000 },
   ];
-/** Requests of each kind before the first run. Until then Node.js compiles their way, and one takes more than twice as long. */
+/**
+ * Warm-up requests per operation. Until Node.js has compiled its code path, a request takes more than twice
+ * as long.
+ */
 const warmUpRequests = 60_000;
 const clientRequests = 20_000;
-/** In a quick run, so many times fewer. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
 export const etcdApi: Row = {

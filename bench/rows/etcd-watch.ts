@@ -7,7 +7,7 @@ import type { Bench, Row } from "../row.ts";
 import { missingRemarks, startEtcd, startVotersForEtcd } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
-/** Watchers, and the changes of one run: a few seconds. */
+/** The number of watchers and of changes per run. A run takes a few seconds. */
 const levels: readonly WatchLoad[] = [
   { watchers: 1, changes: 2_000 },
   { watchers: 100, changes: 1_000 },
@@ -16,12 +16,12 @@ const levels: readonly WatchLoad[] = [
   { watchers: 5_000, changes: 50, client: "kvorum" },
 ];
 const quickDivisor = 10;
-/** Puts before the first run: a server that has worked for a while is compared (etcd-api.ts). */
+/** Puts that warm up the servers before the first run, as in etcd-api.ts. */
 const warmUp = { protocol: "etcd", command: "put", connections: 51, keys: 10_000, requests: 60_000 } as const;
 
 export const etcdWatch: Row = {
   name: "etcd-watch",
-  work: "a put by etcd's API until each of 1, 100 and 5,000 watches has told it; three nodes, a third of the watches at each, up to a hundred on a connection; then by KvClient",
+  work: "a put by etcd's API until each of 1, 100 and 5,000 watches has delivered it; three nodes, a third of the watches at each, up to a hundred on a connection; then by KvClient",
   peer: "etcd, three nodes; then by the npm package etcd3",
   writesData: true,
   isCluster: true,

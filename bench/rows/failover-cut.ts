@@ -8,13 +8,16 @@ import { chartsOf, figuresOf, seenRemark, writesInWords, writesUnder } from "./w
 
 const cuts = 20;
 const quickCuts = 3;
-/** The others have elected by then, as a rule; whoever waits longer is waited for. */
+/**
+ * The other members have usually elected a leader by then. The measurement still waits for clients that take
+ * longer.
+ */
 const electedMs = 2_000;
 const proxyHost = "127.0.0.2";
 
 export const failoverCut: Row = {
   name: "failover-cut",
-  work: `The links between the leader and the others fall silent under load, ${cuts} times: the longest time without an acknowledgement, for each client, those of the leader that was cut off included. Three nodes with every write on the disks of a majority, with proxies between them; ${writesInWords}`,
+  work: `The links between the leader and the others drop all traffic under load, ${cuts} times: the longest time without an acknowledgement, for each client, those of the leader that was cut off included. Three nodes that sync every write on a majority, with proxies between them; ${writesInWords}`,
   peer: "none",
   writesData: true,
   isCluster: true,

@@ -6,13 +6,16 @@ import { chartsOf, figuresOf, type Strike, seenRemark, writesInWords, writesUnde
 
 const kills = { ours: 50, peer: 10 } as const;
 const quickKills = { ours: 3, peer: 2 } as const;
-/** Both sides have elected by then, as a rule; whoever waits longer is waited for. */
+/**
+ * Both systems have usually elected a leader by then. The measurement still waits for clients that take
+ * longer.
+ */
 const electedMs = 1_000;
 
 export const failoverKill: Row = {
   name: "failover-kill",
-  work: `kill -9 of the leader under load, again and again: the longest time without an acknowledgement, for each client, those of the dead leader included. Three nodes with every write on the disks of a majority; ${writesInWords}`,
-  peer: "etcd, three nodes, as it comes",
+  work: `kill -9 of the leader under load, repeatedly: the longest time without an acknowledgement, for each client, those of the dead leader included. Three nodes that sync every write on a majority; ${writesInWords}`,
+  peer: "etcd, three nodes, default settings",
   writesData: true,
   isCluster: true,
   run: measure,

@@ -13,7 +13,7 @@ const keys = 100_000;
 const requests = 1_000_000;
 const quickDivisor = 4;
 
-/** What history, order of keys and leases cost a client that writes to database 0. */
+/** Measures the overhead of key history, key ordering and leases for a client that writes to database 0. */
 export const history: Row = {
   name: "history",
   work: `SET of ${valueBytes} B over 100 k random keys of database 0, 50 connections, pipelines of 16, on a node that has served a watch, a range and a lease: in another database, and in the same one`,
@@ -46,7 +46,7 @@ async function measure(bench: Bench): Promise<Findings> {
     );
     cases.push({ label, runs, ...(db !== 0 && { throughput: { on: "ratio", limit: 0.95 } }) });
   }
-  const findings = findingsOf(cases, ["Two nodes that do the same differ by some per cent."]);
+  const findings = findingsOf(cases, ["Two identical nodes differ by a few percent."]);
   return { ...findings, figures: [...findings.figures, ...memory] };
 }
 

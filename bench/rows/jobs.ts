@@ -7,14 +7,14 @@ import type { Bench, Row } from "../row.ts";
 import { leaderOf, startVoters } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
-/** Jobs of one run, which takes a few seconds. */
+/** Jobs per run. A run takes a few seconds. */
 const jobCount = 5_000;
 const quickDivisor = 10;
 
-/** BullMQ on a cluster that keeps what it acknowledged. */
+/** BullMQ on a durable cluster. */
 export const jobs: Row = {
   name: "jobs",
-  work: "jobs of BullMQ that 50 callers add and one worker does, 50 at a time; three nodes, each write on the disks of a majority before it is answered",
+  work: "BullMQ jobs that 50 callers add and one worker processes, 50 at a time; three nodes, each write synced on a majority before the reply",
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,

@@ -3,12 +3,12 @@ import { type Pairs, pick } from "../pairs.ts";
 import type { BarGroup, Chart, Figure, Findings, Goal } from "../results.ts";
 import { median } from "../statistics.ts";
 
-/** One load, measured by turns. */
+/** One load, measured alternately on both sides. */
 export interface Case {
   /** "SET" */
   readonly label: string;
   readonly runs: Pairs<Measured>;
-  /** Goals beside a peer are left out where it is missing. */
+  /** The goals, which are omitted if the peer is not installed. */
   readonly throughput?: Goal;
   readonly cpu?: Goal;
   readonly p50?: Goal;
@@ -73,7 +73,10 @@ function latencyGroups({ label, runs }: Case): BarGroup[] {
   ];
 }
 
-/** Tells who was the bottleneck: where the generator was, equal throughput says little, and CPU says more. */
+/**
+ * Describes the bottleneck. If it was the generator, equal throughput means little and CPU per operation is
+ * more informative.
+ */
 export function busyRemark(cases: readonly Case[], peerName: string): string {
   const percent = (side: readonly Measured[], of: (run: Measured) => number): string =>
     `${Math.round(median(side.map(of)) * 100)} %`;
@@ -83,7 +86,7 @@ export function busyRemark(cases: readonly Case[], peerName: string): string {
   return `${sentence("kvorum", ours!)}; ${sentence(peerName, peer!)}.`;
 }
 
-/** The same where all share their cores, and a server is a cluster. */
+/** Describes CPU usage for a cluster whose servers share their cores with the load generator. */
 export function sharedCoresRemark(cases: readonly Case[], peerName: string): string {
   const cores = (side: readonly Measured[], of: (run: Measured) => number): string =>
     median(side.map(of)).toFixed(2);

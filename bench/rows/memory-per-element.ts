@@ -12,7 +12,7 @@ interface Kind {
   readonly element: (index: number) => string[];
 }
 
-/** So many elements in all, in collections of `size`. */
+/** A total of `elements` elements, in collections of `size` elements each. */
 interface Case {
   readonly kind: Kind;
   readonly elements: number;
@@ -34,7 +34,7 @@ const elementsPerCall = 5_000;
 
 export const memoryPerElement: Row = {
   name: "memory-per-element",
-  work: `Elements of ${nameOf(0).length} B, in collections of ${smallSize} and in a single one: growth of used_memory, over the elements`,
+  work: `Elements of ${nameOf(0).length} B, in collections of ${smallSize} and in a single one: growth of used_memory per element`,
   peer: "Redis without persistence",
   run: measure,
 };
@@ -51,7 +51,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const figures: Figure[] = [];
   for (const each of cases) {
     const name = `${each.kind.name} of ${words.count(each.size)}`;
-    // Memory hardly depends on who else uses the machine: one pair.
+    // One pair is enough, since memory usage hardly depends on other load on the machine.
     const bytes = await bench.inPairs(
       name,
       () => bytesOf(bench.startKvorum, each),
@@ -65,8 +65,8 @@ async function measure(bench: Bench): Promise<Findings> {
     figures,
     charts: [{ kind: "bars", title: "Memory per element", unit: "B/element", groups }],
     remarks: [
-      "A field of a hash has a value of the same length. Scores are whole numbers, added in rising order. The count and 100 ranks of the large sorted set are checked.",
-      "used_memory has the gaps between kvorum's records, but not Redis' fragmentation. Resident memory of Node.js swings by more than a small case takes.",
+      "A field of a hash has a value of the same length. Scores are integers, added in ascending order. The count and 100 ranks of the large sorted set are checked.",
+      "used_memory includes the gaps between kvorum's records, but not Redis' fragmentation. Resident memory of Node.js fluctuates by more than a small case uses.",
     ],
   };
 }

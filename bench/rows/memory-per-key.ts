@@ -9,11 +9,11 @@ import type { BarGroup, Figure, Findings, Goal, Line } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
 import { words } from "../words.ts";
 
-/** How a table grew. */
+/** Memory measurements of a growing table. */
 interface Growth {
-  /** By the number of keys at which it rested. */
+  /** Bytes per key once memory had settled, by number of keys. */
   readonly bytesPerKey: ReadonlyMap<number, number>;
-  /** While it grew: what was resident, and how many keys there were. */
+  /** Samples of the key count and resident bytes per key, taken during growth. */
   readonly samples: readonly (readonly [keys: number, bytesPerKey: number])[];
 }
 
@@ -26,10 +26,13 @@ const goal: Goal = { on: "value", limit: 120 };
 const smallKeys = 1_000_000;
 const overwrittenKeys = 2_000_000;
 const largeKeys = 20_000_000;
-/** Memory hardly depends on who else uses the machine: a few fills, and only the first to the full size. */
+/**
+ * Memory usage hardly depends on other load on the machine, so a few fills are enough, and only the first
+ * reaches the full size.
+ */
 const fillsMax = 3;
 const samplesPerSize = 100;
-/** The curve begins here: before, what the process itself needs is most of it. */
+/** The curve starts at this many keys. Below it, the process's own memory dominates. */
 const sampledFromKeys = 200_000;
 
 const kinds: readonly Kind[] = [
@@ -39,7 +42,7 @@ const kinds: readonly Kind[] = [
 
 export const memoryPerKey: Row = {
   name: "memory-per-key",
-  work: `Keys of ${keyBytes} B with values of ${valueBytes} B: resident memory less that of the empty process, over the keys; again with half of the keys carrying a TTL, and after overwriting`,
+  work: `Keys of ${keyBytes} B with values of ${valueBytes} B: resident memory per key, excluding that of the empty process; again with half of the keys carrying a TTL, and after overwriting`,
   peer: "Redis without persistence",
   run: measure,
 };
@@ -83,7 +86,7 @@ async function measure(bench: Bench): Promise<Findings> {
         lines,
       },
     ],
-    remarks: [`A key and its value are ${keyBytes + valueBytes} B of it.`],
+    remarks: [`The key and its value account for ${keyBytes + valueBytes} B.`],
   };
 }
 
@@ -126,7 +129,10 @@ async function grow(start: Start, sizes: readonly number[], kind: Kind): Promise
   return { bytesPerKey, samples };
 }
 
-/** Bytes a key after one connection has written each key again, and after fifty have then written as many keys at random. */
+/**
+ * Returns the bytes per key after one connection has overwritten every key, and again after 50 connections
+ * have overwritten as many random keys.
+ */
 async function overwrite(start: Start): Promise<number[]> {
   await using server = await start();
   const pid = server.pids[0]!;
@@ -147,7 +153,9 @@ async function overwrite(start: Start): Promise<number[]> {
   return [inTurn, await bytesPerKey()];
 }
 
-/** Resident memory once it no longer moves: servers tidy up for a moment after a fill. */
+/**
+ * Returns the resident memory once it has settled. Servers do background cleanup for a moment after a fill.
+ */
 async function restingBytes(pid: number): Promise<number> {
   const tries = 20;
   let before = memoryOf(pid).residentBytes;

@@ -11,16 +11,16 @@ import type { Bench, Row } from "../row.ts";
 const keys = 10_000;
 const load = { requestsPerSecond: 2_000, connections: 20, keys, seconds: 4 };
 const quickSeconds = 1;
-/** A client with a mistake in its program tries again after so long. */
+/** The retry interval of a client with a buggy script. */
 const againMs = 500;
 const subscribers = 1_000;
-/** Some 10 MB a second for all of them. */
+/** The message size results in about 10 MB per second across all subscribers. */
 const message = "x".repeat(1_000);
 const messageMs = 100;
-/** Times the latency that others have without such a neighbour. */
+/** The goal, as a multiple of the latency without the noisy neighbour. */
 const goal = { on: "value", limit: 3 } as const;
 
-/** Goes on beside the load until it is disposed of. Resolves when it has begun. */
+/** Starts a background load that runs until it is disposed of. Resolves once it has started. */
 type Burden = (port: number) => Promise<Disposable>;
 
 const burdens: { readonly [what: string]: Burden } = {
@@ -35,10 +35,13 @@ const burdens: { readonly [what: string]: Burden } = {
 };
 const filling = "local all = {} while true do all[#all + 1] = string.rep(tostring(#all), 100000) end";
 
-/** What a client does to the others. Redis is left out: such scripts stop it until somebody kills them. */
+/**
+ * Measures how one misbehaving client affects the others. Redis is not measured, since such scripts block it
+ * until they are killed.
+ */
 export const neighbours: Row = {
   name: "neighbours",
-  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second, while ${subscribers} subscribers do not read, and beside a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
+  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second, while ${subscribers} subscribers do not read, and during a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
   peer: "the same load alone",
   run: measure,
 };
@@ -72,7 +75,7 @@ async function measure(bench: Bench): Promise<Findings> {
   return { figures, charts: [] };
 }
 
-/** Sends a command again and again. */
+/** Sends a command every `everyMs` milliseconds. */
 async function repeat(
   port: number,
   words: readonly (string | number)[],

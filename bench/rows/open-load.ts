@@ -5,12 +5,15 @@ import type { Server } from "../peers/server.ts";
 import type { BarGroup, Chart, Figure, Line } from "../results.ts";
 import { words } from "../words.ts";
 
-/** Moderate: it takes the servers a tenth to a third of their core. */
+/** A moderate rate, which uses a tenth to a third of a server's core. */
 export const requestsPerSecond = 10_000;
 export const connections = 50;
 const pauseMsMax = 20;
 
-/** The same open load several times: first alone, and last beside what is to be judged. */
+/**
+ * The same open-loop load in several phases. The first is the baseline, and the last runs during the activity
+ * under test.
+ */
 export interface OpenLoads<Phase extends string> {
   readonly phases: readonly Phase[];
   /** "while the table grows" */
@@ -21,11 +24,11 @@ export interface OpenLoads<Phase extends string> {
 
 export interface OpenRun<Phase extends string> {
   readonly results: Readonly<Record<Phase, OpenLoopResult>>;
-  /** Of the server in the last phase, where it tells. */
+  /** The server's maximum event loop delay in the last phase, if it reports one. */
   readonly eventLoopDelayMs: number | undefined;
 }
 
-/** The load of a last phase, and what the server says of its own pauses meanwhile. */
+/** Runs the load of the last phase and reads the server's maximum event loop delay during it. */
 export async function openLoopAndDelay(
   server: Server,
   load: OpenLoad,
@@ -58,7 +61,10 @@ export function figuresOf<Phase extends string>({ phases, runs }: OpenLoads<Phas
   ];
 }
 
-/** The server's own word on its longest pause is judged; without it, the longest request is. */
+/**
+ * Applies the goal to the server's own maximum event loop delay or, if it reports none, to the slowest
+ * request.
+ */
 function pauseFigures<Phase extends string>(
   runs: Pairs<OpenRun<Phase>>,
   last: Phase,
@@ -107,7 +113,7 @@ export function chartsOf<Phase extends string>(loads: OpenLoads<Phase>): Chart[]
 function lineOf(side: Line["side"], label: string, { worstMs }: OpenLoopResult): Line {
   const points = worstMs
     .map((worst, i) => [((i + 1) * windowMs) / 1_000, worst] as const)
-    // A window in which nothing was answered; its wait shows in the next one.
+    // Skip windows without replies. Their wait appears in the next window.
     .filter(([, worst]) => worst > 0);
   return { side, label, isDashed: false, points };
 }
@@ -115,5 +121,5 @@ function lineOf(side: Line["side"], label: string, { worstMs }: OpenLoopResult):
 export function latenessRemark<Phase extends string>({ phases, topic, runs }: OpenLoads<Phase>): string {
   const late = [...runs.ours, ...runs.peer].map((run) => run.results[phases.at(-1)!].generatorLateMs);
   const worst = (of: "p999" | "max"): string => words.value(Math.max(...late.map((each) => each[of])), "ms");
-  return `The generator itself sent 99.9 % of the requests ${topic} within ${worst("p999")} of their time, and the latest one ${worst("max")} late: so much of a latency may be its own.`;
+  return `The generator itself sent 99.9 % of the requests ${topic} within ${worst("p999")} of their scheduled time, and the latest one ${worst("max")} late. Up to that much latency may be due to the generator.`;
 }

@@ -10,7 +10,10 @@ import type { Bench, Row } from "../row.ts";
 import { words } from "../words.ts";
 import { connections, type OpenRun, openLoopAndDelay, requestsPerSecond } from "./open-load.ts";
 
-/** What happens to a large sorted set and a large hash beside the open load. While they rest, delays are those of machine and runtime. */
+/**
+ * What happens to a large sorted set and a large hash during the load. "resting" shows the baseline delays of
+ * machine and runtime.
+ */
 const phases = ["growing", "resting", "saving", "deleting"] as const;
 type Phase = (typeof phases)[number];
 type Runs = Readonly<Record<Phase, OpenRun<"load">>>;
@@ -19,10 +22,13 @@ const pauseMsMax = 10;
 const full = { elements: 1_000_000, seconds: 8 };
 const quick = { elements: 100_000, seconds: 2 };
 
-/** The longest pause while collections of a million elements grow, stand in a snapshot that is taken, and are deleted. */
+/**
+ * Measures the longest pause while collections of a million elements grow, are written to a snapshot, and are
+ * deleted.
+ */
 export const pauseCollections: Row = {
   name: "pause-collections",
-  work: `Open load of ${words.count(requestsPerSecond)} requests/s on a durable node, while a sorted set and a hash grow to a million elements each, while a snapshot holds them, and while they are deleted`,
+  work: `Open-loop load of ${words.count(requestsPerSecond)} requests/s on a durable node, while a sorted set and a hash grow to a million elements each, while a snapshot saves them, and while they are deleted`,
   peer: "Redis with appendfsync always",
   writesData: true,
   run: measure,
@@ -78,7 +84,7 @@ async function runPhases(server: Server, load: OpenLoad, elements: number): Prom
 
 async function grow(server: Server, elements: number): Promise<void> {
   const random = "__rand_int__";
-  // Of so many numbers few are drawn twice.
+  // With a range this large, few numbers are drawn twice.
   const keys = elements * 20;
   const many: Omit<Load, "command"> = {
     ...{ connections: 4, pipeline: 16, keys, valueBytes: 16, requests: elements },

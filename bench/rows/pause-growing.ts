@@ -15,7 +15,10 @@ import {
   requestsPerSecond,
 } from "./open-load.ts";
 
-/** The same open load alone, beside writes to keys that exist, and beside writes that grow the table. */
+/**
+ * The same open-loop load runs alone, during overwrites of existing keys, and during writes that grow the
+ * table.
+ */
 type Phase = "quiet" | "overwriting" | "growing";
 
 interface Sizes {
@@ -27,10 +30,10 @@ interface Sizes {
 const full: Sizes = { keysFrom: 1_000_000, keysTo: 8_000_000, quietSeconds: 10 };
 const quick: Sizes = { keysFrom: 1_000_000, keysTo: 3_000_000, quietSeconds: 3 };
 const warmUpSeconds = 2;
-/** Moderate, as the load beside it. */
+/** A moderate rate, like that of the measured load. */
 const fillKeysPerSecond = 250_000;
 
-/** Nodes in memory, while a filler grows their tables. */
+/** Measures the latency of in-memory nodes while a filler grows their tables. */
 export async function pauseGrowing(bench: Bench): Promise<Required<Findings>> {
   const sizes = bench.isQuick ? quick : full;
   bench.started(shown(pinned(loadCore, openLoopCommand("PORT", loadsOf(sizes).growing))));
@@ -49,7 +52,7 @@ export async function pauseGrowing(bench: Bench): Promise<Required<Findings>> {
     figures: figuresOf(loads),
     charts: chartsOf(loads),
     remarks: [
-      `A filler grows the table from ${words.count(sizes.keysFrom)} to ${words.count(sizes.keysTo)} keys, ${words.count(fillKeysPerSecond)} a second. Overwriting is the same pace of writes on keys that exist: it tells what growing costs apart from being busy.`,
+      `A filler grows the table from ${words.count(sizes.keysFrom)} to ${words.count(sizes.keysTo)} keys, ${words.count(fillKeysPerSecond)} a second. Overwriting writes existing keys at the same rate, which separates the cost of growth from the cost of the writes.`,
       latenessRemark(loads),
     ],
   };

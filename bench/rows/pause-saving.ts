@@ -17,7 +17,7 @@ import {
   requestsPerSecond,
 } from "./open-load.ts";
 
-/** The same open load alone, and for as long as a snapshot takes. */
+/** The same open-loop load runs alone, and then for the duration of a snapshot. */
 type Phase = "quiet, durable" | "saving";
 
 interface Sizes {
@@ -29,7 +29,7 @@ const full: Sizes = { keys: 5_000_000, quietSeconds: 10 };
 const quick: Sizes = { keys: 500_000, quietSeconds: 3 };
 const warmUpSeconds = 2;
 
-/** Nodes that have every write on the disk before they answer it, while they take a snapshot. */
+/** Measures latency during a snapshot, on nodes that sync every write before replying. */
 export async function pauseSaving(bench: Bench): Promise<Required<Findings>> {
   const { keys, quietSeconds } = bench.isQuick ? quick : full;
   const storage = () => ({ folder: bench.dataFolder(), fsync: "always", cutsLog: false }) as const;

@@ -7,7 +7,7 @@ import { pauseSaving } from "./pause-saving.ts";
 
 export const pause: Row = {
   name: "pause",
-  work: `Open load of ${words.count(requestsPerSecond)} requests/s, half GET and half SET of ${valueBytes} B, latency from the intended start: on a node in memory while its table grows, and on a durable node while it takes a snapshot`,
+  work: `Open-loop load of ${words.count(requestsPerSecond)} requests/s, half GET and half SET of ${valueBytes} B, latency from the scheduled send time: on a node in memory while its table grows, and on a durable node while it takes a snapshot`,
   peer: "Redis without persistence, and with appendfsync always",
   writesData: true,
   run: async (bench) => {

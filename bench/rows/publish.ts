@@ -4,7 +4,7 @@ import type { Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
-/** Subscribers, and the batches of one run: about three seconds. */
+/** The number of subscribers and of batches per run. A run takes about three seconds. */
 const levels: readonly PublishLoad[] = [
   { subscribers: 1, batches: 20_000 },
   { subscribers: 100, batches: 2_000 },
@@ -14,7 +14,7 @@ const quickDivisor = 10;
 const throughput: Goal = { on: "ratio", limit: 1 };
 const cpu: Goal = { on: "ratio", limit: 1 };
 
-/** PUBLISH beside Redis. */
+/** Compares PUBLISH with Redis. */
 export const publish: Row = {
   name: "publish",
   work: "PUBLISH of 64 B to 1, 100 and 1,000 subscribers, 16 messages at a time; one node in memory on one core",

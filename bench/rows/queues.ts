@@ -4,17 +4,17 @@ import type { Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
-/** Clients that wait; each takes one element of a batch. */
+/** The number of blocked clients. Each consumes one element per batch. */
 const workers = 50;
-/** Batches of one run, which takes a few seconds. */
+/** Batches per run. A run takes a few seconds. */
 const batches = 1_000;
 const quickDivisor = 10;
 const goal: Goal = { on: "ratio", limit: 1 };
 
-/** Clients that wait for elements, beside Redis. */
+/** Compares blocking queue consumers with Redis. */
 export const queues: Row = {
   name: "queues",
-  work: `elements of 64 B to ${workers} clients that wait, as many at a time: LPUSH with BRPOP, XADD with XREADGROUP and XACK; one node in memory on one core`,
+  work: `elements of 64 B to ${workers} blocked clients, one each per batch: LPUSH with BRPOP, XADD with XREADGROUP and XACK; one node in memory on one core`,
   peer: "Redis without persistence",
   run: measure,
 };

@@ -12,7 +12,7 @@ const loads: readonly Load[] = [50, 200].map((connections) => {
 
 export const quorumP16: Row = {
   name: "quorum-p16",
-  work: `SET of ${valueBytes} B over 100 k random keys, three nodes, each write on the disks of a majority before it is answered; 50 and 200 connections (c) to the leader, pipelines of 16 (P)`,
+  work: `SET of ${valueBytes} B over 100 k random keys, three nodes, each write synced on a majority before the reply; 50 and 200 connections (c) to the leader, pipelines of 16 (P)`,
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,

@@ -12,7 +12,7 @@ const keys = 100_000;
 
 interface Level {
   readonly connections: number;
-  /** Of one run, a few seconds: each side at its own pace. */
+  /** Requests per run, chosen so that each side takes a few seconds. */
   readonly requests: { readonly ours: number; readonly peer: number };
   /** Writes per second, as a multiple of etcd's. */
   readonly goal: number;
@@ -23,12 +23,12 @@ const levels: readonly Level[] = [
   { connections: 200, requests: { ours: 120_000, peer: 15_000 }, goal: 10 },
   { connections: 1_000, requests: { ours: 120_000, peer: 20_000 }, goal: 10 },
 ];
-/** In a quick run, so many times fewer requests. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
 export const quorum: Row = {
   name: "quorum",
-  work: `SET of ${valueBytes} B over 100 k random keys, three nodes, each write on the disks of a majority before it is answered; 50, 200 and 1000 connections (c) to the leader, no pipelining`,
+  work: `SET of ${valueBytes} B over 100 k random keys, three nodes, each write synced on a majority before the reply; 50, 200 and 1000 connections (c) to the leader, no pipelining`,
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,

@@ -6,7 +6,7 @@ import type { Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
-/** Counts a caller's requests of a minute, as the package rate-limiter-flexible does it. */
+/** Counts a caller's requests per minute, like the rate-limiter-flexible package. */
 const script = `redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
 local consumed = redis.call('incrby', KEYS[1], ARGV[1])
 local ttl = redis.call('pttl', KEYS[1])

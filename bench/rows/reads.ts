@@ -11,9 +11,9 @@ import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 const keys = 10_000;
 const levels = [51, 201] as const;
-/** Of one run, a few seconds: each side at its own pace. */
+/** Requests per run, chosen so that each side takes a few seconds. */
 const requests = { ours: 150_000, peer: 24_000 } as const;
-/** In a quick run, so many times fewer. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
 export const readLinearizable: Row = readRow("read-linearizable", "get", "linearizable");

@@ -17,7 +17,7 @@ interface Sizes {
 }
 
 interface Restart {
-  /** From the start of the process to the first answer that is not LOADING. */
+  /** The time from process start to the first reply that is not LOADING. */
   readonly readyMs: number;
   readonly cpuMs: number;
   readonly peakBytesPerKey: number;
@@ -25,12 +25,12 @@ interface Restart {
 
 const full: Sizes = { snapshotKeys: 5_000_000, logEntries: 1_000_000 };
 const quick: Sizes = { snapshotKeys: 200_000, logEntries: 50_000 };
-/** After so long everything is on the disk that was written a second before. */
+/** How long to wait for a server that syncs every second to have all writes on disk. */
 const syncedMs = 2_000;
 
 export const recovery: Row = {
   name: "recovery",
-  work: `Restart with ${words.count(full.snapshotKeys)} keys in a snapshot and ${words.count(full.logEntries)} entries of one SET each in the log behind it, until the first answer that is not LOADING; files in the cache of the operating system`,
+  work: `Restart with ${words.count(full.snapshotKeys)} keys in a snapshot and ${words.count(full.logEntries)} entries of one SET each in the log after it, until the first reply that is not LOADING; files in the page cache`,
   peer: "Redis, loading the same from its AOF with an RDB preamble",
   writesData: true,
   run: measure,
@@ -49,12 +49,12 @@ async function measure(bench: Bench): Promise<Findings> {
   return findingsOf(runs, sizes);
 }
 
-/** The keys of the log are new ones: then their number tells whether all of it was read. */
+/** The log contains only new keys, so that the key count proves that all of it was replayed. */
 function logOf({ snapshotKeys, logEntries }: Sizes): Parameters<typeof fillCommand>[1] {
   return { from: snapshotKeys, to: snapshotKeys + logEntries, oneByOne: true };
 }
 
-/** Writes what is to be recovered, and leaves it as a crash would. */
+/** Writes the data to be recovered, and leaves it as a crash would. */
 async function prepare(bench: Bench, start: Start, sizes: Sizes): Promise<Storage> {
   const storage: Storage = { folder: bench.dataFolder(), fsync: "interval", cutsLog: false };
   await using server = await start(storage);
@@ -98,7 +98,7 @@ function findingsOf(runs: Pairs<Restart>, { snapshotKeys, logEntries }: Sizes): 
     charts: [
       {
         kind: "bars",
-        title: "Until the first answer",
+        title: "Time to first reply",
         unit: "ms",
         groups: [
           { label: `${words.count(snapshotKeys)} keys, ${words.count(logEntries)} entries`, ...ready },

@@ -10,7 +10,7 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 export interface ThroughputRow {
   readonly name: string;
   readonly pipeline: number;
-  /** Of one run: about three seconds. */
+  /** Requests per run. A run takes about three seconds. */
   readonly requests: number;
   readonly throughput: Goal;
   readonly cpu: Goal;
@@ -20,10 +20,10 @@ type Command = Load["command"];
 
 const keys = 100_000;
 const connections = 50;
-/** In a quick run, so many times fewer requests. */
+/** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
-/** SET and GET against one node in memory, beside Redis without persistence. */
+/** Defines a row that compares SET and GET on one in-memory node with Redis without persistence. */
 export function throughputRow(row: ThroughputRow): Row {
   const batches = row.pipeline === 1 ? "no pipelining" : `pipelines of ${row.pipeline}`;
   return {
@@ -57,7 +57,7 @@ async function measure(bench: Bench, row: ThroughputRow): Promise<Findings> {
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
 }
 
-/** All keys exist before the first GET, and both servers have seen what is to come. */
+/** Creates all keys before the first GET, and warms up both servers with the loads to be measured. */
 async function warmUp(
   bench: Bench,
   servers: readonly Server[],

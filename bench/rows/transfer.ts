@@ -7,12 +7,12 @@ import { chartsOf, figuresOf, seenRemark, writesInWords, writesUnder } from "./w
 
 const transfers = 50;
 const quickTransfers = 5;
-/** What a transfer delays is over by then. */
+/** Requests that a transfer delays have completed by then. */
 const settledMs = 300;
 
 export const transfer: Row = {
   name: "transfer",
-  work: `Planned change of leader under load, again and again: the longest time without an acknowledgement, for each client. Three nodes with every write on the disks of a majority; ${writesInWords}`,
+  work: `Repeated leadership transfer under load: the longest time without an acknowledgement, for each client. Three nodes that sync every write on a majority; ${writesInWords}`,
   peer: "none",
   writesData: true,
   isCluster: true,

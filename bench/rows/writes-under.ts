@@ -10,33 +10,33 @@ import type { Chart, Figure, Goal } from "../results.ts";
 import type { Bench } from "../row.ts";
 import { percentile } from "../statistics.ts";
 
-/** Five at each of three members. */
+/** Five clients for each of the three members. */
 const clients = 15;
 const paceMs = 5;
-/** Between one strike and the next all is as it was before. */
+/** The quiet period between two faults. */
 const calmMs = 300;
 
-/** Clients that write meanwhile, in words for a report. */
-export const writesInWords: string = `${clients} clients at the members in turns, each with a pause of ${paceMs} ms after each acknowledgement, a call given up after 500 ms and repeated at the next member`;
+/** A description of the write load for the report. */
+export const writesInWords: string = `${clients} clients spread over the members, each pausing ${paceMs} ms after an acknowledgement; a request times out after 500 ms and is retried on the next member`;
 
-/** What happens to a cluster again and again. */
+/** A fault that is injected into a cluster `count` times. */
 export interface Strike {
   readonly count: number;
-  /** Does it to the member that leads. The waits are taken when it resolves. */
+  /** Injects the fault on the leader. The clients' waits are collected when this resolves. */
   strike(leader: Seat, cluster: Cluster): Promise<void>;
-  /** Makes good what was done, and resolves when the cluster is whole. */
+  /** Repairs the fault and resolves when the cluster is healthy. */
   heal?(leader: Seat, cluster: Cluster): Promise<void>;
 }
 
-/** What the clients of a cluster saw of all strikes together. */
+/** What a cluster's clients experienced across all faults. */
 export interface Seen {
-  /** Of each strike and client: the longest time without an acknowledgement. */
+  /** The longest interval without an acknowledgement, for each fault and client. */
   readonly longestMs: readonly number[];
-  /** The same, of those alone that were at the member that was struck. */
+  /** The same intervals, but only for the clients of the member that the fault hit. */
   readonly longestOfStruckMs: readonly number[];
   readonly errors: number;
   readonly acknowledged: number;
-  /** Acknowledged, and not there in the end. */
+  /** The number of acknowledged writes that were missing at the end. */
   readonly lost: number;
 }
 
@@ -74,7 +74,7 @@ function waitsAt(seat: number, seats: number, { longestMs }: Waits): number[] {
   return longestMs.filter((_, client) => client % seats === seat);
 }
 
-/** All keys there are: the cluster was new, and each acknowledged write was of a new one. */
+/** Counts all keys. The cluster started empty, and each acknowledged write created one key. */
 async function keysIn(protocol: Protocol, port: number): Promise<number> {
   if (protocol === "redis") return Number(await ask(port, "DBSIZE"));
   const range = { key: "AA==", range_end: "AA==", count_only: true };
@@ -97,7 +97,7 @@ export function figuresOf(
     {
       ...({ name: "acknowledged, lost", unit: "writes", better: "lower" } as const),
       ours: ours.map((seen) => seen.lost),
-      // Beside nothing a ratio is none: the remark tells what the peer lost.
+      // A ratio with 0 is undefined, so the remark reports the peer's losses instead.
       peer: [],
       goal: { on: "value", limit: 0 },
     },
@@ -119,10 +119,10 @@ export function chartsOf({ ours, peer }: Pairs<Seen>): Chart[] {
   ];
 }
 
-/** How many there were: percentiles of few say little. */
+/** Reports the sample sizes, since percentiles of few samples mean little. */
 export function seenRemark({ ours, peer }: Pairs<Seen>, peerName: string): string {
   const words = (name: string, { longestMs, acknowledged, lost }: Seen): string =>
     `${name}: ${longestMs.length / clients} times, ${acknowledged} writes acknowledged, ${lost} of them lost`;
   const sides = [...ours.map((seen) => words("kvorum", seen)), ...peer.map((seen) => words(peerName, seen))];
-  return `Percentiles are over all clients and times. ${sides.join("; ")}.`;
+  return `Percentiles are over all clients and repetitions. ${sides.join("; ")}.`;
 }

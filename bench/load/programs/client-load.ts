@@ -4,11 +4,13 @@ import { type ClientKind, connectClient } from "../clients.ts";
 import { keyOf, valueBytes } from "../set-batch.ts";
 
 /**
- * Callers of one client of Node.js in this process, each of whom waits for its answer before the next request.
+ * Runs concurrent callers on one Node.js client in this process. Each waits for its reply before sending the
+ * next request.
  *
  *     node --expose-gc --max-semi-space-size=128 dist/bench/load/programs/client-load.js --client ioredis --ports 6379 --command set --callers 10 --keys 10000 --requests 20000
  *
- * Prints the rate, the latencies, the processor time of this process and the bytes that an operation allocates, as JSON.
+ * Prints the throughput, the latencies, this process's CPU time and the bytes allocated per operation, as
+ * JSON.
  */
 const { values: options } = parseArgs({
   options: {
@@ -24,9 +26,14 @@ const callers = Number(options.callers);
 const keys = Number(options.keys);
 const requests = Number(options.requests);
 const value = "x".repeat(valueBytes);
-/** Of the requests, so many are made first: until the code is compiled and the connections stand. */
+/**
+ * The fraction of the requests that is sent as warm-up, so that the code is compiled and connections are
+ * established.
+ */
 const warmUpPart = 0.2;
-/** Fewer than a collection of young objects would interrupt. */
+/**
+ * The number of requests for measuring allocation, small enough that no young-generation collection occurs.
+ */
 const weighedMax = 4_000;
 
 await using client = await connectClient(
@@ -37,7 +44,7 @@ await using client = await connectClient(
 const calls: Readonly<Record<string, (key: string) => Promise<unknown>>> = {
   set: (key) => client.set(key, value),
   get: (key) => client.get(key),
-  // Without its last digit, a key is the prefix of ten.
+  // Without its last digit, a key is a prefix that matches ten keys.
   range: async (key) => ((await client.range!(key.slice(0, -1))).length === 10 ? true : null),
   transaction: async (key) => (await client.transaction!(key, value)) || null,
 };

@@ -6,11 +6,12 @@ import { type EtcdCommand, etcdCalls } from "../etcd-requests.ts";
 import { readsOver } from "../reads-over.ts";
 
 /**
- * What redis-benchmark does, for etcd, and for reads from several members: each connection sends its next request when the last one was answered.
+ * The equivalent of redis-benchmark for etcd and for reads from several members. Each connection sends its
+ * next request when the previous one has completed.
  *
  *     node dist/bench/load/programs/closed-load.js --protocol etcd --ports 2379 --command put --connections 50 --keys 100000 --requests 20000
  *
- * Prints the rate and the latencies as JSON.
+ * Prints the throughput and the latencies as JSON.
  */
 const { values: options } = parseArgs({
   options: {
@@ -38,7 +39,9 @@ for (let i = 0; i < Number(options.connections); i++) starts.push(await connect(
 const startMs = performance.now();
 for (const start of starts) start();
 
-/** Gives what sends the first request; the others follow by themselves. */
+/**
+ * Connects and returns a function that sends the first request. Each reply then triggers the next request.
+ */
 async function connect(port: number): Promise<() => void> {
   const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
   await once(socket, "connect");

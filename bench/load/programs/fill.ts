@@ -3,11 +3,11 @@ import { parseArgs } from "node:util";
 import { Filler } from "../filler.ts";
 
 /**
- * Fills a server with keys as fast as it takes them:
+ * Fills a server with keys as fast as it accepts them:
  *
  *     node dist/bench/load/programs/fill.js --port 6379 --from 0 --to 1000000 --report-every 200000
  *
- * Prints each mark that was passed, and the end.
+ * Prints the number of keys at each reporting interval and at the end.
  */
 const { values: options } = parseArgs({
   options: {

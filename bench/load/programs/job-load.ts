@@ -3,22 +3,25 @@ import { Queue, Worker } from "bullmq";
 import { Stopwatch } from "../stopwatch.ts";
 
 /**
- * Jobs of BullMQ: 50 callers add them one by one, while a worker does 50 at a time.
+ * A BullMQ load: 50 callers add jobs one at a time, while a worker processes 50 concurrently.
  *
  *     node dist/bench/load/programs/job-load.js --port 6379 --jobs 2000
  *
- * Prints the jobs that were done in a second, and how long it took from adding one until it was done, as JSON.
+ * Prints the jobs completed per second and the latency from adding a job to its completion, as JSON.
  */
 const { values: options } = parseArgs({ options: { port: { type: "string" }, jobs: { type: "string" } } });
 const connection = { host: "127.0.0.1", port: Number(options.port) };
 const jobs = Number(options.jobs);
 const callers = 50;
-/** The part of the jobs that is done before the measurement: until then the code of both sides is compiled. */
+/**
+ * The fraction of the jobs that runs as warm-up, so that client and server code is compiled before the
+ * measurement.
+ */
 const warmUpPart = 0.2;
 
 const queue = new Queue("bench", { connection, defaultJobOptions: { removeOnComplete: true } });
 const worker = new Worker("bench", async () => {}, { connection, concurrency: callers });
-// A job whose end the server has not acknowledged is never completed here: the load ends with the error.
+// A job whose completion the server did not acknowledge would never finish here, so fail the load.
 worker.on("error", (error) => {
   throw error;
 });

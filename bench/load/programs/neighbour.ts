@@ -7,11 +7,14 @@ import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
 import { connect } from "../connect.ts";
 import type { Misconduct } from "../neighbour.ts";
 
-/** A bad neighbour: `neighbour.js PORT MISCONDUCT`. Prints a line when it has begun, and ends when its input is closed. */
+/**
+ * A noisy neighbour: `neighbour.js PORT MISCONDUCT`. Prints a line once it has started, and exits when stdin
+ * closes.
+ */
 const port = Number(process.argv[2]);
 const misconduct = process.argv[3] as Misconduct;
 
-/** A connection that the node may cut off. */
+/** Opens a connection that ignores errors, since the node may close it. */
 async function open(): Promise<Socket> {
   return (await connect(port)).on("error", () => {});
 }
@@ -20,10 +23,10 @@ function openMany(count: number): Promise<Socket[]> {
   return Promise.all(Array.from({ length: count }, open));
 }
 
-/** Each prepares what it needs, and returns one round, which is repeated. */
+/** Each function does its setup and returns the action for one round, which is then repeated. */
 const kinds: Readonly<Record<Misconduct, () => Promise<() => Promise<unknown>>>> = {
   storm: async () => async () => {
-    // A reset leaves no port waiting, so the machine does not run out of them.
+    // Closing with a reset avoids TIME_WAIT, so the machine does not run out of ports.
     const visit = async (): Promise<void> => {
       const socket = await open();
       socket.write(encodeRequest(["PING"]));
@@ -80,7 +83,7 @@ const kinds: Readonly<Record<Misconduct, () => Promise<() => Promise<unknown>>>>
   },
 };
 
-// The load that is measured shares this core, and must not wait for this program.
+// The measured load shares this core and must not be delayed by this process.
 setPriority(19);
 process.stdin.on("end", () => process.exit()).resume();
 const round = await kinds[misconduct]();

@@ -9,12 +9,12 @@ import { type OpenLoopResult, windowMs } from "../open-loop.ts";
 import { keyOf, SetBatch } from "../set-batch.ts";
 
 /**
- * An open load: requests leave at fixed times, half GET and half SET, on keys that exist, and latency
- * counts from the time a request was meant to leave. A server that stops for a moment makes all requests
- * of that moment late, as it would real users; a generator that waits for answers would hide that.
+ * An open-loop load. Requests, half GET and half SET on existing keys, are sent on a fixed schedule, and
+ * latency is measured from the scheduled time. A server pause therefore delays every request scheduled during
+ * it, as it would for real users. A generator that waits for replies would hide this (coordinated omission).
  *
- * Beside it, a filler writes keys in sequence at a fixed pace, or the server takes a snapshot. All run in one loop that never sleeps:
- * timers are too coarse, and two processes on a core would wait for each other.
+ * Concurrently, a filler writes consecutive keys at a fixed rate, or the server takes a snapshot. Everything
+ * runs in one busy loop, because timers are too coarse and two processes on one core would delay each other.
  */
 const { values: options } = parseArgs({
   options: {
@@ -36,7 +36,7 @@ const durationMs = Number(options.seconds) * 1_000;
 const fillFrom = Number(options["fill-from"]);
 const fillTo = Number(options["fill-to"]);
 const keysPerMs = Number(options["fill-rate"]) / 1_000;
-/** Small: the server works on a batch in one piece, and the load waits behind it. */
+/** Batches are small because the server processes each in one piece, which delays the measured requests. */
 const keysPerBatch = 32;
 
 const latency = createHistogram();
@@ -74,7 +74,7 @@ function turn(): void {
     sendDueRequests(nowMs);
     sendDueKeys(nowMs);
   } else {
-    // Of the time that a late turn has slept through, too.
+    // Also send the requests that became due while this iteration was delayed.
     sendDueRequests(startMs + durationMs);
     if (lanes.every((lane) => lane.isIdle)) {
       finish(nowMs);
@@ -96,7 +96,7 @@ function sendDueRequests(nowMs: number): void {
   }
 }
 
-/** One batch a turn: the requests come first. */
+/** Sends at most one filler batch per iteration, so that measured requests take priority. */
 function sendDueKeys(nowMs: number): void {
   const due = Math.min(fillTo, fillFrom + Math.floor((nowMs - startMs) * keysPerMs));
   const count = Math.min(keysPerBatch, fillTo - filled);
@@ -132,12 +132,12 @@ function getCommand(index: number): Buffer {
   return Buffer.from(`*2\r\n$3\r\nGET\r\n$16\r\n${keyOf(index)}\r\n`, "latin1");
 }
 
-/** A copy: the socket may keep it for a while. */
+/** Returns a copy of the SET command, because the socket may retain the buffer. */
 function setOne(index: number): Buffer {
   return Buffer.from(setCommand.commands(index, 1));
 }
 
-/** Xorshift: the same keys in every run. */
+/** A xorshift generator with a fixed seed, so that every run uses the same keys. */
 function random(): number {
   state ^= state << 13;
   state ^= state >>> 17;

@@ -6,11 +6,11 @@ import { connect } from "../connect.ts";
 import { Stopwatch } from "../stopwatch.ts";
 
 /**
- * One client publishes batches of messages. Each batch begins when all subscribers have the one before.
+ * One client publishes batches of messages. Each batch begins when all subscribers have received the previous one.
  *
  *     node dist/bench/load/programs/publish-load.js --port 6379 --subscribers 100 --batches 1000
  *
- * Prints the messages that were published in a second, and how long a batch took, as JSON.
+ * Prints the messages published per second and the latency of a batch, as JSON.
  */
 const { values: options } = parseArgs({
   options: { port: { type: "string" }, subscribers: { type: "string" }, batches: { type: "string" } },
@@ -21,7 +21,10 @@ const batches = Number(options.batches);
 const batch = 16;
 const channel = "news";
 const message = "x".repeat(64);
-/** The part of the batches that is sent before the measurement: until then the code of both sides is compiled. */
+/**
+ * The fraction of the batches that runs as warm-up, so that client and server code is compiled before the
+ * measurement.
+ */
 const warmUpPart = 0.2;
 
 const pushBytes = encodeRequest(["message", channel, message]).length;
@@ -30,7 +33,7 @@ let isThere = (): void => {};
 
 const sockets = await Promise.all(Array.from({ length: subscribers }, subscribe));
 const publisher = await connect(port);
-// The replies say how many subscribers there are, which is known.
+// Discard the replies, which only contain the known number of subscribers.
 publisher.resume();
 const request = Buffer.concat(
   Array.from({ length: batch }, () => encodeRequest(["PUBLISH", channel, message])),

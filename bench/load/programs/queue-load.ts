@@ -6,12 +6,13 @@ import { connect } from "../connect.ts";
 import { Stopwatch } from "../stopwatch.ts";
 
 /**
- * One client adds work in batches, one element for each of the clients that wait for it: by LPUSH and BRPOP, or by XADD and
- * XREADGROUP with XACK. Each batch begins when all of the one before has come out, and everybody waits again.
+ * One producer adds batches with one element per blocked worker, using LPUSH and BRPOP, or XADD and
+ * XREADGROUP with XACK. Each batch starts when the previous one has been consumed and all workers are blocked
+ * again.
  *
  *     node dist/bench/load/programs/queue-load.js --kind list --port 6379 --workers 50 --batches 1000
  *
- * Prints the elements that came out in a second, and how long a batch took, as JSON.
+ * Prints the elements consumed per second and the latency of a batch, as JSON.
  */
 const { values: options } = parseArgs({
   options: {
@@ -25,14 +26,17 @@ const port = Number(options.port);
 const workers = Number(options.workers);
 const batches = Number(options.batches);
 const message = "x".repeat(64);
-/** The part of the batches that is sent before the measurement: until then the code of both sides is compiled. */
+/**
+ * The fraction of the batches that runs as warm-up, so that client and server code is compiled before the
+ * measurement.
+ */
 const warmUpPart = 0.2;
 
 interface Queue {
   readonly before: readonly (readonly string[])[];
   readonly add: readonly string[];
   readonly take: (worker: number) => readonly string[];
-  /** For what the reply has brought, where the server wants to hear that it is done. */
+  /** Builds the command that acknowledges the element in `reply`, if this kind of queue needs one. */
   readonly done?: (reply: Buffer) => readonly string[];
 }
 
@@ -47,14 +51,14 @@ const queues: { readonly [kind: string]: Queue } = {
       ["DEL", "jobs"],
       ["XGROUP", "CREATE", "jobs", "workers", "$", "MKSTREAM"],
     ],
-    // Streams keep what was taken: so that they do not grow with the measurement, the oldest entries go.
+    // Streams retain consumed entries, so trim the oldest to keep the size constant during the measurement.
     add: ["XADD", "jobs", "MAXLEN", "~", "1000", "*", "job", message],
     take: (worker) => `XREADGROUP GROUP workers ${worker} COUNT 1 BLOCK 0 STREAMS jobs >`.split(" "),
     done: (reply) => ["XACK", "jobs", "workers", /\d+-\d+/.exec(reply.toString("latin1"))![0]],
   },
 };
 const queue = queues[options.kind!]!;
-/** How each reply with an element ends, and no other one. */
+/** The suffix that identifies a reply that contains an element. */
 const lastBytes = Buffer.from(`${message}\r\n`);
 
 const producer = await connect(port);
@@ -62,7 +66,7 @@ for (const command of queue.before) {
   producer.write(encodeRequest(command));
   await once(producer, "data");
 }
-// The replies say how long the queue is, or the new entry's ID.
+// Discard the replies, which only contain the queue length or the new entry's ID.
 producer.resume();
 const request = Buffer.concat(Array.from({ length: workers }, () => encodeRequest(queue.add)));
 let taken = 0;

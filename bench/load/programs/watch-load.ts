@@ -8,11 +8,12 @@ import { GrpcChannel, GrpcRequest } from "../grpc-channel.ts";
 import { valueBytes } from "../set-batch.ts";
 
 /**
- * Changes a key by etcd's API, or by the library that `--client` names, again and again, each time when all watches have told the change before.
+ * Repeatedly changes a key through the etcd API, or through the library named by `--client`. Each change
+ * starts when all watches have delivered the previous one.
  *
  *     node dist/bench/load/programs/watch-load.js --ports 2379 --watchers 100 --changes 1000
  *
- * Changes are made at the first port. Prints how many were told in a second, and after which time, as JSON.
+ * Changes are sent to the first port. Prints the events delivered per second and their latency, as JSON.
  */
 const { values: options } = parseArgs({
   options: {
@@ -26,7 +27,10 @@ const ports = options.ports.split(",").map(Number);
 const watchers = Number(options.watchers);
 const changes = Number(options.changes);
 const watchesOfConnectionMax = 100;
-/** The part of the changes that is made before the measurement: until then the code of both sides is compiled. */
+/**
+ * The fraction of the changes that runs as warm-up, so that client and server code is compiled before the
+ * measurement.
+ */
 const warmUpPart = 0.2;
 const key = Buffer.from("flag");
 const value = Buffer.alloc(valueBytes, "x");
@@ -59,7 +63,7 @@ const result = {
 };
 process.stdout.write(JSON.stringify(result), () => process.exit());
 
-/** Begins the watches. Returns what changes the key. */
+/** Creates the watches and returns a function that changes the key. */
 async function watchByGrpc(): Promise<() => Promise<unknown>> {
   const channels: GrpcChannel[] = [];
   for (let i = 0; i < count; i++)
@@ -69,7 +73,7 @@ async function watchByGrpc(): Promise<() => Promise<unknown>> {
     messageOf("WatchRequest", { create_request: { key } }),
     true,
   );
-  // Each says first that it was created.
+  // Each watch first responds that it was created.
   await toAll(() => {
     for (let i = 0; i < watchers; i++) channels[i % count]!.call(watch);
   });
@@ -105,7 +109,7 @@ async function change(times: number): Promise<void> {
   }
 }
 
-/** Does something, and waits until each watch has told it. */
+/** Calls `act` and waits until every watch has delivered one message. */
 async function toAll(act: () => void): Promise<void> {
   expected = watchers;
   const all = new Promise<void>((resolve) => {

@@ -5,13 +5,13 @@ import { type Protocol, WriteLane } from "../write-lane.ts";
 import type { Waits } from "../write-load.ts";
 
 /**
- * Clients that write all the time, each new keys, whatever becomes of the members. Orders come on the standard input,
- * a line each, and each is answered with a line:
+ * Clients that continuously write new keys, whatever happens to the members. Control commands arrive on
+ * stdin, one per line, and each gets a one-line reply:
  *
- *     home     all are back at the members where they began
- *     mark     begins to count anew
- *     report   the longest wait of each client since the mark, once each has been acknowledged something again
- *     stop     all have ended with the write that was on its way: how many writes were acknowledged in all
+ *     home     waits until all clients are back at their home members
+ *     mark     resets the statistics
+ *     report   waits for a new acknowledgement on every client, then returns each one's longest wait since the mark
+ *     stop     completes the writes in flight, then returns the total number of acknowledged writes
  */
 const { values: options } = parseArgs({
   options: {
@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
   },
 });
 const ports = options.ports.split(",").map(Number);
-/** Keys of a client: more than it ever writes. */
+/** The size of each client's key range, which is more than it ever writes. */
 const keysOfClient = 10_000_000;
 const lookMs = 1;
 
