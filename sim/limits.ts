@@ -1,30 +1,51 @@
-/** Every bound of the simulator, with its reason. Units are in the names. */
+/** All limits of the simulator, each with its reason. Units are in the names. */
 export const simLimits = {
-  /** One line of a history: a largest value that workloads write, escaped, many times over. */
+  /** The length of one line of a history file: many times the largest escaped value that workloads write. */
   historyLineBytesMax: 1_048_576, // 1 MiB
   /** Operations of one history: about 1 GiB in memory, and more than an hour of a simulated cluster. */
   historyOperationsMax: 2_000_000,
-  /** Configurations that the search for an order of one key remembers, and the bytes of their names: some seconds. */
+  /**
+   * How many configurations the linearizability search of one key may cache, and the total size of their
+   * cache keys. Reached in seconds.
+   */
   searchConfigurationsMax: 1_000_000,
   searchBytesMax: 268_435_456, // 256 MiB
-  /** What such a search weighs and compares: some minutes, since few configurations may have many ways on. */
+  /**
+   * The moves and comparisons of one search, reached in minutes. Even a few configurations can have many
+   * successors.
+   */
   searchStepsMax: 1_000_000_000,
-  /** Events of one simulated second: 20 times what a busy cluster of seven needs. Beyond it a run stands still. */
+  /**
+   * Events per simulated second: 20 times what a busy seven-node cluster needs. A run that exceeds it is
+   * livelocked.
+   */
   eventsPerSecondMax: 1_000_000,
-  /** Memory of a thread that runs seeds: many times what one needs, so that one of them cannot take the machine's. */
+  /**
+   * The memory of a thread that runs seeds: many times what one seed needs, but not enough to exhaust the
+   * machine.
+   */
   threadMemoryMb: 2_048,
-  /** Entries that cluster checkers remember, and writes of sessions: many times what any node keeps in its log. */
+  /**
+   * Log entries and session writes that the cluster checkers retain: many times what any node keeps in its
+   * log.
+   */
   entriesKept: 100_000,
-  /** Hashes of states that are remembered, to be compared with what nodes have that are behind. */
+  /** State hashes that are retained for comparison with lagging nodes. */
   statesKept: 10_000,
-  /** Values that one key may have at one revision, as far as unknown outcomes leave it open; beyond it, any. */
+  /**
+   * Candidate values that unknown outcomes may leave for one key at one revision. Beyond this, any value is
+   * accepted.
+   */
   possibleValuesMax: 64,
-  /** What one seed may take: a second is usual, and some take a quarter of a minute. Beyond it, something runs in a circle. */
+  /**
+   * The real-time limit of one seed. Most take a second and some take 15 s, so exceeding it indicates an
+   * endless loop.
+   */
   seedMsMax: 180_000,
-  /** Seeds after which a planted bug has escaped: a few minutes. */
+  /** The number of seeds after which an undetected planted bug counts as escaped. They take a few minutes. */
   mutantSeedsMax: 500,
-  /** After so many seeds, a state that none of them has reached is one that the simulator does not test. */
+  /** A state that none of this many seeds has reached counts as not covered by the simulator. */
   seedsOfLongRun: 1_000,
-  /** Violations that one checker reports: whoever reads them begins with the first. */
+  /** The maximum number of violations that one checker reports. The first is usually the most useful. */
   violationsMax: 20,
 } as const;

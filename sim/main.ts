@@ -6,13 +6,13 @@ import { type MutantsOptions, runMutants } from "./mutants/report.ts";
 import { runSeeds, type SeedsOptions } from "./run/seeds.ts";
 import { type StormFault, stormFaults } from "./world/knobs.ts";
 
-/** `npm run sim`. One subcommand for each thing that the simulator does; exit codes as the help says. */
+/** The entry point of `npm run sim`. The help text documents these exit codes. */
 const exitCodes = { done: 0, found: 1, wrongUsage: 2 } as const;
 
 const program = new Command("npm run sim --")
-  .description("Whole clusters under every fault, and the checkers that judge what their clients saw")
+  .description("Simulates whole clusters under faults and checks what their clients observed")
   .exitOverride()
-  .addHelpText("after", "\nExit codes: 0 nothing is wrong, 1 something is, 2 wrong usage.");
+  .addHelpText("after", "\nExit codes: 0 no violation, 1 violation found, 2 usage error.");
 
 const whole = (word: string): number => {
   const value = Number(word);
@@ -22,22 +22,22 @@ const whole = (word: string): number => {
 
 program
   .option("--seed <number>", "the first seed", whole, 1)
-  .option("--seeds <number>", "so many seeds from there on; one without --minutes", whole)
-  .option("--minutes <number>", "seeds until so much time is over", Number)
-  .option("--threads <number>", "run so many seeds at a time", whole, 2)
-  .option("--patience <seconds>", "a seed that takes longer stands still, which is a failure", Number)
-  .option("--shrink", "make the first failure smaller")
+  .option("--seeds <number>", "the number of seeds to run; defaults to one unless --minutes is given", whole)
+  .option("--minutes <number>", "run seeds for this many minutes", Number)
+  .option("--threads <number>", "the number of seeds to run in parallel", whole, 2)
+  .option("--patience <seconds>", "the timeout after which a seed fails as stuck", Number)
+  .option("--shrink", "minimize the first failure")
   .option(
     "--mutants [names...]",
-    "plant bugs, all or some, and tell which checkers find them in up to 500 seeds",
+    "plant all or the named bugs, and report which checkers find them in up to 500 seeds",
   )
-  .option("--seconds <number>", "simulated time of faults, for each seed", whole)
-  .option("--voters <number>", "instead of what the seed draws", whole)
-  .option("--learners <number>", "instead of what the seed draws", whole)
-  .option("--clients <number>", "instead of what the seed draws", whole)
+  .option("--seconds <number>", "the simulated duration of faults for each seed", whole)
+  .option("--voters <number>", "override the number that the seed draws", whole)
+  .option("--learners <number>", "override the number that the seed draws", whole)
+  .option("--clients <number>", "override the number that the seed draws", whole)
   .option(
     "--programs <number>",
-    "that hold locks, own keys with leases and follow changes; 5 has all kinds",
+    "programs that hold locks, own keys with leases and follow changes; 5 has all kinds",
     whole,
   )
   .option(
@@ -46,7 +46,7 @@ program
     whole,
   )
   .option("--faults <list>", "only these kinds of faults, separated by commas, or none")
-  .option("--calm", "nothing goes wrong in the network, but for cuts and slow links")
+  .option("--calm", "no network faults except partitions and slow links")
   .action(async (options: SeedOptions) => {
     const isFine =
       options.mutants === undefined ? runSeeds(seedsOf(options)) : runMutants(mutantsOf(options));
@@ -55,7 +55,7 @@ program
 
 program
   .command("check")
-  .description("judges a history of client operations: one a line, as sim/README.md shows")
+  .description("check a history of client operations, one per line (see sim/README.md)")
   .argument("<file>", "FILE.jsonl")
   .action(async (file: string) => {
     if (!(await checkFile(file, console.log))) process.exitCode = exitCodes.found;
@@ -112,7 +112,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
   };
 }
 
-/** Each bug meets the same seeds, whatever they draw, as production does. */
+/** Every planted bug runs against the same seeds, whatever they draw, as the unmodified code does. */
 function mutantsOf(options: SeedOptions): MutantsOptions {
   const { first, threads, run, print } = seedsOf(options);
   const names = Array.isArray(options.mutants) ? options.mutants : [];
@@ -129,7 +129,7 @@ function faultsOf(list: string): StormFault[] {
   });
 }
 
-/** A file that is not there, or is no history. */
+/** Whether an error is an expected user error, such as a missing file or an invalid history. */
 function isWeather(error: unknown): error is Error {
   return error instanceof KvorumError || (error instanceof Error && "syscall" in error);
 }

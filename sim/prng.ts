@@ -1,6 +1,6 @@
 import type { Random } from "../src/platform/random.ts";
 
-/** Chance that a seed repeats (splitmix32): twin of the machine's. */
+/** A seeded pseudo-random generator (splitmix32) that replaces the system's randomness. */
 export class Prng implements Random {
   #state: number;
 
@@ -23,7 +23,7 @@ export class Prng implements Random {
     return bytes;
   }
 
-  /** A whole number from 0 up to, and without, `end`. */
+  /** Returns an integer from 0 up to but excluding `end`. */
   below(end: number): number {
     return Math.floor((this.uint32() / 2 ** 32) * end);
   }

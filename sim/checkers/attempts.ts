@@ -1,8 +1,8 @@
 import type { Operation } from "../history/history.ts";
 
 /**
- * The history with each write once, however often its session sent it: begun with the first attempt, ended with the
- * first reply. Whether attempts agree is another checker's question (sessions.ts).
+ * Merges the attempts of each session write into one operation that starts with the first attempt and ends
+ * with the first reply. sessions.ts checks whether the attempts agree.
  */
 export function withoutRepeats(history: readonly Operation[]): Operation[] {
   const writes = new Map<string, Operation[]>();
@@ -21,7 +21,7 @@ export function withoutRepeats(history: readonly Operation[]): Operation[] {
   return result;
 }
 
-/** Names a write of a session; undefined for what belongs to none. */
+/** Returns the "session/sequence" id of a write, or undefined if it has no session. */
 export function nameOf({ session, sequence }: Operation): string | undefined {
   return session === undefined || sequence === undefined ? undefined : `${session}/${sequence}`;
 }

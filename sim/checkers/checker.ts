@@ -1,19 +1,19 @@
 import { simLimits } from "../limits.ts";
 
-/** Something that must never happen and did, as a paragraph for people. */
+/** A broken invariant, described in human-readable text. */
 export interface Violation {
-  /** Who found it. */
+  /** The name of the checker that found it. */
   readonly checker: string;
   readonly text: string;
 }
 
-/** A reader of what happens in a run. It changes nothing, and tells at the end what it found. */
+/** An observer of a run. It changes nothing, and reports its violations at the end. */
 export interface Checker {
   readonly name: string;
   finish(): readonly Violation[];
 }
 
-/** Violations of one checker: the first ones, each text once. */
+/** Collects the violations of one checker, without duplicates and up to a limit. */
 export class Violations {
   readonly #checker: string;
   readonly #texts: Set<string> = new Set();

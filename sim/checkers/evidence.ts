@@ -7,15 +7,15 @@ import { replay } from "./replay.ts";
 import { describePossible, showOperation } from "./show.ts";
 import type { Timeline, Window } from "./timeline.ts";
 
-/** A history, and what follows from the revisions that its writes told. */
+/** A history, and the facts derived from the revisions that its writes reported. */
 export interface Evidence {
-  /** As it was recorded, each attempt of a repeated write by itself. */
+  /** The history as recorded, with every attempt of a retried write. */
   readonly recorded: readonly Operation[];
-  /** Each write once. */
+  /** The history with the attempts of each write merged into one operation. */
   readonly history: readonly Operation[];
   readonly realTime: RealTime;
   readonly timeline: Timeline;
-  /** Writes whose replies do not follow from the writes before them. */
+  /** Writes whose replies are inconsistent with the preceding writes. */
   readonly misreplayed: readonly Violation[];
 }
 
@@ -29,7 +29,7 @@ export function evidenceOf(
   return { recorded, history, realTime, timeline, misreplayed: violations };
 }
 
-/** Why a read that no revision of its window explains is wrong. */
+/** Describes the violation of a read that no revision in its window explains. */
 export function whyUnexplained(timeline: Timeline, read: Operation, window: Window, why: string): string {
   const { from, to } = window;
   const range = to === Infinity ? `from revision ${from} on` : `of revisions ${from} to ${to}`;
@@ -39,7 +39,7 @@ export function whyUnexplained(timeline: Timeline, read: Operation, window: Wind
 
 const valuesShown = 4;
 
-/** `x held "1" at 5, "2" from 7` */
+/** Describes the values of a read's keys within a window: `x held "1" at 5, "2" from 7`. */
 function heldIn(timeline: Timeline, read: Operation, window: Window): string[] {
   const keys = new Set(partsOf(read).flatMap(({ action }) => (action.type === "flush" ? [] : [action.key])));
   const changes = timeline.changes(read, window);

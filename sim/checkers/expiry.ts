@@ -6,8 +6,9 @@ import { describePossible, showOperation } from "./show.ts";
 import { stepOf, type Window } from "./timeline.ts";
 
 /**
- * Invariant 12: no key is seen after its deadline, and none is gone before it. Judged where it is sure which write's
- * deadline an operation met: where the revisions that it can have seen hold one and the same thing.
+ * Invariant 12: no key is visible after its expiry time, and none disappears before it. An operation is
+ * checked only if the expiry time that applies is unambiguous, that is, if the key has the same state in all
+ * revisions that it could have observed.
  */
 export function checkExpiry(evidence: Evidence): readonly Violation[] {
   const violations = new Violations("expiry");
@@ -15,7 +16,7 @@ export function checkExpiry(evidence: Evidence): readonly Violation[] {
     if (operation.outcome !== "known") continue;
     const seen = new Set<string>();
     for (const { action, reply } of partsOf(operation)) {
-      // The first part of a transaction that touches a key sees what others left of it.
+      // Within a transaction, only the first part that touches a key sees the state left by other operations.
       if (action.type === "flush") break;
       if (seen.has(action.key)) continue;
       seen.add(action.key);
@@ -29,7 +30,7 @@ export function checkExpiry(evidence: Evidence): readonly Violation[] {
   return violations.all;
 }
 
-/** What the operation surely met, if that has a deadline. */
+/** Returns the state that the operation certainly observed, if that state has an expiry time. */
 function heldBefore(evidence: Evidence, operation: Operation, key: string): Held | undefined {
   const { timeline } = evidence;
   const window = windowOf(evidence, operation);
@@ -40,7 +41,10 @@ function heldBefore(evidence: Evidence, operation: Operation, key: string): Held
   return states?.length === 1 && held!.earliest < Infinity ? held : undefined;
 }
 
-/** The revisions that it can have met; undefined for a stale read that does not tell. */
+/**
+ * Returns the revisions that an operation could have observed, or undefined for a stale read without a
+ * revision.
+ */
 function windowOf({ realTime }: Evidence, operation: Operation): Window | undefined {
   const { revision } = operation;
   if (revision !== undefined) {
@@ -59,7 +63,7 @@ function wrongOf(
   step: ReturnType<typeof stepOf>,
 ): string | undefined {
   if (statesAfter(held, step, tolerance, sightsOf(held, operation)).length > 0) return undefined;
-  // Where no sight explains it, the deadline is not the reason.
+  // If neither a live nor an expired key explains the reply, expiry is not the cause.
   const sights = sightsAtAnyTime(held).filter(
     (sight) => statesAfter(held, step, tolerance, [sight]).length > 0,
   );

@@ -1,17 +1,18 @@
 import type { Action, Operation, PartAction, Reply } from "../history/history.ts";
 import { parseOperation } from "../history/history-file.ts";
 
-/** Short forms of histories, for tests. */
+/** A compact text notation for histories, used in tests. */
 
 /**
- * Operations from lines such as
+ * Parses operations from lines such as
  *
  *     a 0 10 set x 1 = OK revision=3
  *     b 5 20 get x = nil mode=stale node=n2
  *     c 7 9 incr x 1 = unknown
  *
- * process, start, end, type, key, arguments, "=", result, then facts. `nil` is null, a number stands for the number
- * where a reply is one. With several parts: `a 0 9 exec set x 1 ; get y = OK 2`.
+ * The fields are process, start, end, type, key, arguments, "=", result, and optional attributes. `nil` is
+ * null, and digits are parsed as a number if the command has a numeric reply. With several parts: `a 0 9 exec
+ * set x 1 ; get y = OK 2`.
  */
 export function historyOf(text: string): Operation[] {
   const positions = new Map<string, number>();
@@ -36,7 +37,7 @@ function operationOf(line: string, positions: Map<string, number>): Operation {
   return parseOperation(JSON.stringify({ ...fields, result, ...Object.fromEntries(facts) }));
 }
 
-/** "clock=5-9" for what the leader's clock showed. */
+/** Parses one attribute. "clock=5-9" gives the leader's clock at the start and end. */
 function factOf(word: string): [string, unknown] {
   const [name = "", value = ""] = word.split("=");
   if (name === "clock") return [name, value.split("-").map(Number)];

@@ -10,27 +10,30 @@ import { checkRevisions } from "./revisions.ts";
 import { checkSessions } from "./sessions.ts";
 import { checkStaleReads } from "./stale-reads.ts";
 
-/** What one checker has to say about a history. */
+/** The result of one checker for a history. */
 export interface Judgement {
   readonly name: string;
-  /** What holds where it found nothing. */
+  /** The guarantee that holds if there are no violations. */
   readonly promise: string;
-  /** What of the history it could not judge; empty: nothing. */
+  /** Describes the part of the history that could not be checked. Empty if everything was. */
   readonly left: string;
   readonly violations: readonly Violation[];
-  /** Keys for which a search gave up, where it may. */
+  /** The number of keys for which the search gave up, if it is allowed to. */
   readonly undecided?: number;
 }
 
 export interface JudgeOptions {
   readonly tolerance: Tolerance;
-  /** Of the search for an order: how much it remembers and weighs, and whether it may give up where the replay judges the same. */
+  /**
+   * Limits of the linearizability search, and whether it may give up because the replay checks the same
+   * property.
+   */
   readonly configurationsMax: number;
   readonly stepsMax: number;
   readonly mayGiveUp: boolean;
 }
 
-/** All checkers of histories, one after the other. */
+/** Runs all history checkers in sequence. */
 export function* checkHistory(
   recorded: readonly Operation[],
   options: Partial<JudgeOptions> = {},
@@ -56,7 +59,7 @@ export function* checkHistory(
 
 const replayPromise = "in the order of revisions, a plain model answers the same";
 
-/** Those that need to know which write came after which. */
+/** Runs the checkers that need the order of writes, which revisions provide. */
 function* byRevision(evidence: Evidence): Generator<Judgement> {
   const untold = evidence.history.filter(
     (one) => one.revision === undefined && hasChanged(one) !== false,

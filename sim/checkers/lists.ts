@@ -2,12 +2,12 @@ import type { Outcome, ReadMode, Reply } from "../history/history.ts";
 import type { Commands, Numbered } from "../history/wire.ts";
 import { type Violation, Violations } from "./checker.ts";
 
-/** A list to which clients push entries, each of them once, and which they read. */
+/** A list to which clients push unique entries, and which they read. */
 export const journalKey = "journal";
-/** A list at whose end clients push entries, each of them once, while others take them from its front. */
+/** A list to whose tail clients push unique entries while others pop from its head. */
 export const queueKey = "queue";
 
-/** A command as it was sent: a write of a session may be sent several times. */
+/** One attempt of a command. A session write may be sent several times. */
 export interface Sent {
   readonly action: Commands;
   readonly process: string;
@@ -19,7 +19,7 @@ export interface Sent {
   readonly end: number;
 }
 
-/** What all attempts to push an entry tell together: it was pushed after `start`, and before `end`. */
+/** The combined result of all attempts to push an entry: it was pushed between `start` and `end`. */
 interface Push {
   start: number;
   end: number;
@@ -27,8 +27,8 @@ interface Push {
 }
 
 /**
- * Judges a list by what clients sent and were answered, and by what it holds when a run is over. `isWhole`: nothing has removed
- * the whole list meanwhile.
+ * Checks a list against the clients' commands and replies, and against `left`, its content at the end of the
+ * run. `isWhole` means that nothing deleted the whole list during the run.
  */
 export function checkList(
   key: string,
@@ -44,9 +44,9 @@ class ListJudge {
   readonly #key: string;
   readonly #left: readonly string[];
   readonly #pushes: Map<string, Push> = new Map();
-  /** The write that took each entry. */
+  /** The write that popped each entry. */
   readonly #takenBy: Map<string, string> = new Map();
-  /** Writes that may have taken an entry of which nobody was told. */
+  /** Writes with an unknown outcome, which may have popped an entry that no client received. */
   readonly #openTakes: Set<string> = new Set();
   readonly #reads: Sent[] = [];
 
@@ -76,7 +76,7 @@ class ListJudge {
     const push = this.#pushes.get(entry) ?? { start, end: Number.POSITIVE_INFINITY, isRefused: true };
     this.#pushes.set(entry, push);
     push.start = Math.min(push.start, start);
-    // An error is an answer, too.
+    // An error reply also has a known outcome, so check the reply's type.
     const isDone = outcome === "known" && typeof reply === "number";
     if (isDone) push.end = Math.min(push.end, end);
     if (isDone || outcome === "unknown") push.isRefused = false;
@@ -91,10 +91,10 @@ class ListJudge {
     this.#takenBy.set(reply, write);
   }
 
-  /** What is left is there once, was pushed, and stands in the order of time. */
+  /** Checks that each remaining entry is unique, was pushed, and is in real-time order. */
   #judgeEntries(): void {
     const found = new Set<string>();
-    /** The latest start of the pushes before. */
+    /** The latest start time among the pushes of the preceding entries. */
     let begun = 0;
     for (const entry of this.#left) {
       const push = this.#pushes.get(entry);
@@ -117,7 +117,7 @@ class ListJudge {
     }
   }
 
-  /** What was acknowledged is there, or somebody has taken it. */
+  /** Checks that every acknowledged entry is still in the list or was popped. */
   #judgeLosses(): void {
     const left = new Set(this.#left);
     const told = new Set(this.#takenBy.values());
@@ -131,7 +131,7 @@ class ListJudge {
       this.#add(`${missing.join(", ")}: acknowledged, gone, and at most ${open} of them taken by somebody`);
   }
 
-  /** A list from which nothing is taken was, at each moment, a first part of what it is at the end. */
+  /** Checks a read of an append-only list, which must be a prefix of the final list. */
   #judgeRead({ process, mode, reply, start }: Sent): void {
     const seen = reply as readonly string[];
     const differs = seen.findIndex((entry, i) => entry !== this.#left[i]);

@@ -5,15 +5,15 @@ import { type Evidence, whyUnexplained } from "./evidence.ts";
 import { showOperation } from "./show.ts";
 
 /**
- * The commands of one connection take effect in the order in which they were sent, and are answered in that order: its
- * reads see its own earlier writes in every mode, and never a later one.
+ * Checks that the commands of one connection take effect and are replied to in the order sent. In every read
+ * mode, a read sees the connection's earlier writes and never a later one.
  */
 export function checkPipeline({ recorded, timeline }: Evidence): readonly Violation[] {
   const violations = new Violations("pipeline");
   const repeated = repeatedWrites(recorded);
   for (const own of byProcess(recorded).values()) {
     own.sort((a, b) => a.position - b.position);
-    // What was sent again may have happened on an earlier connection.
+    // A retried write may have been applied through an earlier connection.
     const first = own.filter((operation) => !repeated.has(nameOf(operation) ?? ""));
     repliesInOrder(own, violations);
     writesInOrder(first, violations);
@@ -25,7 +25,7 @@ export function checkPipeline({ recorded, timeline }: Evidence): readonly Violat
   return violations.all;
 }
 
-/** Writes of sessions of which there are several attempts. */
+/** Returns the ids of session writes that have several attempts. */
 function repeatedWrites(history: readonly Operation[]): Set<string> {
   const once = new Set<string>();
   const repeated = new Set<string>();
@@ -51,7 +51,7 @@ function repliesInOrder(own: readonly Operation[], violations: Violations): void
 function writesInOrder(own: readonly Operation[], violations: Violations): void {
   let before: Operation | undefined;
   for (const operation of own) {
-    // What was answered without an outcome may happen later.
+    // A write with an unknown outcome may be applied later.
     if (!hasRevision(operation) || operation.outcome !== "known") continue;
     if (before !== undefined && operation.revision! <= before.revision!)
       add(violations, "Writes out of order", before, operation);
@@ -67,12 +67,12 @@ function hasRevision(operation: Operation): boolean {
   return operation.revision !== undefined && hasChanged(operation) === true;
 }
 
-/** Each read, with the revisions between the own writes before it and after it. */
+/** Pairs each read with the range of revisions between the connection's preceding and following writes. */
 function ownWindows(own: readonly Operation[]): [Operation, { from: number; to: number }][] {
   const windows: [Operation, { from: number; to: number }][] = [];
   let from = 0;
   for (const operation of own) {
-    // What was answered without an outcome may happen later.
+    // A write with an unknown outcome may be applied later.
     if (hasRevision(operation) && operation.outcome === "known") from = Math.max(from, operation.revision!);
     else if (operation.outcome === "known" && hasChanged(operation) === false)
       windows.push([operation, { from, to: Infinity }]);

@@ -4,9 +4,9 @@ import { type Evidence, whyUnexplained } from "./evidence.ts";
 import { showOperation } from "./show.ts";
 
 /**
- * Linearizable and quorum reads see every write that was acknowledged before they began, and none that began after they
- * ended (invariant 8): some revision in between explains all of their replies at once, of a transaction too. What was
- * answered without changing anything, such as a DEL of nothing, counts as a read.
+ * Invariant 8: linearizable and quorum reads see every write that was acknowledged before they started, and
+ * none that started after they ended. A single revision in between must explain all their replies, also in a
+ * transaction. A write that changed nothing, such as a DEL of a missing key, counts as a read.
  */
 export function checkReads(evidence: Evidence, mode: Exclude<ReadMode, "stale">): readonly Violation[] {
   const { realTime, timeline } = evidence;
@@ -24,7 +24,7 @@ export function checkReads(evidence: Evidence, mode: Exclude<ReadMode, "stale">)
   return violations.all;
 }
 
-/** What was answered in this mode and changed nothing. */
+/** Returns the completed operations in this mode that changed nothing. */
 export function readsOf(history: readonly Operation[], mode: ReadMode): Operation[] {
   return history.filter((one) => one.mode === mode && one.outcome === "known" && hasChanged(one) === false);
 }

@@ -1,14 +1,17 @@
 import { hasChanged, type Operation } from "../history/history.ts";
 
-/** What bounds the revision that an operation saw, and the write that does. */
+/** A bound on the revision that an operation observed, and the write that establishes it. */
 export interface Bound {
   readonly revision: number;
   readonly because: Operation | undefined;
 }
 
-/** Which revisions were there when: a write that was acknowledged, and one that had not begun. */
+/**
+ * Bounds the store's revision at a given time, using writes that were already acknowledged or had not yet
+ * started.
+ */
 export class RealTime {
-  /** Changes whose revision is known, by revision. */
+  /** The writes that changed something and have a known revision, sorted by revision. */
   readonly changes: readonly Operation[];
   readonly #changing: ReadonlySet<Operation>;
   readonly #ended: readonly Operation[];
@@ -51,7 +54,10 @@ function running(list: readonly Operation[], pick: (a: Operation, b: Operation) 
   });
 }
 
-/** How many of the first ones hold, of a list in which those that hold come first. */
+/**
+ * Returns the length of the prefix that satisfies `holds`. The list must be partitioned so that such items
+ * come first.
+ */
 function countWhile<T>(list: readonly T[], holds: (item: T) => boolean): number {
   let low = 0;
   let high = list.length;

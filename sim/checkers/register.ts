@@ -1,21 +1,24 @@
 import type { KeyAction, Operation, PartReply } from "../history/history.ts";
 
 /**
- * What one key holds. A deadline is known as well as its moment is: the write that set it happened at some time
- * between its start and its end.
+ * The state of one key. Its expiry time is an interval, because the write that set the TTL took effect at
+ * some time between its start and its end.
  */
 export interface Held {
-  /** Null: absent. */
+  /** The value, or null if the key is absent. */
   readonly value: string | null;
-  /** Cluster time in ms: not before this the key expires; Infinity without a deadline. */
+  /** The earliest cluster time, in ms, at which the key may expire. Infinity if it has no TTL. */
   readonly earliest: number;
-  /** From this on it is surely absent for a linearizable reader. */
+  /** The cluster time from which the key is certainly absent for a linearizable read. */
   readonly latest: number;
 }
 
 export const absent: Held = { value: null, earliest: Infinity, latest: Infinity };
 
-/** What one operation does to one key, as one step: an action, or those of a transaction that name the key. */
+/**
+ * The atomic effect of one operation on one key: a single action, or the parts of a transaction that name the
+ * key.
+ */
 export interface KeyStep {
   readonly operation: Operation;
   readonly parts: readonly KeyPart[];
@@ -23,38 +26,38 @@ export interface KeyStep {
 
 export interface KeyPart {
   readonly action: KeyAction | { readonly type: "flush" };
-  /** Undefined: nobody knows. */
+  /** The reply, or undefined if it is unknown. */
   readonly reply: PartReply | undefined;
 }
 
 /**
- * How far the clock of deadlines may be from that of the history. Where operations carry the leader's clock, `drift`
- * is not needed.
+ * How far the clock used for expiry may differ from the history's clock. `drift` is unused for operations
+ * that carry the leader's clock.
  */
 export interface Tolerance {
-  /** Share of a ttl by which a clock may run fast or slow. */
+  /** The fraction of a TTL by which a clock may run fast or slow. */
   readonly drift: number;
-  /** A key may be seen for so long after its deadline, in ms: elections. */
+  /** How long a key may remain visible after its expiry time, in ms, to allow for elections. */
   readonly lateMs: number;
 }
 
-/** Clocks that are ten percent wrong, and elections that take their time. */
+/** Allows for a clock error of ten percent and for slow elections. */
 export const defaultTolerance: Tolerance = { drift: 0.1, lateMs: 2_000 };
 
-/** Cluster time at which the operation can have happened, in ms. */
+/** Returns the interval of cluster time, in ms, in which the operation could have taken effect. */
 export function clockOf({ clock, start, end, outcome }: Operation): readonly [number, number] {
   const last = outcome === "unknown" ? Infinity : (clock?.[1] ?? end / 1000);
   return [clock?.[0] ?? start / 1000, last];
 }
 
-/** The key's state seen as alive, or as expired. */
+/** Whether an operation observed a key as alive or as expired. */
 type Sight = "alive" | "expired";
 
-/** As which of both the operation can have seen what the key held. */
+/** Returns whether the operation could have observed the key as alive, as expired, or either. */
 export function sightsOf(held: Held, operation: Operation): readonly Sight[] {
   if (held.value === null || held.earliest === Infinity) return alive;
   const [from, to] = clockOf(operation);
-  // What is not linearizable goes by the time that is applied, which may be behind.
+  // A non-linearizable read uses the time of the last applied entry, which may lag.
   const isAlive = from < held.latest || operation.mode !== "linearizable";
   const isExpired = to >= held.earliest;
   if (isAlive) return isExpired ? both : alive;
@@ -65,12 +68,14 @@ const alive: readonly Sight[] = ["alive"];
 const expired: readonly Sight[] = ["expired"];
 const both: readonly Sight[] = ["alive", "expired"];
 
-/** As which it can have been seen at whatever time. */
+/** Returns the ways in which the key could be observed, regardless of time. */
 export function sightsAtAnyTime({ value, earliest }: Held): readonly Sight[] {
   return value === null || earliest === Infinity ? alive : both;
 }
 
-/** All that the key may hold after this step, if its replies are right; none where they cannot be. */
+/**
+ * Returns all states that the key may have after this step, or an empty array if its replies are impossible.
+ */
 export function statesAfter(
   held: Held,
   step: KeyStep,
@@ -95,7 +100,7 @@ function stateAfter(held: Held, { operation, parts }: KeyStep, tolerance: Tolera
   return now;
 }
 
-/** What the key would have answered, part by part. */
+/** Returns the reply that each part of the step would get in this state. */
 export function answersOf(held: Held, { operation, parts }: KeyStep, tolerance: Tolerance): PartReply[] {
   let now = held;
   return parts.map(({ action }) => {
@@ -109,7 +114,7 @@ export function sameHeld(a: Held, b: Held): boolean {
   return a.value === b.value && a.earliest === b.earliest && a.latest === b.latest;
 }
 
-/** Any error is as good as another. */
+/** Compares two replies. All errors are considered equal. */
 function sameReply(a: PartReply, b: PartReply): boolean {
   if (isError(a) || isError(b)) return isError(a) && isError(b);
   return a === b;

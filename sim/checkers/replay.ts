@@ -7,16 +7,18 @@ import { type Possible, stepOf, Timeline, union } from "./timeline.ts";
 
 export interface Replay {
   readonly timeline: Timeline;
-  /** Writes whose replies are not those of the model. */
+  /** Writes whose replies differ from the model's. */
   readonly violations: readonly Violation[];
 }
 
 /**
- * Feeds a plain model with every write that told its revision, in that order, and compares what the model answers with
- * what clients saw (invariant 8, for transactions, RENAME and FLUSHALL too). A history begins with an empty store.
+ * Applies every write with a known revision to a simple model, in revision order, and compares the model's
+ * replies with what clients saw (invariant 8, including transactions, RENAME and FLUSHALL). A history starts
+ * with an empty store.
  *
- * Revisions that nobody told may belong to writes without a known outcome: where some are missing, such a write may
- * have happened there or not, and a key may hold one of several things until a reply tells which.
+ * Revisions that no client reported may belong to writes with an unknown outcome. At such a gap, each of
+ * those writes may or may not have been applied, so a key has several candidate states until a reply narrows
+ * them down.
  */
 export function replay(history: readonly Operation[], realTime: RealTime, tolerance: Tolerance): Replay {
   return new Model(history, realTime, tolerance).run();
@@ -26,7 +28,7 @@ class Model {
   readonly #timeline: Timeline;
   readonly #realTime: RealTime;
   readonly #violations: Violations = new Violations("replay");
-  /** Writes that may have happened at a revision that nobody told, by start. */
+  /** Writes that may have been applied at an unreported revision, sorted by start time. */
   readonly #unplaced: readonly Operation[];
 
   constructor(history: readonly Operation[], realTime: RealTime, tolerance: Tolerance) {
@@ -41,7 +43,7 @@ class Model {
     let before = 0;
     for (const operation of this.#realTime.changes) {
       const revision = operation.revision!;
-      // Two of the same revision are for revisions.ts to tell.
+      // revisions.ts reports duplicate revisions.
       if (revision === before) continue;
       if (revision > before + 1)
         this.#gap(before + 1, operation.outcome === "known" ? operation.end : Infinity);
@@ -52,7 +54,10 @@ class Model {
     return { timeline: this.#timeline, violations: this.#violations.all };
   }
 
-  /** Revisions from here on belong to writes nobody knows: each that began by then may have been among them. */
+  /**
+   * Handles a gap of unreported revisions. Any write without a revision that started by `end` may have been
+   * applied in it.
+   */
   #gap(revision: number, end: number): void {
     for (const operation of this.#unplaced) {
       if (operation.start > end) break;
@@ -84,7 +89,10 @@ key ${(action as { key: string }).key} held ${describePossible(before)}.`,
     }
   }
 
-  /** False, and nothing done, where no state explains the reply. */
+  /**
+   * Applies one part to the model. Returns false and changes nothing if no candidate state explains its
+   * reply.
+   */
   #carryOut(operation: Operation, { action, reply }: Part, revision: number): boolean {
     const timeline = this.#timeline;
     if (action.type === "flush") {

@@ -3,8 +3,8 @@ import type { Evidence } from "./evidence.ts";
 import { showOperation } from "./show.ts";
 
 /**
- * Invariant 13, and the clock's part of 8: no two writes have the same revision, so none of two that took a lock has the
- * other's fencing token; and a write that began after another was acknowledged has the higher one.
+ * Invariant 13 and the real-time part of invariant 8. No two writes have the same revision, so no two lock
+ * holders share a fencing token. A write that started after another was acknowledged has a higher revision.
  */
 export function checkRevisions({ realTime }: Evidence): readonly Violation[] {
   const violations = new Violations("revisions");

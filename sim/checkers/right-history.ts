@@ -7,21 +7,22 @@ interface Entry {
 }
 type Store = Map<string, Entry>;
 
-/** One connection: it is answered in the order in which it asked, and ends when it gets no answer. */
+/** One connection. It receives replies in request order, and closes after an unknown outcome. */
 interface Connection {
   name: string;
   position: number;
   start: number;
   end: number;
-  /** Up to which revision its node shows it stale state. */
+  /** The latest revision that this connection's stale reads have observed. */
   seen: number;
 }
 
 const keys = ["x", "y", "z"];
 
 /**
- * Histories that are right, since a store makes them that does one thing after the other: every operation happens at one
- * moment between its start and its end, or never where its outcome is unknown. A moment is one ms after the one before.
+ * Generates histories that are correct by construction, using a sequential store. Every operation takes
+ * effect at one instant between its start and its end, or possibly never if its outcome is unknown. The
+ * instants are 1 ms apart.
  */
 export class RightHistory {
   readonly operations: Operation[] = [];
@@ -110,7 +111,7 @@ export class RightHistory {
     return random.pick(parts);
   }
 
-  /** Carried out as a whole, with one revision if it changed anything. */
+  /** Executes an action atomically, creating one revision if it changes anything. */
   #run(action: Action): Operation["reply"] {
     const store = new Map(this.#store);
     const parts = action.type === "exec" ? action.argument : [action];

@@ -4,8 +4,8 @@ import { type Violation, Violations } from "./checker.ts";
 import { showOperation } from "./show.ts";
 
 /**
- * Invariant 14: all attempts of a session's write are answered alike, and nothing below the lowest sequence that the
- * session may still repeat is applied after a write that said so.
+ * Invariant 14: all attempts of a session write get the same reply. Once a write has declared the lowest
+ * sequence number that its session may retry, no write below that number is applied.
  */
 export function checkSessions(recorded: readonly Operation[]): readonly Violation[] {
   const violations = new Violations("sessions");

@@ -3,7 +3,7 @@ import type { Held } from "./register.ts";
 
 const shownCharactersMax = 64;
 
-/** `c1 cas x "1" "2" → OK [10, 20] revision 7 on n2`, the times in µs. */
+/** Formats an operation as `c1 cas x "1" "2" → OK [10, 20] revision 7 on n2`. Times are in µs. */
 export function showOperation(operation: Operation): string {
   const { process, action, start, end, revision, node, mode } = operation;
   const time = operation.outcome === "unknown" ? `[${start}, …` : `[${start}, ${end}]`;
@@ -48,7 +48,7 @@ export function showReply(reply: Reply): string {
   return showValue(reply as string | number | null);
 }
 
-/** `"1"`, with a deadline where there is one; `"1" or nothing` where several are possible. */
+/** Formats candidate states, such as `"1"` or `"1" or nothing`, with their expiry times if they have any. */
 export function describePossible(states: readonly Held[] | undefined): string {
   if (states === undefined) return "anything";
   return [...new Set(states.map(showHeld))].join(" or ");

@@ -4,8 +4,9 @@ import { type Evidence, whyUnexplained } from "./evidence.ts";
 import { readsOf } from "./reads.ts";
 
 /**
- * Invariant 9: stale reads of one connection on one node never go back, show nothing from the future, and lag by no more
- * than was asked for. Of several revisions that explain a read, the earliest is taken: it leaves the others the most.
+ * Invariant 9: the stale reads of one connection on one node are monotonic, show nothing from the future, and
+ * respect the requested maximum lag. If several revisions explain a read, the earliest is chosen, since it
+ * constrains later reads least.
  */
 export function checkStaleReads(evidence: Evidence): readonly Violation[] {
   const violations = new Violations("stale-reads");
@@ -19,7 +20,7 @@ export function checkStaleReads(evidence: Evidence): readonly Violation[] {
   return violations.all;
 }
 
-/** The revision that the read saw, which the next one may not be behind. */
+/** Returns the revision that the read observed, which is the lower bound for the next read. */
 function seenBy({ realTime, timeline }: Evidence, read: Operation, seen: number, found: Violations): number {
   const asked = read.maxLag === undefined ? 0 : realTime.floorAt(read.start - read.maxLag).revision;
   const window = { from: Math.max(seen, asked), to: realTime.ceilingAt(read.end).revision };

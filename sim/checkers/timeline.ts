@@ -10,24 +10,27 @@ import {
   type Tolerance,
 } from "./register.ts";
 
-/** All that a key may hold: one thing, unless an outcome is unknown or a deadline near. Undefined: anything. */
+/**
+ * The candidate states of a key. There is only one unless an outcome is unknown or expiry is near. Undefined
+ * means any state.
+ */
 export type Possible = readonly Held[] | undefined;
 
-/** What a key held, by revision. */
+/** The states of one key, by revision. */
 interface Row {
   readonly revisions: number[];
   readonly states: Possible[];
 }
 
-/** Revisions from which, and up to which, a read may have seen the store. */
+/** The inclusive range of revisions that a read may have observed. */
 export interface Window {
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * What each key held at each revision, as a plain model says. Whether a key with a deadline was still there is left
- * open: that is for expiry.ts to judge.
+ * The state of each key at each revision, according to a simple model. Whether a key with a TTL had expired
+ * is left open, since expiry.ts checks that.
  */
 export class Timeline {
   readonly tolerance: Tolerance;
@@ -47,7 +50,7 @@ export class Timeline {
     return place === 0 ? nothing : row!.states[place - 1];
   }
 
-  /** From this revision on; no later one of the key is known yet. */
+  /** Sets a key's states from `revision` on. No later revision of the key may have been recorded yet. */
   put(key: string, revision: number, states: Possible): void {
     const row = this.#rows.get(key) ?? { revisions: [], states: [] };
     this.#rows.set(key, row);
@@ -56,7 +59,7 @@ export class Timeline {
     row.states.push(bounded(states));
   }
 
-  /** When the keys of an operation changed: after `from`, up to `to`. */
+  /** Returns the revisions after `from` and up to `to` at which the operation's keys changed. */
   changes(operation: Operation, { from, to }: Window): number[] {
     const revisions = new Set<number>();
     for (const key of keysOf(operation)) {
@@ -66,7 +69,7 @@ export class Timeline {
     return [...revisions].sort((a, b) => a - b);
   }
 
-  /** Whether an operation that changed nothing can have been answered so at this revision. */
+  /** Whether the state at this revision explains the replies of an operation that changed nothing. */
   explains(operation: Operation, revision: number): boolean {
     return partsOf(operation).every(({ action, reply }) => {
       if (action.type === "flush") return true;
@@ -75,7 +78,10 @@ export class Timeline {
     });
   }
 
-  /** The first revision in the window that explains it. Who was told its revision saw that one. */
+  /**
+   * Returns the first revision in the window that explains the operation. If it reported a revision, only
+   * that one is tried.
+   */
   match(operation: Operation, window: Window): number | undefined {
     const { revision } = operation;
     if (revision !== undefined) {
@@ -87,11 +93,11 @@ export class Timeline {
     return this.changes(operation, window).find((change) => this.explains(operation, change));
   }
 
-  /** What may be held after a step; none: no state explains its reply. */
+  /** Returns the candidate states after a step. The result is empty if no state explains its reply. */
   after(states: Possible, step: KeyStep): Possible {
     const { action, reply } = step.parts[0]!;
     if (states === undefined) {
-      // Whatever it was, a SET makes it known.
+      // SET and DEL determine the state regardless of the previous one.
       const isKnown = reply !== undefined && (action.type === "set" || action.type === "del");
       return isKnown ? statesAfter(absent, withoutReply(step), this.tolerance) : undefined;
     }
@@ -101,7 +107,7 @@ export class Timeline {
 
 const nothing: Possible = [absent];
 
-/** One part of an operation as a step of its key. A RENAME is as a DEL for the key that it takes away. */
+/** Converts one part of an operation to a step on its key. RENAME acts as a DEL on its source key. */
 export function stepOf(operation: Operation, action: PartAction, reply: PartReply | undefined): KeyStep {
   if (action.type !== "rename") return { operation, parts: [{ action, reply }] };
   const known = reply === undefined ? undefined : reply === "OK" ? 1 : 0;
@@ -121,7 +127,7 @@ function bounded(states: Possible): Possible {
   return states !== undefined && states.length > simLimits.possibleValuesMax ? undefined : states;
 }
 
-/** The place of the first number that is greater, in a sorted list. */
+/** Returns the index of the first number greater than `limit` in a sorted list. */
 function firstBeyond(numbers: readonly number[], limit: number): number {
   let low = 0;
   let high = numbers.length;

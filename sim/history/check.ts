@@ -4,8 +4,9 @@ import { keysOf, type Operation } from "./history.ts";
 import { readHistory } from "./history-file.ts";
 
 /**
- * `npm run sim -- check FILE.jsonl`: judges a recorded history, and says what it found. True where nothing is wrong.
- * Throws KvorumError where the file is not a history, and what the file system throws.
+ * Implements `npm run sim -- check FILE.jsonl`: checks a recorded history and prints the findings. Returns
+ * true if there is no violation. Throws KvorumError if the file is not a history, and passes on file system
+ * errors.
  */
 export async function checkFile(path: string, print: (text: string) => void): Promise<boolean> {
   const history = await readHistory(createReadStream(path));

@@ -11,7 +11,7 @@ import {
   type Reply,
 } from "./history.ts";
 
-/** Histories as files: one operation a line, as JSON. README.md shows a line of each type. */
+/** A history file has one operation per line, as JSON. sim/README.md shows an example of each type. */
 
 const bytes = z.string().regex(/^[\0-\xff]*$/, "a character beyond U+00FF is no byte");
 const whole = z.int().nonnegative();
@@ -71,8 +71,8 @@ const replyForms: Readonly<Record<PartAction["type"], z.ZodType>> = {
 };
 
 /**
- * The history in a file's bytes. Throws KvorumError naming line and field where something is no operation, and
- * TOO_LARGE beyond the bounds of limits.ts.
+ * Parses a history file. Throws a KvorumError that names the line and field of an invalid operation, or
+ * TOO_LARGE if the file exceeds the limits in limits.ts.
  */
 export async function readHistory(chunks: AsyncIterable<Buffer>): Promise<Operation[]> {
   const history: Operation[] = [];
@@ -90,7 +90,7 @@ export async function readHistory(chunks: AsyncIterable<Buffer>): Promise<Operat
   return unplaced.length === 0 ? history : placed(history, new Set(unplaced));
 }
 
-/** One operation of a file's line. */
+/** Parses one line of a history file. */
 export function parseOperation(line: string): Operation {
   return parseLine(line, "line 1").operation;
 }
@@ -137,7 +137,7 @@ function outcomeOf(action: Action, result: unknown, where: string): { outcome: O
   return { outcome: "known", reply: result as Reply };
 }
 
-/** A value that reads "unknown" or "failed" is written as {"value":"unknown"}. */
+/** A value that is literally "unknown" or "failed" is written as {"value":"unknown"}. */
 function unwrapped(result: unknown): unknown {
   return typeof result === "object" && result !== null && "value" in result ? result.value : result;
 }
@@ -153,7 +153,7 @@ function wrong(where: string, field: string, why: string): KvorumError {
   return new KvorumError("ERR", field === "" ? `${where}: ${why}` : `${where}: ${field}: ${why}`);
 }
 
-/** Gives a place to operations whose file names none: by start, then as they stand in the file. */
+/** Assigns positions to operations that have none in the file, ordered by start time and then by line. */
 function placed(history: readonly Operation[], unplaced: ReadonlySet<Operation>): Operation[] {
   const positions = new Map<Operation, number>();
   for (const [process, own] of byProcess(history)) {
@@ -170,7 +170,7 @@ function placed(history: readonly Operation[], unplaced: ReadonlySet<Operation>)
   });
 }
 
-/** The operation as a line of a file, without its end. */
+/** Serializes an operation as one line of a history file, without the newline. */
 export function lineOf({ action, outcome, reply, ...facts }: Operation): string {
   const { process, ...rest } = facts;
   return JSON.stringify({ process, ...action, result: resultOf(outcome, reply), ...rest });

@@ -1,85 +1,98 @@
 /**
- * What clients asked of a store and what they were answered: the form in which every checker of sim/checkers reads it.
- * history-file.ts has the same as lines of a file, README.md an example of each.
+ * A history records the requests of clients and the replies that they received, in the form that the checkers
+ * in sim/checkers read. history-file.ts defines the file format, and sim/README.md has an example of each
+ * type.
  *
- * Values are strings of bytes, one character (up to U+00FF) a byte. Replies are those of Redis. What has several keys
- * (MGET, MSET, DEL of many) or does two things to one (GETSET, GETDEL, GETEX) is an `exec` of its parts.
+ * Values are byte strings with one character (up to U+00FF) per byte. Replies are those of Redis. A command
+ * with several keys (MGET, MSET, multi-key DEL) or two effects on one key (GETSET, GETDEL, GETEX) is recorded
+ * as an `exec` of its parts.
  */
 export type KeyAction =
   | { readonly type: "get"; readonly key: string }
-  /** With `ttl`, in ms, the key gets a deadline; without, it loses the one it had. */
+  /** SET. With `ttl`, in ms, the key gets a TTL; without it, any existing TTL is removed. */
   | { readonly type: "set"; readonly key: string; readonly argument: string; readonly ttl?: number }
-  /** SET key new IFEQ expected; with null for expected: SET key new NX. "OK" or null. */
+  /** SET key new IFEQ expected, or SET key new NX if expected is null. Replies "OK" or null. */
   | { readonly type: "cas"; readonly key: string; readonly argument: readonly [string | null, string] }
-  /** INCRBY. The sum, or an error where the value is no number. */
+  /** INCRBY. Replies with the sum, or with an error if the value is not a number. */
   | { readonly type: "incr"; readonly key: string; readonly argument: number }
-  /** The length afterwards. */
+  /** APPEND. Replies with the new length. */
   | { readonly type: "append"; readonly key: string; readonly argument: string }
-  /** 1 or 0. */
+  /** DEL. Replies 1 or 0. */
   | { readonly type: "del"; readonly key: string }
-  /** PEXPIRE with a time in ms. 1 or 0. */
+  /** PEXPIRE with a TTL in ms. Replies 1 or 0. */
   | { readonly type: "expire"; readonly key: string; readonly argument: number }
-  /** 1 or 0. */
+  /** PERSIST. Replies 1 or 0. */
   | { readonly type: "persist"; readonly key: string };
 
 export type PartAction =
   | KeyAction
-  /** RENAME to another key. "OK", or an error where there is no such key. */
+  /** RENAME to the key in `argument`. Replies "OK", or with an error if the source does not exist. */
   | { readonly type: "rename"; readonly key: string; readonly argument: string }
   /** FLUSHALL. */
   | { readonly type: "flush" };
 
 export type Action =
   | PartAction
-  /** MULTI … EXEC. The list of replies, or null where a watched key had changed. */
+  /** MULTI … EXEC. Replies with the list of replies, or null if a watched key had changed. */
   | { readonly type: "exec"; readonly argument: readonly PartAction[] };
 
-/** An error here is one that the state was the reason of; where nobody tried to apply it, the outcome is "failed". */
+/**
+ * An error here is one caused by the stored data. A command that was rejected without being applied has the
+ * outcome "failed".
+ */
 export type PartReply = string | number | null | { readonly error: string };
 export type Reply = PartReply | readonly PartReply[];
 
-/** "unknown": perhaps applied, and perhaps only later; "failed": surely never applied. */
+/**
+ * "unknown" means that the operation may have been applied, possibly later. "failed" means that it was never
+ * applied.
+ */
 export type Outcome = "known" | "unknown" | "failed";
 
 export type ReadMode = "linearizable" | "quorum" | "stale";
 
 export interface Operation {
-  /** One connection, or whatever else asks on its own. */
+  /** The name of a connection or of another independent client. */
   readonly process: string;
-  /** Its place among what the process sent. */
+  /** The operation's index in the order in which its process sent operations. */
   readonly position: number;
   readonly action: Action;
   readonly outcome: Outcome;
   /** Null unless the outcome is known. */
   readonly reply: Reply;
-  /** Whole µs on one clock that all processes share. */
+  /** The start time in whole µs, on a clock that all processes share. */
   readonly start: number;
-  /** When the reply came; where none did, when waiting ended. */
+  /** When the reply arrived or, if none did, when the client stopped waiting. */
   readonly end: number;
-  /** Of what changed something: the revision that it got. Of what did not: that of the state it saw, if it was told. */
+  /**
+   * The revision that the operation created or, if it changed nothing, the revision that it observed, if
+   * reported.
+   */
   readonly revision?: number;
-  /** How it was read; a write is linearizable. */
+  /** The read mode. Writes are always linearizable. */
   readonly mode: ReadMode;
-  /** Of a stale read: the lag in µs that the reader would accept. */
+  /** For a stale read, the maximum lag in µs that the reader accepts. */
   readonly maxLag?: number;
-  /** The node that was asked. */
+  /** The node that received the request. */
   readonly node?: string;
-  /** Of a write that may be sent again: attempts of the same (session, sequence) are one write. */
+  /** For a retryable write, its session. Attempts with the same session and sequence number are one write. */
   readonly session?: string;
   readonly sequence?: number;
-  /** The lowest sequence that its session may still repeat. */
+  /** The lowest sequence number that the session may still retry. */
   readonly low?: number;
-  /** Cluster time in ms, as the leader estimated it, at start and at end. Without: start and end themselves are taken. */
+  /**
+   * The leader's estimate of cluster time in ms at the start and at the end. Defaults to `start` and `end`.
+   */
   readonly clock?: readonly [number, number];
 }
 
-/** One part of an operation, and how it was answered; the reply is undefined where nobody knows. */
+/** One part of an operation and its reply, which is undefined if the outcome is unknown. */
 export interface Part {
   readonly action: PartAction;
   readonly reply: PartReply | undefined;
 }
 
-/** An EXEC that a watched key forbade has none. */
+/** Splits an operation into its parts. An EXEC that was aborted by a watched key has none. */
 export function partsOf({ action, outcome, reply }: Operation): Part[] {
   const isKnown = outcome === "known";
   if (action.type !== "exec") return [{ action, reply: isKnown ? (reply as PartReply) : undefined }];
@@ -90,7 +103,7 @@ export function partsOf({ action, outcome, reply }: Operation): Part[] {
   }));
 }
 
-/** The keys that it names. */
+/** Returns the keys that an operation names. */
 export function keysOf({ action }: Operation): Set<string> {
   const keys = new Set<string>();
   for (const part of action.type === "exec" ? action.argument : [action]) {
@@ -101,13 +114,16 @@ export function keysOf({ action }: Operation): Set<string> {
   return keys;
 }
 
-/** Whether it could change anything. */
+/** Whether an operation could change anything. */
 export function isWrite(operation: Operation): boolean {
   const { action } = operation;
   return action.type === "exec" ? action.argument.some((part) => part.type !== "get") : action.type !== "get";
 }
 
-/** Whether its replies show that it changed something; undefined where nobody knows. FLUSHALL never shows it. */
+/**
+ * Whether the replies show that an operation changed something, or undefined if that is unknown. FLUSHALL
+ * never shows it.
+ */
 export function hasChanged(operation: Operation): boolean | undefined {
   if (operation.outcome === "failed" || !isWrite(operation)) return false;
   const parts = partsOf(operation);
@@ -118,7 +134,7 @@ export function hasChanged(operation: Operation): boolean | undefined {
   return operation.revision === undefined ? undefined : true;
 }
 
-/** Whether the reply says that something changed. FLUSHALL answers the same to an empty store. */
+/** Whether a reply shows a change. FLUSHALL gives the same reply on an empty store, so it never does. */
 export function showsChange({ action, reply }: Part): boolean {
   switch (action.type) {
     case "get":
@@ -135,7 +151,7 @@ export function showsChange({ action, reply }: Part): boolean {
   }
 }
 
-/** The operations of each process, as they stand in the history. */
+/** Groups the operations by process, keeping their order in the history. */
 export function byProcess(history: readonly Operation[]): Map<string, Operation[]> {
   const processes = new Map<string, Operation[]>();
   for (const operation of history) {

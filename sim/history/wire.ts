@@ -8,11 +8,11 @@ import type { Arguments } from "../../src/protocol/arguments.ts";
 import { type Reply as Answer, ReplyError } from "../../src/protocol/reply.ts";
 import type { Action, PartAction, PartReply, Reply } from "./history.ts";
 
-/** Actions of a history as commands, and what is answered to them. */
+/** Converts history actions to commands, and their replies back to outcomes. */
 
 /**
- * Commands in their own words; several are a transaction. A history does not have them: its checkers know keys with single
- * values. They have a place in a run, and other checkers.
+ * Raw commands; several form a transaction. They are not part of a history, whose checkers model only keys
+ * with single values. Simulator runs send them, and separate checkers verify them.
  */
 export interface Commands {
   readonly type: "commands";
@@ -20,7 +20,7 @@ export interface Commands {
   readonly isWrite: boolean;
 }
 
-/** The number of a session's write. */
+/** The session and sequence number of a write. */
 export interface Numbered {
   readonly session: string;
   readonly sequence: number;
@@ -28,8 +28,8 @@ export interface Numbered {
 }
 
 /**
- * The command in RESP, as a connection hands it to the replica. `tag` is a key that is never there, and makes a
- * command that could be any other's one of its own.
+ * Encodes an action in RESP, as a connection passes it to the replica. `tag` is a key that never exists. It
+ * is added to a command that would otherwise be indistinguishable from another client's.
  */
 export function commandOfAction(
   action: Action | Commands,
@@ -65,7 +65,7 @@ function queuedOf(words: readonly string[]): Queued {
   return { db: 0, bytes: bytesOf(wireOf(words)) };
 }
 
-/** A queued command in RESP. */
+/** Encodes one queued command in RESP. */
 export function wireOfPart(part: PartAction): string {
   return wireOf(wordsOf(part));
 }
@@ -75,7 +75,7 @@ function wireOf(words: readonly string[]): string {
   return bytes.toString("latin1", from, to);
 }
 
-/** Where several parts are one command of Redis: MGET and MSET. */
+/** Returns the single Redis command (MGET or MSET) that is equivalent to these parts, if there is one. */
 function shortWords(parts: readonly PartAction[]): string[] | undefined {
   if (parts.every((part) => part.type === "get")) return ["MGET", ...parts.map(({ key }) => key)];
   if (parts.every((part) => part.type === "set" && part.ttl === undefined))
@@ -87,7 +87,7 @@ function numberWords({ session, sequence, low }: Numbered): string[] {
   return ["SESSION", "ID", session, String(sequence), String(low)];
 }
 
-/** A command of its own. */
+/** Returns the command arguments for a single action. */
 export function wordsOf(action: PartAction): string[] {
   switch (action.type) {
     case "get":
@@ -124,16 +124,21 @@ function bytesOf(word: string): Buffer {
   return Buffer.from(word, "latin1");
 }
 
-/** What a reply says about a command: it was answered, surely did nothing, or nobody knows. */
+/**
+ * The outcome that a reply implies: the command completed, certainly had no effect, or its effect is unknown.
+ */
 export type Told =
   | { readonly outcome: "known"; readonly reply: Reply }
   | { readonly outcome: "unknown" | "failed"; readonly error: string };
 
-/** Errors of the command itself, which the state was the reason of: they are replies like others. */
+/** Error codes caused by the stored data. They count as ordinary replies. */
 const ofState: ReadonlySet<string> = new Set(["ERR", "WRONGTYPE"]);
-/** The same of commands on collections, and of transactions that took too much work. */
+/**
+ * Error codes that count as ordinary replies for collection commands and for transactions that exceed the
+ * work limit.
+ */
 const ofSize: ReadonlySet<string> = new Set(["TOO_LARGE", "EXECABORT"]);
-/** After these errors a write is applied, or may be (docs/concepts/consistency.md, "Errors"). */
+/** Error codes after which a write was or may have been applied (docs/concepts/consistency.md, "Errors"). */
 const ofDoubt: ReadonlySet<string> = new Set(["UNKNOWN_OUTCOME", "UNDER_REPLICATED", "REPLY_NOT_KEPT"]);
 
 export function toldBy(action: Action | Commands, answer: Answer): Told {
@@ -148,7 +153,7 @@ function replyOf(action: Action | Commands, answer: Answer): Reply {
   if (action.type === "commands" && Array.isArray(answer)) return answer.map(partOf);
   if (action.type !== "exec") return partOf(answer);
   if (answer === null) return null;
-  // MSET answers once for all.
+  // MSET has one reply for all its parts.
   if (answer === "OK") return action.argument.map(() => "OK");
   return (answer as readonly Answer[]).map(partOf);
 }

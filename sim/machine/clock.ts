@@ -6,18 +6,20 @@ import type { MachineTime } from "./machine-time.ts";
 import type { SimProcess } from "./process.ts";
 
 export interface SimClockOptions {
-  /** A turn of the event loop: what a slow processor makes longer. */
+  /** The duration of one event loop iteration, which is longer on a slow CPU. */
   readonly turnMs: number;
-  /** Timers ring late by up to so much. */
+  /** The maximum delay with which timers fire. */
   readonly latenessMs: number;
 }
 
-/** As Node.js has it: a shorter delay is this one. */
+/** As in Node.js, shorter delays are rounded up to this. */
 const delayMsMin = 1;
-/** Sums of times are not exact. */
+/** Tolerance for floating-point error in sums of times. */
 const roundingMs = 1e-6;
 
-/** Twin of Clock for one process: its timers go by the machine's monotonic clock, and end with it. */
+/**
+ * The simulated Clock of one process. Its timers use the machine's monotonic clock and die with the process.
+ */
 export class SimClock implements Clock {
   readonly #process: SimProcess;
   readonly #time: MachineTime;
@@ -43,7 +45,7 @@ export class SimClock implements Clock {
     return Math.floor(this.#time.wallMs());
   }
 
-  /** From the start of the process on. */
+  /** Returns the time since the process started. */
   monotonicMs(): number {
     return this.#steady.monotonicMs();
   }
@@ -73,7 +75,7 @@ class SimTimer implements Timer {
   readonly #delayMs: number;
   readonly #lateness: () => number;
   readonly #task: () => void;
-  /** By the monotonic clock. */
+  /** The due time on the monotonic clock. */
   #dueMs = 0;
   #repeats = false;
   #event: SimEvent | undefined;
@@ -114,14 +116,14 @@ class SimTimer implements Timer {
     else scheduler.again(this.#event, scheduler.nowMs + delayMs);
   }
 
-  /** The clock may have stood still meanwhile, or gone slower: then it is not yet time. */
+  /** Fires the timer, or reschedules it if the clock stopped or slowed down and it is not yet due. */
   #ring(): void {
     if (this.#time.monotonicMs() < this.#dueMs - roundingMs) {
       this.#plan(this.#time.trueMsUntil(this.#dueMs));
       return;
     }
     this.#task();
-    // The next one is so long after this one, however late it was: what was missed is not made up for.
+    // The next interval starts now, however late this tick was. Missed ticks are not made up.
     if (this.#repeats) this.once();
   }
 }

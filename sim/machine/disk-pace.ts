@@ -10,13 +10,13 @@ export interface DiskPaceOptions {
   readonly sync: Delay;
 }
 
-/** When the calls of a node's disk are done, in simulated time. Outlives the processes, as the disk does. */
+/** Decides when a node's disk calls complete in simulated time. Like the disk, it outlives processes. */
 export class DiskPace implements Turns {
-  /** Whose calls they are: completions wait while it is paused, and end with it. */
+  /** The process that owns the calls. Completions wait while it is paused and are dropped when it dies. */
   process: SimProcess | undefined;
-  /** Every sync takes so much longer: a disk that hangs. */
+  /** Extra latency of every sync, which simulates a hanging disk. */
   extraSyncMs = 0;
-  /** So does every other call. */
+  /** Extra latency of every other call. */
   extraCallMs = 0;
   readonly #random: Prng;
   readonly #options: DiskPaceOptions;

@@ -3,28 +3,28 @@ import { limits } from "../../src/base/limits.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 
 export interface MachineTimeOptions {
-  /** Wall time at the start of the run, in ms since 1970; what is not that of others is skew. */
+  /** The wall time at the start of the run, in ms since 1970. Differences between machines are clock skew. */
   readonly wallMs: number;
-  /** Of its clocks to true time: 1.1 runs 10 % fast. */
+  /** The speed of the machine's clocks relative to true time: 1.1 runs 10 % fast. */
   readonly rate: number;
 }
 
-/** The clocks of a machine, which outlive the processes on it. Made to be wrong in every way. */
+/** The clocks of a machine, which outlive its processes. They can drift, jump, freeze and stop. */
 export class MachineTime {
   readonly #scheduler: Scheduler;
   #rate: number;
-  /** Wall time less monotonic time. */
+  /** Wall time minus monotonic time. */
   #wallOffsetMs: number;
   #frozenWallMs: number | undefined;
-  /** The monotonic clock was at this … */
+  /** The reading of the monotonic clock at the true time `#sinceMs`. */
   #atMs = 0;
-  /** … at this true time, and has run since, unless it stands still. */
+  /** The true time of the reading `#atMs`. The clock has run since then, unless it is stopped. */
   #sinceMs: number;
   #isStopped = false;
-  /** True time at which the machine fell asleep; undefined: it is awake. */
+  /** The true time at which the machine went to sleep, or undefined if it is awake. */
   #asleepSinceMs: number | undefined;
   #sleptMs = 0;
-  /** When the wall clock was last set by more than a little, in ms since the machine's start. */
+  /** The uptime in ms at which the wall clock last jumped significantly. */
   wallSetMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(scheduler: Scheduler, { wallMs, rate }: MachineTimeOptions) {
@@ -43,12 +43,12 @@ export class MachineTime {
     return this.#frozenWallMs ?? this.monotonicMs() + this.#wallOffsetMs;
   }
 
-  /** As `monotonicMs`, and the time for which the machine slept besides. */
+  /** Returns the uptime: monotonic time plus the time that the machine slept. */
   upMs(): number {
     return this.monotonicMs() + this.#sleptMs;
   }
 
-  /** True time until the monotonic clock is there, if it goes on as it does now. */
+  /** Returns the true time until the monotonic clock reaches `monotonicMs` at its current rate. */
   trueMsUntil(monotonicMs: number): number {
     return Math.max(0, monotonicMs - this.monotonicMs()) / this.#rate;
   }
@@ -59,7 +59,7 @@ export class MachineTime {
     this.#rate = rate;
   }
 
-  /** Somebody sets the wall clock, forward or back. */
+  /** Sets the wall clock forward or back. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
     if (Math.abs(byMs) > limits.wallClockOffMsMax) this.wallSetMs = this.upMs();
@@ -69,7 +69,7 @@ export class MachineTime {
     this.#frozenWallMs = this.wallMs();
   }
 
-  /** It goes on where it would be by now. */
+  /** Unfreezes the wall clock, which jumps to where it would have been. */
   thawWall(): void {
     const frozenMs = this.wallMs();
     this.#frozenWallMs = undefined;
@@ -77,8 +77,8 @@ export class MachineTime {
   }
 
   /**
-   * All clocks stand still, as those of a virtual machine that is suspended: nothing on it will ever see that time has
-   * passed. Only while its process is paused.
+   * Stops all clocks, as in a suspended virtual machine, which never notices that time has passed. The
+   * process must be paused.
    */
   stop(): void {
     this.#settle();
@@ -86,8 +86,8 @@ export class MachineTime {
   }
 
   /**
-   * The monotonic clock stands still, as on Linux while a machine sleeps; the wall clock is right when it wakes. Only while its
-   * process is paused.
+   * Stops the monotonic clock, as Linux does during system sleep. The wall clock is correct on wake-up. The
+   * process must be paused.
    */
   sleep(): void {
     this.stop();

@@ -11,7 +11,7 @@ import { DiskPace } from "./disk-pace.ts";
 import { MachineTime } from "./machine-time.ts";
 import { SimProcess } from "./process.ts";
 
-/** The production contracts, as one process sees them. */
+/** The simulated implementations of the production interfaces for one process. */
 export interface Platform {
   readonly process: SimProcess;
   readonly clock: Clock;
@@ -21,8 +21,8 @@ export interface Platform {
 }
 
 /**
- * What runs on a machine: called at each start of its process. What it returns is called when that process has died,
- * for whoever watches; no code of the process itself runs then.
+ * The program of a machine, called at each process start. The returned function notifies observers after the
+ * process has died. It must not run any code of the process itself.
  */
 export type Program = (platform: Platform) => () => void;
 
@@ -36,9 +36,12 @@ export class SimMachine {
   readonly pace: DiskPace;
   disk: SimDisk;
   process: SimProcess | undefined;
-  /** The last moment to put another disk in. */
+  /** Called just before a process starts, which is the last chance to swap the disk. */
   beforeStart: () => void = () => {};
-  /** Its disk fails, or has failed since the process started: neither is relied on before both are mended. */
+  /**
+   * Whether the disk is failing or has failed since the process started. Neither is trusted until both are
+   * repaired.
+   */
   isSpoilt = false;
   readonly #world: SimWorld;
   readonly #random: Prng;
@@ -61,7 +64,7 @@ export class SimMachine {
     return this.process?.isAlive === true;
   }
 
-  /** A new process. */
+  /** Starts a new process. */
   start(): void {
     assert(!this.isUp, "one process a node");
     this.beforeStart();
@@ -76,8 +79,9 @@ export class SimMachine {
   }
 
   /**
-   * The process ends, and the disk keeps what such a crash leaves. Who mends a disk mounts it anew: after a failed sync the
-   * system shows what no later sync brings to the disk, and a process that began on that could not know.
+   * Kills the process, leaving on the disk what this kind of crash would. A failed disk is remounted on
+   * repair: after a failed sync, the page cache shows data that no later sync persists, which a new process
+   * could not detect.
    */
   crash(kind: CrashKind, { isMachineOn }: { isMachineOn: boolean }): void {
     assert(this.process?.isAlive === true, "who is dead does not die");
@@ -90,13 +94,13 @@ export class SimMachine {
     this.#died();
   }
 
-  /** Its disk is another one, with nothing on it. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     assert(!this.isUp, "a disk that is in use is not taken away");
     this.disk = new SimDisk({ seed: this.#random.uint32(), turns: this.pace });
   }
 
-  /** A copy of another machine's disk, to be put into this one. */
+  /** Returns a copy of another machine's disk for use in this one. */
   copyOf(other: SimMachine): SimDisk {
     return other.disk.fork(this.pace);
   }
@@ -106,14 +110,14 @@ export class SimMachine {
     this.process!.pause();
   }
 
-  /** Its clocks stand still meanwhile, as those of a virtual machine. */
+  /** Pauses the process and stops the clocks, as when a virtual machine is suspended. */
   suspend(): void {
     this.#world.trace.note(`${this.id} is suspended`);
     this.process!.pause();
     this.time.stop();
   }
 
-  /** The machine sleeps: its monotonic clock stands still, and its wall clock goes on. */
+  /** Puts the machine to sleep: its monotonic clock stops, and its wall clock keeps running. */
   sleep(): void {
     this.#world.trace.note(`${this.id} sleeps`);
     this.process!.pause();
@@ -130,7 +134,7 @@ export class SimMachine {
     return new Prng(this.#random.uint32());
   }
 
-  /** To either side. */
+  /** Returns a random number between -max and max. */
   #upTo(max: number): number {
     return (2 * (this.#random.uint32() / 2 ** 32) - 1) * max;
   }

@@ -3,19 +3,19 @@ import type { Prng } from "../prng.ts";
 import type { EventOwner, Scheduler, SimEvent } from "../world/scheduler.ts";
 
 /**
- * One life of a node's process. What is its own (timers, completions of its disk, what arrives from others) waits
- * while it is paused and is gone when it is dead, as no code of a dead process runs.
+ * One run of a node's process. Its timers, disk completions and incoming messages wait while it is paused and
+ * are dropped when it dies, so no code of a dead process runs.
  */
 export class SimProcess implements EventOwner {
-  /** The node. */
+  /** The node id. */
   readonly id: string;
   readonly scheduler: Scheduler;
-  /** Counts what it has done, for whoever looks at it after each step. */
+  /** Counts the steps taken, so that observers can tell when the process has run. */
   steps = 0;
   #isAlive = true;
   #isPaused = false;
   readonly #random: Prng;
-  /** Became due meanwhile, in the order in which it did. */
+  /** Events that became due during the pause, in order. */
   #waiting: SimEvent[] = [];
 
   constructor(id: string, scheduler: Scheduler, random: Prng) {
@@ -36,7 +36,7 @@ export class SimProcess implements EventOwner {
     return this.scheduler.after(delayMs, task, this);
   }
 
-  /** Something reached it from outside: it is told at once, or when it goes on, or never. */
+  /** Delivers an external event: immediately, on resume if the process is paused, or never if it is dead. */
   reach(task: () => void): void {
     if (!this.#isAlive) return;
     if (!this.#isPaused) {
@@ -56,15 +56,16 @@ export class SimProcess implements EventOwner {
     this.#waiting = [];
   }
 
-  /** SIGSTOP, a machine that swaps, a long collection of garbage. */
+  /** Pauses the process, as SIGSTOP, swapping or a long garbage collection would. */
   pause(): void {
     assert(this.#isAlive, "who is dead does not sleep");
     this.#isPaused = true;
   }
 
   /**
-   * Everything that waited is there at once. Which of it comes first depends on where the loop of events was stopped:
-   * in the order in which it became due, or its own (timers, completions) first, or what arrived.
+   * Resumes the process, making all delayed events due at once. Their order depends on where the event loop
+   * was stopped, so it is chosen at random: in due order, internal events (timers, completions) first, or
+   * external events first.
    */
   resume(): void {
     if (!this.#isPaused) return;

@@ -6,38 +6,38 @@ import type { SimEvent } from "../world/scheduler.ts";
 import type { Link } from "./link.ts";
 import type { Addressee, Frame, SimNetwork } from "./network.ts";
 
-/** Until a sender tries again what got stuck in a cut. */
+/** The maximum delay before a sender retransmits data that a partition held up. */
 const resendMsMax = 200;
 
 /**
- * Bytes from one process to another, in order. What a cut holds up is sent again when it heals; where that takes too
- * long, as when a side is gone or bytes are damaged, the connection breaks: what is under way is lost, and the next one
- * begins with a new decoder.
+ * An ordered byte stream from one process to another. Data held up by a partition is retransmitted when it
+ * heals. The connection breaks if that takes too long, if a side dies or if bytes are corrupted. Data in
+ * flight is then lost, and the next connection starts with a new decoder.
  */
 export class Connection {
   readonly #link: Link;
   readonly #network: SimNetwork;
   readonly #sender: SimProcess | undefined;
-  /** Tries again by itself, and so finds out whether the other side is gone. */
+  /** Whether it reconnects without traffic, and thereby detects that the other side is gone. */
   readonly #isEager: boolean;
   #state: "closed" | "connecting" | "open" | "resting" = "closed";
-  /** Counts its lives: what belongs to an earlier one is void. */
+  /** The generation of the connection. Events of earlier generations are ignored. */
   #life = 0;
-  /** Frames that wait until it is open. */
+  /** Frames queued until the connection is open. */
   #waiting: Frame[] = [];
-  /** Waiting and under way. */
+  /** The number of bytes queued or in flight. */
   #bytes = 0;
   #receiver: SimProcess | undefined;
   #decoder: PeerDecoder | undefined;
-  /** The line is busy until then, and the last byte arrives then. */
+  /** When the link finishes transmitting, and when the last byte arrives. */
   #busyUntilMs = 0;
   #arrivesMs = 0;
-  /** Pieces under way, the oldest first. */
+  /** Chunks in flight, oldest first. */
   #flying: { readonly piece: Frame; readonly arrival: SimEvent }[] = [];
-  /** Arrived during a cut, or behind something that did. */
+  /** Chunks that arrived during a partition, and those queued after them. */
   #stalled: Frame[] | undefined;
   #isDeaf = false;
-  /** Of the message that is being delivered. */
+  /** The addressee of the message being delivered. */
   #addressee: Addressee;
 
   constructor(link: Link, { isEager }: { isEager: boolean }) {
@@ -65,7 +65,7 @@ export class Connection {
     this.#later(this.#network.random.below(resendMsMax), () => this.#resend());
   }
 
-  /** The line is as fast as others again, also for what is on it. */
+  /** Restores normal speed, also for the chunks already in flight. */
   hurry(): void {
     const { scheduler } = this.#network;
     const flying = this.#flying;
@@ -90,7 +90,7 @@ export class Connection {
     this.#later(this.#network.drawDelayMs(), () => this.#break("closed"));
   }
 
-  // From nothing to open.
+  // Connecting.
 
   #connect(): void {
     if (this.#sender?.isAlive !== true) return;
@@ -125,7 +125,7 @@ export class Connection {
     for (const frame of this.#waiting.splice(0)) this.#transmit(frame);
   }
 
-  // Bytes under way.
+  // Transmitting.
 
   #transmit({ bytes: whole, addressee }: Frame): void {
     const { weather, random } = this.#network;
@@ -136,7 +136,7 @@ export class Connection {
     this.#transmitPiece({ bytes: bytes.subarray(cut), addressee });
   }
 
-  /** The line has so many bytes more to carry. */
+  /** Accounts for the time that the link needs to transmit `bytes` more bytes. */
   #occupy(bytes: number): void {
     const { scheduler, weather } = this.#network;
     const bytesPerMs = Math.min(weather.bytesPerMs, this.#link.bytesPerMs);
@@ -209,7 +209,7 @@ export class Connection {
     for (const piece of stalled) if (life === this.#life) this.#arrive(piece);
   }
 
-  // The end.
+  // Closing.
 
   #break(reason: string): void {
     const { from, to } = this.#link;
@@ -239,7 +239,7 @@ export class Connection {
     });
   }
 
-  /** Unless it has begun another life by then. */
+  /** Schedules a task that is skipped if the connection has a new generation by then. */
   #later(delayMs: number, task: () => void): void {
     const life = this.#life;
     this.#network.scheduler.after(delayMs, () => {

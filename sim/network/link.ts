@@ -4,7 +4,7 @@ import type { PeerMessage } from "../../src/peers/message.ts";
 import { Connection } from "./connection.ts";
 import type { Addressee, Frame, SimNetwork, Station } from "./network.ts";
 
-/** From one node to another, and not back: a connection for what must not wait, and one for bulk. */
+/** A one-way link between two nodes, with one connection for urgent messages and one for bulk data. */
 export class Link {
   readonly network: SimNetwork;
   readonly from: Station;
@@ -23,13 +23,16 @@ export class Link {
     this.#bulk = new Connection(this, { isEager: false });
   }
 
-  /** The sender has started anew. What its former life sent is still under way. */
+  /** Replaces the connections after the sender restarts. Data from its previous run stays in flight. */
   renew(): void {
     this.#urgent = new Connection(this, { isEager: true });
     this.#bulk = new Connection(this, { isEager: false });
   }
 
-  /** Frames may be lost, repeated and overtaken before they get to the connection, as a sender that is full does. */
+  /**
+   * Sends a message. It may be dropped, duplicated or reordered before it reaches the connection, as by an
+   * overloaded sender.
+   */
   send(message: PeerMessage, addressee: Addressee): void {
     const { random, weather, faults, trace } = this.network;
     const parts = encodeFrame(message);
@@ -53,7 +56,7 @@ export class Link {
     scheduler.after(random.below(1 + weather.holdMsMax), () => connection.send(frame));
   }
 
-  /** The machine at the other end is there again. */
+  /** Called when the receiving machine is back. */
   backThere(): void {
     for (const connection of this.#both) connection.healed();
   }
@@ -78,7 +81,7 @@ export class Link {
     for (const connection of this.#both) connection.goDeaf();
   }
 
-  /** The other side closed. */
+  /** Called when the receiver has closed its connections. */
   closedThere(): void {
     for (const connection of this.#both) connection.closedThere();
   }

@@ -11,30 +11,30 @@ import type { Trace } from "../world/trace.ts";
 import { Link } from "./link.ts";
 import type { Cut } from "./partition.ts";
 
-/** What the network does to everybody. A chance is that of each frame, from 0 to 1. */
+/** The network conditions of all links. Probabilities are per frame, from 0 to 1. */
 export interface NetworkWeather {
-  /** From one node to another. */
+  /** The one-way latency. */
   readonly delay: Delay;
   readonly lossChance: number;
   readonly repeatChance: number;
-  /** Frames that leave later than those behind them. */
+  /** The probability that a frame is held back and overtaken by later ones. */
   readonly reorderChance: number;
-  /** What is repeated or held back leaves up to so much later. */
+  /** The maximum delay of a duplicated or held-back frame. */
   readonly holdMsMax: number;
-  /** A bit is flipped on the way. */
+  /** The probability that a bit is flipped in transit. */
   readonly corruptChance: number;
-  /** The bytes of a frame arrive in two pieces. */
+  /** The probability that a frame arrives in two chunks. */
   readonly splitChance: number;
   readonly bytesPerMs: number;
-  /** Of each connection; what has no room is lost. */
+  /** The queue limit of each connection. Frames beyond it are dropped. */
   readonly queueBytesMax: number;
-  /** A connection on which nothing arrives for so long is given up. */
+  /** The timeout after which a stalled connection breaks. */
   readonly stallMsMax: number;
-  /** Between two tries to connect. */
+  /** The delay between connection attempts. */
   readonly retry: Delay;
 }
 
-/** Nothing goes wrong, in one data centre. */
+/** A fault-free network within one data centre. */
 export const calmNetwork: NetworkWeather = {
   delay: { minMs: 0.1, meanMs: 0.3 },
   lossChance: 0,
@@ -59,38 +59,39 @@ export interface Letter {
   readonly addressee: Addressee;
 }
 
-/** A message on its way. */
+/** A message in flight. */
 export interface Frame {
   readonly bytes: Buffer;
   readonly addressee: Addressee;
 }
 
-/** A node as the network knows it. */
+/** The network's view of one node. */
 export interface Station {
   readonly id: string;
-  /** The process that listens there, or that last did. */
+  /** The node's current or most recent process. */
   process: SimProcess | undefined;
   listener: PeerListener | undefined;
-  /** The highest that it says it knows. */
+  /** The highest engine version that the node advertises. */
   engineVersion: number;
-  /** A machine that is off refuses nothing: it says nothing. */
+  /** A machine that is off does not refuse connections: it does not respond at all. */
   isMachineOn: boolean;
-  /** To others. */
+  /** The outgoing links, by node id. */
   readonly links: Map<string, Link>;
 }
 
 /**
- * Twin of Peers for all nodes: two connections from each to each, one of them for what must not wait, with the
- * production codec at both ends. In each direction on its own it loses, delays, repeats, reorders, cuts and damages.
+ * The simulated Peers of all nodes. Each ordered pair of nodes has two connections, one of them for urgent
+ * messages, with the production codec at both ends. Each direction independently drops, delays, duplicates,
+ * reorders, partitions and corrupts.
  */
 export class SimNetwork {
-  /** May be changed at any time. */
+  /** The network conditions, which may be changed at any time. */
   weather: NetworkWeather;
-  /** How many of the nodes begin with an old release. They are replaced when they start again. */
+  /** The fraction of nodes that start on an old release. They are upgraded when they restart. */
   oldReleases = 0.2;
-  /** Whom of those that have had this name the sender means: what it knows of the other from its handshakes. */
+  /** Returns which incarnation of the destination the sender means, as known from its handshakes. */
   addressee: (sender: SimProcess, message: PeerMessage) => Addressee = () => undefined;
-  /** Whether the receiver takes a message of this sender: what a handshake decides. */
+  /** Whether the receiver accepts a message from this sender, as the handshake would decide. */
   admits: (letter: Letter) => boolean = () => true;
   readonly scheduler: Scheduler;
   readonly random: Prng;
@@ -112,7 +113,7 @@ export class SimNetwork {
     this.weather = weather;
   }
 
-  /** A process has started: its way to the others. */
+  /** Connects a newly started process and returns its interface to the other nodes. */
   join(process: SimProcess): Peers {
     const station = this.#station(process.id);
     assert(station.process?.isAlive !== true, "one process a node");
@@ -132,7 +133,7 @@ export class SimNetwork {
         if (process.isAlive)
           this.#link(message.from, message.to).send(message, this.addressee(process, message));
       },
-      // Everybody can be reached by name.
+      // Every node is reachable by its id, so addresses are not needed.
       setMembers() {},
       engineVersionOf: (id) => this.#station(id).engineVersion,
       listen: (listener) => {
@@ -142,8 +143,8 @@ export class SimNetwork {
   }
 
   /**
-   * The process is dead. Where its machine goes on, it closes the connections and refuses new ones; a machine that is
-   * off says nothing, and everybody finds out by himself.
+   * Records that a process died. If its machine is still on, it closes the connections and refuses new ones.
+   * A machine that is off stays silent, and its peers have to time out.
    */
   left(id: string, { isMachineOn }: { isMachineOn: boolean }): void {
     const left = this.#station(id);
@@ -167,7 +168,7 @@ export class SimNetwork {
     if (cuts.length > 0) this.trace.note(`healed ${cuts.map(([from, to]) => `${from}>${to}`).join(" ")}`);
   }
 
-  /** No link is cut or slow any more. */
+  /** Heals all partitioned and slow links. */
   healAll(): void {
     for (const { links } of this.#stations.values()) for (const link of links.values()) link.heal();
     this.trace.note("all links are healed");
@@ -177,21 +178,21 @@ export class SimNetwork {
     return this.#link(from, to).isCut;
   }
 
-  /** Bytes from one to another take so much longer, and no more of them get through, until the link is healed. */
+  /** Adds latency to a link and limits its bandwidth until it is healed. */
   slow(from: string, to: string, extraMs: number, bytesPerMs: number): void {
     this.#link(from, to).slow(extraMs, bytesPerMs);
     this.faults.count("slow link");
     this.trace.note(`slow ${from}>${to} +${extraMs}ms ${bytesPerMs}B/ms`);
   }
 
-  /** The connections that there are look well to the sender, and nothing arrives. */
+  /** Makes the existing connections half-open: they look healthy to the sender, but nothing arrives. */
   halfOpen(from: string, to: string): void {
     this.#link(from, to).goDeaf();
     this.faults.count("half-open");
     this.trace.note(`half-open ${from}>${to}`);
   }
 
-  /** Time from one node to another. */
+  /** Draws a one-way latency. */
   drawDelayMs(): number {
     return drawMs(this.random, this.weather.delay);
   }

@@ -1,17 +1,17 @@
 import type { Prng } from "../prng.ts";
 
-/** Nothing gets from the first to the second. */
+/** A blocked direction between two nodes. */
 export type Cut = readonly [from: string, to: string];
 
 /**
- * How a network falls apart.
+ * The shapes of network partitions.
  *
- * - oneWay: one node does not reach another, which still reaches it
- * - link: two nodes do not reach each other
- * - isolate: one is alone; mute: others do not hear one; deaf: one hears no others
+ * - oneWay: one node cannot reach another, which can still reach it
+ * - link: two nodes cannot reach each other
+ * - isolate: one node is cut off; mute: it cannot send; deaf: it cannot receive
  * - halves: two groups of any size
  * - bridge: two groups, and one node that reaches both
- * - ring: each reaches its two neighbours alone, so that any majority is another's minority
+ * - ring: each node reaches only its two neighbours, so every node sees a different subset
  */
 export type PartitionShape = "oneWay" | "link" | "isolate" | "mute" | "deaf" | "halves" | "bridge" | "ring";
 
@@ -26,7 +26,7 @@ export const partitionShapes: readonly PartitionShape[] = [
   "ring",
 ];
 
-/** The links that are cut. Chance decides who is who, but for the first. */
+/** Returns the links to cut. Nodes other than `first` get their roles at random. */
 export function cutsOf(
   shape: PartitionShape,
   ids: readonly string[],
@@ -45,7 +45,10 @@ export function cutsOf(
   );
 }
 
-/** Whether what stands at one place does not reach what stands at another, where the second group begins at `split`. */
+/**
+ * Whether the node at position `from` cannot reach the one at position `to`. The second group starts at
+ * `split`.
+ */
 type Rule = (from: number, to: number, split: number, count: number) => boolean;
 
 const rules: Readonly<Record<PartitionShape, Rule>> = {
@@ -63,7 +66,7 @@ const rules: Readonly<Record<PartitionShape, Rule>> = {
   },
 };
 
-/** In an order that chance decides. */
+/** Returns a randomly shuffled copy. */
 export function shuffled<T>(list: readonly T[], random: Prng): T[] {
   const result = [...list];
   for (let i = result.length - 1; i > 0; i--) {

@@ -10,7 +10,7 @@ export class FaultCounts {
     return this.#counts.get(kind) ?? 0;
   }
 
-  /** By name. */
+  /** All counts, sorted by name. */
   get all(): (readonly [kind: string, count: number])[] {
     return [...this.#counts].sort(([a], [b]) => (a < b ? -1 : 1));
   }

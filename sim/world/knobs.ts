@@ -7,7 +7,7 @@ import { calmNetwork, type NetworkWeather } from "../network/network.ts";
 import type { Prng } from "../prng.ts";
 import type { CacheOptions } from "../run/node-cache.ts";
 
-/** What a storm does to machines and to what is between them. storm.ts has what each means. */
+/** Faults that hit machines and the network. storm.ts implements them. */
 export const machineFaults = [
   "crash",
   "machine off",
@@ -24,7 +24,7 @@ export const machineFaults = [
   "block",
 ] as const;
 
-/** What an operator does to the cluster that runs on them. run/operator.ts has what each means. */
+/** Actions of an operator on the cluster. run/operator.ts implements them. */
 const orders = [
   "transfer",
   "clean restart",
@@ -50,38 +50,38 @@ export function isOperatorFault(fault: StormFault): fault is OperatorFault {
 
 const fewFaultsMax = 5;
 
-/** All that chance decides before a run begins. */
+/** The parameters of a run, drawn at random before it starts. */
 export interface Knobs {
   readonly voters: number;
   readonly learners: number;
-  /** Nodes that are no members at first, and wait to be told. */
+  /** Nodes that are not members at first and wait to be added. */
   readonly spares: number;
   readonly tickMs: number;
   readonly raft: Omit<Config, "id" | "boot" | "random">;
-  /** Entries of the log after which somebody asks for a snapshot. */
+  /** The number of log entries after which a snapshot is requested. */
   readonly snapshotEntries: number;
-  /** Bytes of the log after which a node takes one by itself; 0: never. */
+  /** The log size in bytes at which a node takes a snapshot automatically. 0 means never. */
   readonly snapshotLogBytes: number;
-  /** How much of a snapshot goes to another member at a time. */
+  /** The chunk size of snapshot transfers. */
   readonly snapshotPieceBytes: number;
-  /** How long the sessions live under which nodes forward. */
+  /** The TTL of the sessions that nodes use to forward writes. */
   readonly nodeSessionMs: number;
   readonly segmentBytes: number;
-  /** Time between two state checks; 0: there are none. */
+  /** The interval between state checks. 0 disables them. */
   readonly stateCheckMs: number;
   readonly writeTimeoutMs: number;
-  /** Voters that must hold each write; 0: a majority. */
+  /** The number of voters that must store each write. 0 means a majority. */
   readonly writeQuorum: number;
   readonly network: NetworkWeather;
   readonly disk: DiskPaceOptions;
   readonly clock: SimClockOptions;
-  /** Wall clocks start up to so far off, to either side. */
+  /** The maximum initial offset of wall clocks, in either direction. */
   readonly skewMsMax: number;
-  /** Clocks go up to this part too fast or too slow. */
+  /** The maximum fraction by which clocks run fast or slow. */
   readonly driftMax: number;
-  /** Undefined: nodes have as much room as they want. */
+  /** The memory limit and eviction policy, or undefined for unlimited memory. */
   readonly cache: CacheOptions | undefined;
-  /** Kinds of faults that happen; the others do not. */
+  /** The kinds of faults that are enabled. */
   readonly faults: readonly StormFault[];
   /** Time between two faults. */
   readonly faultEvery: Delay;
@@ -90,8 +90,9 @@ export interface Knobs {
 }
 
 /**
- * Draws the knobs of a run. Each kind of fault is left out of half of the runs, some runs have none, and some few kinds, which
- * are frequent then: faults that always come together hide what one of them alone would show.
+ * Draws the parameters of a run. Usually each kind of fault is enabled with probability one half. Some runs
+ * have no faults, and some have only a few kinds, which are then frequent. Faults that always occur together
+ * can mask bugs that one alone would reveal.
  */
 export function drawKnobs(random: Prng): Knobs {
   const isQuiet = random.chance(0.1);
@@ -141,7 +142,7 @@ function drawFaults(random: Prng): readonly StormFault[] {
 function drawTimes(random: Prng): Pick<Knobs, "tickMs" | "raft"> {
   const tickMs = random.pick([10, 10, 20, 50]);
   const heartbeatTicks = random.pick([1, 3, 5]);
-  // Not below what a vote takes: a slow disk syncs three times for it.
+  // The timeout must be longer than an election takes, for which a slow disk syncs three times.
   const checkQuorumTicks = heartbeatTicks * 2 + 8 + random.below(24);
   const electionTicksMin = checkQuorumTicks + 1 + random.below(20);
   const raft = {
@@ -149,7 +150,8 @@ function drawTimes(random: Prng): Pick<Knobs, "tickMs" | "raft"> {
     heartbeatTicks,
     checkQuorumTicks,
     electionTicksMin,
-    // Below it: with one value alone, two that campaign together do so for ever.
+    // The bound is exclusive. With a single possible timeout, two simultaneous candidates would split the
+    // vote forever.
     electionTicksMax: electionTicksMin + random.pick([2, 5, electionTicksMin]),
     refusedTicksMax: random.pick([1, 6]),
     appendBytesMax: random.pick([1, 200, 4_096, defaultConfig.appendBytesMax]),
@@ -186,7 +188,7 @@ function drawDisk(random: Prng): DiskPaceOptions {
   };
 }
 
-/** In one line, for the head of a report. */
+/** Formats the parameters as one line for the header of a report. */
 export function describeKnobs(knobs: Knobs): string {
   const { raft, network, disk, clock } = knobs;
   const odds = (name: string, chance: number) => (chance > 0 ? `${name} ${chance * 100}%` : undefined);

@@ -2,24 +2,25 @@ import { setFlagsFromString } from "node:v8";
 import { assert } from "../../src/base/assert.ts";
 
 /**
- * Runs the continuations of all promises that are settled, and those that follow from them, before it returns. Not
- * from within one: there V8 does nothing.
+ * Synchronously runs all pending microtasks, including those that they schedule. It must not be called from a
+ * microtask, where V8 ignores it.
  *
- * A turn of the event loop would do the same, at a hundred times the price, and there is one for each simulated event.
- * V8 has this function for tests of its own, under a flag that is needed only where the name is read.
+ * An event loop iteration would do the same at a hundred times the cost, and one is needed for every
+ * simulated event. V8 provides this intrinsic for its own tests, under a flag that is needed only while the
+ * call is compiled.
  */
 export const drainMicrotasks: () => void = makeDrain();
 
 function makeDrain(): () => void {
   setFlagsFromString("--allow-natives-syntax");
   const drain = new Function("%PerformMicrotaskCheckpoint()") as () => void;
-  // A function is compiled when it is called first.
+  // V8 compiles a function lazily, on its first call.
   drain();
   setFlagsFromString("--no-allow-natives-syntax");
   return drain;
 }
 
-/** Calls `task` in a turn of its own, outside of all promises, where they can be drained. */
+/** Calls `task` in its own event loop iteration, outside any microtask, so that microtasks can be drained. */
 export function inOwnTurn<T>(task: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {

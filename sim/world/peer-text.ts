@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../src/peers/message.ts";
 import { messageText } from "../../src/raft/message-text.ts";
 
-/** What one member says to another, as people read it: `FORWARD session=7 sequence=3 bytes=40`. */
+/** Formats a peer message for a trace: `FORWARD session=7 sequence=3 bytes=40`. */
 export function peerText(message: PeerMessage): string {
   switch (message.type) {
     case "consensus":

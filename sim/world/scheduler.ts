@@ -2,34 +2,34 @@ import { assert } from "../../src/base/assert.ts";
 import { drainMicrotasks, inOwnTurn } from "./microtasks.ts";
 import type { Trace } from "./trace.ts";
 
-/** Something that happens at a time. */
+/** A task scheduled at a simulated time. */
 export interface SimEvent {
   atMs: number;
-  /** Of events at the same time, the one that was planned first is first. */
+  /** A sequence number. Events at the same time run in the order in which they were scheduled. */
   number: number;
   readonly task: () => void;
-  /** Whose it is; undefined: nobody's, it happens whatever becomes of the processes. */
+  /** The event's owner. An event without one runs regardless of what happens to any process. */
   readonly owner: EventOwner | undefined;
   isCancelled: boolean;
 }
 
-/** Who may be gone, or asleep, when its event is due. */
+/** The owner of an event, which may be dead or paused when the event is due. */
 export interface EventOwner {
-  /** Whether to carry it out now. An owner that sleeps keeps it and plans it again. */
+  /** Whether to run the event now. A paused owner keeps it and reschedules it later. */
   accepts(event: SimEvent): boolean;
 }
 
 /**
- * Virtual time, in ms from 0: one queue of events in the order of (time, number). Everything that simulated code does
- * happens in an event, and all promises that it settles are worked off before the next one; so a run depends on
- * nothing but what is in the queue.
+ * Virtual time, in ms from 0, with one event queue ordered by (time, number). All simulated code runs inside
+ * events, and all microtasks are drained before the next event, so a run depends only on the queue's
+ * contents.
  */
 export class Scheduler {
   nowMs = 0;
-  /** Events that were carried out. */
+  /** The number of events that have run. */
   events = 0;
   readonly #trace: Trace;
-  /** A binary heap: no event is before that at half its place. The first place is empty. */
+  /** A binary min-heap, in which the parent of index i is at i / 2. Index 0 is unused. */
   readonly #heap: SimEvent[] = [sentinel];
   #number = 0;
   #isRunning = false;
@@ -38,7 +38,7 @@ export class Scheduler {
     this.#trace = trace;
   }
 
-  /** Plans a task. With an owner that is gone by then, it never happens. */
+  /** Schedules a task. It never runs if its owner is dead by then. */
   after(delayMs: number, task: () => void, owner?: EventOwner): SimEvent {
     return this.at(this.nowMs + delayMs, task, owner);
   }
@@ -49,7 +49,7 @@ export class Scheduler {
     return event;
   }
 
-  /** Plans an event that is not in the queue. */
+  /** Schedules an existing event that is not currently in the queue. */
   again(event: SimEvent, atMs: number): void {
     assert(atMs >= this.nowMs, "time only goes on");
     event.atMs = atMs;
@@ -57,13 +57,16 @@ export class Scheduler {
     this.#rise(event);
   }
 
-  /** Carries out what is due up to this time, which it is then. Rejects with what a task throws. */
+  /** Runs all events due by `untilMs` and advances the time to it. Rejects if a task throws. */
   async run(untilMs: number): Promise<void> {
     await this.runUntil(never, untilMs);
     this.nowMs = Math.max(this.nowMs, untilMs);
   }
 
-  /** The same until something holds, which is looked at after each event. False: the time is over. */
+  /**
+   * Runs events until `isDone`, which is checked after each one. Resolves to false if `limitMs` is reached
+   * first.
+   */
   runUntil(isDone: () => boolean, limitMs: number): Promise<boolean> {
     return inOwnTurn(() => {
       assert(!this.#isRunning, "time goes on once");

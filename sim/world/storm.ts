@@ -8,35 +8,40 @@ import type { Prng } from "../prng.ts";
 import { isOperatorFault, type MachineFault, type OperatorFault, type StormFault } from "./knobs.ts";
 import type { SimWorld } from "./world.ts";
 
-/** A disk that hangs does so for up to … */
+/** The maximum duration of a disk hang. */
 const hangMsMax = 30_000;
 
-/** Such calls are counted, up to so many … */
+/**
+ * Disk calls that change directory entries. A crash is triggered at one of the next `nameCallsMax` of them.
+ */
 const changesNames: ReadonlySet<DiskCall> = new Set(["rename", "remove", "syncDirectory"]);
 const nameCallsMax = 6;
-/** … and are done by then, on a disk that is not slow. */
+/** The time within which such a call completes on a disk that is not slow. */
 const callMsMax = 0.2;
 
-/** A snapshot that is complete gets its name: the leader's, behind which the log is to begin anew, or an own one. */
+/**
+ * Files that are renamed when a snapshot is complete: one received from the leader, after which the log
+ * restarts, or the node's own.
+ */
 const snapshotFiles = ["/received.partial", "/received.partial", "/new.partial"] as const;
-/** Syncs from then on, until the log is as it should be. */
+/** The number of syncs after that rename until the log is consistent with the snapshot. */
 const syncsBehindSnapshot = 4;
 
-/** A process that is started again after a crash may crash again, so often at most, and so soon. */
+/** How often, and how soon, a restarted process may crash again. */
 const shortLivesMax = 4;
 const shortLifeMsMax = 300;
 
-/** Who knows what runs on the machines, and gives it orders at the worst moments. */
+/** Performs administrative actions on the nodes at the worst possible moments. */
 export interface Operator {
-  /** Does it and counts it, where it can be done now; ends it, too. */
+  /** Injects and counts a fault if that is possible now. The operator also ends the fault. */
   strike(fault: OperatorFault, machine: SimMachine): void;
-  /** The storm is over: no orders any more, and what was taken away is given back. */
+  /** Stops injecting faults and restores whatever was removed. */
   end(): void;
 }
 
 /**
- * Faults at random times, each of which ends by itself. While it lasts anything may happen to anybody; afterwards
- * everything works, and the cluster has to as well.
+ * Injects faults at random times, each of which ends by itself. During the storm any fault may hit any
+ * machine. Afterwards everything works again, and the cluster must recover.
  */
 export class Storm {
   readonly #world: SimWorld;
@@ -45,7 +50,7 @@ export class Storm {
   readonly #faults: readonly StormFault[];
   #isOver = false;
 
-  /** Without an operator, machines and the network alone suffer. */
+  /** Without an operator, only machine and network faults are injected. */
   constructor(world: SimWorld, operator?: Operator) {
     this.#world = world;
     this.#random = world.fork();
@@ -58,7 +63,7 @@ export class Storm {
     if (this.#faults.length > 0) this.#next();
   }
 
-  /** Heals everything, and starts whoever is down. */
+  /** Heals all faults and restarts every machine that is down. */
   end(): void {
     this.#isOver = true;
     const { network, machines, trace } = this.#world;
@@ -107,14 +112,14 @@ export class Storm {
     return this.#begin(fault, machine);
   }
 
-  /** Whoever leads is struck as often as all others together: what goes wrong with the others changes less. */
+  /** Picks a leader at least half of the time, since faults on other nodes have less effect. */
   #victim(): SimMachine {
     const leading = this.#world.leading();
     const isLeader = leading.length > 0 && this.#random.chance(0.5);
     return this.#random.pick(isLeader ? leading : this.#world.machines);
   }
 
-  /** Returns what ends it. */
+  /** Starts a fault and returns the function that ends it. */
   #begin(fault: MachineFault, machine: SimMachine): (() => void) | undefined {
     switch (fault) {
       case "crash":
@@ -160,8 +165,9 @@ export class Storm {
   }
 
   /**
-   * At once; or at the next moment at which names change on the disk, where what belongs together is only half done; or at
-   * the next one at which anybody has a new snapshot. Such moments are short, and chance alone would hardly ever meet them.
+   * Crashes a process immediately, or at an upcoming directory change, when a multi-step update is half done,
+   * or when any node next completes a snapshot. These windows are so short that random timing would rarely
+   * hit them.
    */
   #crash(machine: SimMachine, isMachineOn: boolean): (() => void) | undefined {
     const { process, disk } = machine;
@@ -181,7 +187,7 @@ export class Storm {
       disk.onCall = (_number, call) => {
         if (!changesNames.has(call) || --left > 0 || this.#isOver) return;
         disk.onCall = undefined;
-        // While it is on its way, or just done.
+        // Crash while the call is in flight, or just after it completes.
         this.#world.scheduler.after(this.#random.pick([0, callMsMax]), crash);
       };
     }
@@ -196,7 +202,10 @@ export class Storm {
     };
   }
 
-  /** What runs from then on may live shortly, and what comes after it: others have hardly noticed that it was another one. */
+  /**
+   * Restarts a machine and crashes it quickly `shortLives` more times, so that peers barely notice the
+   * restarts.
+   */
   #startAgain(machine: SimMachine, shortLives: number, isMachineOn: boolean): void {
     startAgain(machine);
     if (shortLives === 0) return;
@@ -231,13 +240,13 @@ export class Storm {
     };
   }
 
-  /** One turn of the event loop takes long, and then others do, with a little work in between. */
+  /** Blocks the event loop repeatedly, with a little work in between. */
   #block(machine: SimMachine): () => void {
     const { process } = machine;
     const { scheduler } = this.#world;
     let isOver = false;
     const blocked = (): void => {
-      // With the storm this ends too, although nobody calls what is returned here.
+      // Also stop when the storm ends, since the returned function is not called then.
       if (isOver || this.#isOver || machine.process !== process || !process!.isAlive || process!.isPaused)
         return;
       machine.pause();
@@ -295,7 +304,7 @@ function startAgain(machine: SimMachine): void {
   if (!machine.isUp) machine.start();
 }
 
-/** Of the process that was paused, and no other. */
+/** Returns a function that resumes the currently paused process, but not a later one. */
 function goOnWith(machine: SimMachine): () => void {
   const { process } = machine;
   return () => {

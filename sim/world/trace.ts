@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../src/peers/message.ts";
 import { peerText } from "./peer-text.ts";
 
-/** What happened, kept as it came: lines are made when somebody reads them. */
+/** A raw trace event. It is formatted only when it is read. */
 interface Moment {
   readonly atMs: number;
   readonly text: string;
@@ -9,11 +9,11 @@ interface Moment {
 }
 
 /**
- * What happens in a run: a hash over all of it, by which two runs are seen to be the same, and the last lines, by
- * which people see what it was.
+ * The trace of a run: a hash of all events, which shows whether two runs are identical, and the last lines
+ * for debugging.
  */
 export class Trace {
-  /** Called with every line, as it happens. Slow: for looking at one seed. */
+  /** Called with every line as it is produced. This is slow and meant for debugging a single seed. */
   onLine: ((line: string) => void) | undefined;
   #nowMs = 0;
   readonly #last: Moment[] = [];
@@ -26,7 +26,7 @@ export class Trace {
     this.#linesMax = linesMax;
   }
 
-  /** Of everything until now: 16 hexadecimal digits. */
+  /** The hash of all events so far, as 16 hexadecimal digits. */
   get hash(): string {
     return hex(this.#high) + hex(this.#low);
   }
@@ -38,7 +38,7 @@ export class Trace {
     return inOrder.map(lineOf);
   }
 
-  /** An event begins. */
+  /** Records the start of an event. */
   time(atMs: number): void {
     this.#nowMs = atMs;
     float[0] = atMs;
@@ -46,7 +46,7 @@ export class Trace {
     this.mix(floatBits[1]!);
   }
 
-  /** Something happened that this number (32 bits) stands for. */
+  /** Mixes a 32-bit value into the hash. */
   mix(value: number): void {
     const low = Math.imul(this.#low ^ value, 0x9e3779b1);
     this.#low = low ^ (low >>> 15);
@@ -54,13 +54,13 @@ export class Trace {
     this.#high = high ^ (high >>> 13);
   }
 
-  /** Something happened that people want to read. */
+  /** Records a human-readable line. */
   note(text: string): void {
     for (let i = 0; i < text.length; i++) this.mix(text.charCodeAt(i));
     this.#keep({ atMs: this.#nowMs, text, message: undefined });
   }
 
-  /** Something happened to a message. `crc` is that of its bytes. */
+  /** Records what happened to a message. `crc` is the checksum of its bytes. */
   message(what: string, message: PeerMessage, crc: number): void {
     this.mix(crc);
     this.#keep({ atMs: this.#nowMs, text: what, message });

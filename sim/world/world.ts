@@ -6,7 +6,7 @@ import type { Knobs } from "./knobs.ts";
 import { Scheduler } from "./scheduler.ts";
 import { Trace } from "./trace.ts";
 
-/** Everything around the nodes of one run, made from its seed: time, network, machines, and what is noted of it. */
+/** The environment of one run, derived from its seed: time, network, machines, trace and fault counts. */
 export class SimWorld {
   readonly random: Prng;
   readonly knobs: Knobs;
@@ -14,9 +14,9 @@ export class SimWorld {
   readonly faults: FaultCounts = new FaultCounts();
   readonly scheduler: Scheduler = new Scheduler(this.trace);
   readonly network: SimNetwork;
-  /** In the order in which they came. */
+  /** The machines, in the order in which they were added. */
   readonly machines: SimMachine[] = [];
-  /** Those whose nodes lead at the moment, as far as somebody here knows that: faults strike them more often than others. */
+  /** Returns the machines whose nodes are currently known to be leaders. Faults hit them more often. */
   leading: () => readonly SimMachine[] = () => [];
 
   constructor(random: Prng, knobs: Knobs) {
@@ -26,14 +26,14 @@ export class SimWorld {
     this.network = new SimNetwork(scheduler, this.fork(), trace, faults, knobs.network);
   }
 
-  /** A machine with an empty disk, on which nothing runs yet. */
+  /** Adds a machine with an empty disk and no running process. */
   add(id: string, program: Program): SimMachine {
     const machine = new SimMachine(this, id, program);
     this.machines.push(machine);
     return machine;
   }
 
-  /** Chance of its own for a part of the run: what one part draws changes nothing for the others. */
+  /** Returns an independent generator, so that one component's random draws do not affect the others. */
   fork(): Prng {
     return new Prng(this.random.uint32());
   }

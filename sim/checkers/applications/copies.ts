@@ -1,13 +1,13 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** What was dumped and restored has the same elements. */
+/** Checks that a collection copied with DUMP and RESTORE has the same elements as the original. */
 export class CopyChecker implements Checker {
   readonly name = "copies";
   readonly #violations: Violations = new Violations(this.name);
-  /** Only judged where nothing has removed a collection while its elements were added. */
+  /** Findings that count only if nothing deleted a collection while its elements were being added. */
   readonly #found: string[] = [];
 
-  /** The elements of a collection, as its client knows them, and those of its copy. */
+  /** Compares the elements of a collection, as its client knows them, with those of its copy. */
   compared(who: string, kind: string, elements: readonly string[], copied: readonly string[]): void {
     const there = new Set(copied);
     const missing = elements.find((element) => !there.has(element));

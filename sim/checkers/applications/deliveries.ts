@@ -1,48 +1,57 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** An entry of a stream was given to a consumer. Times are those of the simulator, in ms. */
+/** The delivery of a stream entry to a consumer. Times are simulator time in ms. */
 export interface Delivery {
   readonly who: string;
-  /** When it was asked for, and when it came. */
+  /** When the request was sent, and when the entry arrived. */
   readonly startMs: number;
   readonly endMs: number;
-  /** For how long the consumer that had the entry before has not worked on it; undefined: the entry is new. */
+  /**
+   * The minimum idle time with which the entry was claimed from another consumer, or undefined for a first
+   * delivery.
+   */
   readonly idleMs: number | undefined;
 }
 
 interface Entry {
   readonly deliveries: Delivery[];
-  /** When a consumer knew that the entry was done with. */
+  /** When a consumer learned that its acknowledgement of the entry had succeeded. */
   doneMs: number;
   doneBy: string | undefined;
 }
 
-/** What a group has of its stream when a run is over. */
+/** The state of a consumer group at the end of a run. */
 export interface GroupState {
-  /** Entries behind the last one that was given to a consumer. */
+  /** The entries after the last one that was delivered. */
   readonly left: readonly string[];
-  /** Entries that consumers have and are not done with. */
+  /** The entries that were delivered but not acknowledged. */
   readonly pending: readonly string[];
 }
 
-/** Clocks of members agree that well where they are right. */
+/**
+ * The fraction of an idle time that must really have passed, allowing for small differences between members'
+ * clocks.
+ */
 const accuracy = 0.8;
 
-/** The entries of a stream, by their values, as the consumers of one group see them: each has one owner until another one claims it. */
+/**
+ * Checks that within a consumer group, each stream entry has one owner until another claims it. Entries are
+ * identified by value.
+ */
 export class DeliveryChecker implements Checker {
   readonly name = "deliveries";
   readonly #areClocksRight: boolean;
   readonly #violations: Violations = new Violations(this.name);
   readonly #entries: Map<string, Entry> = new Map();
   readonly #added: Set<string> = new Set();
-  /** Consumers have said that they are done with them, and may not know whether that was heard. */
+  /** Entries for which a consumer sent an acknowledgement, whose outcome may be unknown. */
   readonly #given: Set<string> = new Set();
 
   constructor(areClocksRight: boolean) {
     this.#areClocksRight = areClocksRight;
   }
 
-  /** A client knows that it has added an entry. */
+  /** Records an entry whose XADD was acknowledged. */
   added(value: string): void {
     this.#added.add(value);
   }
@@ -50,7 +59,7 @@ export class DeliveryChecker implements Checker {
   delivered(value: string, delivery: Delivery): void {
     const entry = this.#entryOf(value);
     const { who, startMs, endMs, idleMs } = delivery;
-    // Who hears of an entry late may have had it before somebody who has heard of it already.
+    // A delayed delivery may predate one that another consumer has already received.
     const last = entry.deliveries.findLast((one) => one.endMs <= startMs);
     const first = entry.deliveries.find((one) => one.idleMs === undefined);
     if (idleMs === undefined && first !== undefined)
@@ -64,12 +73,12 @@ export class DeliveryChecker implements Checker {
     entry.deliveries.push(delivery);
   }
 
-  /** A consumer says that it is done with an entry. */
+  /** Records that a consumer is sending the acknowledgement of an entry. */
   finishes(value: string): void {
     this.#given.add(value);
   }
 
-  /** A consumer knows that the members have heard its acknowledgement. */
+  /** Records that a consumer's acknowledgement succeeded. */
   done(value: string, who: string, nowMs: number): void {
     const entry = this.#entryOf(value);
     if (entry.doneBy !== undefined) this.#add(`${value} was done with by ${entry.doneBy} and by ${who}`);

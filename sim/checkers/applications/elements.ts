@@ -1,36 +1,39 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
 /**
- * Elements that clients add to a key, each of them once, and take from it: none goes to two clients, and none is lost between the
- * log and its client.
+ * Checks a key to which clients add unique elements and from which they pop them. No element goes to two
+ * clients, and none is lost between the log and its client.
  */
 export class ElementChecker implements Checker {
   readonly name = "elements";
   readonly #violations: Violations = new Violations(this.name);
-  /** Were added for certain. */
+  /** The elements that were certainly added. */
   readonly #added: Set<string> = new Set();
   readonly #takenBy: Map<string, string> = new Map();
-  /** Number of clients that may have taken an element and do not know of it. */
+  /** The number of pops with an unknown outcome, each of which may have removed an element. */
   #unsure = 0;
 
-  /** A client knows that it has added an element. */
+  /** Records an element whose addition was acknowledged. */
   added(element: string): void {
     this.#added.add(element);
   }
 
-  /** A client is told that an element is its own. */
+  /** Records that a client received an element. */
   taken(element: string, who: string): void {
     const other = this.#takenBy.get(element);
     if (other !== undefined) this.#violations.add(`${element} went to ${other} and to ${who}.`);
     this.#takenBy.set(element, who);
   }
 
-  /** A client has asked for an element, and does not know what has become of that. */
+  /** Records a pop with an unknown outcome. */
   asked(): void {
     this.#unsure++;
   }
 
-  /** `left`: what nobody has taken when the run is over. `moved`: what somebody took and has put elsewhere. */
+  /**
+   * `left` holds the elements that remain at the end of the run, and `moved` those that were moved to another
+   * key.
+   */
   judge(left: readonly string[], moved: readonly string[]): void {
     for (const element of left) {
       const who = this.#takenBy.get(element);

@@ -1,15 +1,15 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
 /**
- * A script takes from one account what it gives to another one, and counts its runs: so the sum of all accounts is 0 whenever
- * somebody looks, and each run has a number of its own.
+ * Checks a script that transfers between accounts and counts its runs. The accounts must always sum to 0, and
+ * each run must get a unique number.
  */
 export class ScriptChecker implements Checker {
   readonly name = "scripts";
   readonly #violations: Violations = new Violations(this.name);
   readonly #runs: Map<number, string> = new Map();
   #unsure = 0;
-  /** Only judged where nothing has removed accounts or the count. */
+  /** Findings that count only if nothing deleted the accounts or the counter. */
   readonly #found: string[] = [];
 
   ran(number: number, who: string): void {
@@ -18,7 +18,7 @@ export class ScriptChecker implements Checker {
     this.#runs.set(number, who);
   }
 
-  /** A client does not know whether its script has run. */
+  /** Records a script call with an unknown outcome. */
   asked(): void {
     this.#unsure++;
   }
@@ -28,7 +28,7 @@ export class ScriptChecker implements Checker {
     if (sum !== 0) this.#found.push(`${who} saw accounts of ${accounts}, which are ${sum} together.`);
   }
 
-  /** A member does not know a script that was loaded. */
+  /** Reports that a member does not have a script that was loaded. */
   missed(who: string): void {
     this.#violations.add(`${who} has loaded a script, and a member does not know it.`);
   }

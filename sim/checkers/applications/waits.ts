@@ -6,19 +6,19 @@ interface Waiting {
   hasEnded: boolean;
 }
 
-/** Clients that wait for an element of a key get one in the order in which they began. */
+/** Checks that clients blocked on a key are served in the order in which they blocked. */
 export class WaitChecker implements Checker {
   readonly name = "waits";
   readonly #violations: Violations = new Violations(this.name);
-  /** In the order in which they began. */
+  /** All blocked commands, in the order in which they blocked. */
   readonly #all: Map<number, Waiting> = new Map();
 
-  /** An entry of this revision has let a command wait. Each member tells this when it comes to it. */
+  /** Records that a command blocked at revision `id`. Every member reports it when it applies the entry. */
   began(id: number, keys: readonly string[]): void {
     if (!this.#all.has(id)) this.#all.set(id, { id, keys, hasEnded: false });
   }
 
-  /** A waiting client has got something. */
+  /** Records that a blocked client was served. */
   served(id: number): void {
     const waiting = this.#all.get(id);
     if (waiting === undefined || waiting.hasEnded) return;
@@ -33,7 +33,7 @@ export class WaitChecker implements Checker {
     waiting.hasEnded = true;
   }
 
-  /** A client waits no more. `isThere`: one of its keys had something for it. */
+  /** Records that a client stopped waiting. `isThere` means that one of its keys had an element for it. */
   ended(id: number, isThere: boolean): void {
     const waiting = this.#all.get(id);
     if (waiting === undefined || waiting.hasEnded) return;

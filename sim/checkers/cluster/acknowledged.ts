@@ -6,12 +6,12 @@ import { hasEntry } from "./leader-completeness.ts";
 import { holdsDurably, type Logs } from "./logs.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
-/** A write whose client was answered that it was applied. */
+/** A write that was acknowledged to its client as applied. */
 export interface Acknowledgement {
   readonly index: LogIndex;
   /**
-   * The voters as of then, and how many of them the write was promised to be on. More than one, where members were just
-   * changing: then one of them was in force at the leader when it committed the write.
+   * The voters at that time, and on how many of them the write must be durable. During a membership change
+   * there are several candidates, one of which was the leader's configuration when it committed the write.
    */
   readonly quorums: readonly Quorum[];
 }
@@ -22,7 +22,7 @@ export interface Quorum {
 }
 
 /**
- * Invariant 7: when a write is acknowledged, it is committed, and durable on as many voters as were promised; and every
+ * Invariant 7: an acknowledged write is committed and durable on the promised number of voters, and every
  * leader of a later term has it.
  */
 export class Acknowledged implements ClusterChecker {
@@ -38,7 +38,7 @@ export class Acknowledged implements ClusterChecker {
     this.#committed = committed;
   }
 
-  /** To be told when the reply leaves, after all nodes were observed. */
+  /** Must be called when the reply is sent, after all nodes have been observed. */
   acknowledged({ index, quorums }: Acknowledgement): void {
     if (this.#entries.has(index)) return;
     const entry = this.#committed.entries.get(index);
@@ -49,7 +49,7 @@ export class Acknowledged implements ClusterChecker {
       return;
     }
     this.#remember(index, entry);
-    // Who said that it holds the entry, and lost its disk before the client was told, did hold it.
+    // A node that acknowledged the entry and lost its disk before the client got the reply still counts.
     const logs = [...this.#logs.nodes.values(), ...this.#logs.lost];
     const isHolder = (id: NodeId): boolean =>
       logs.some((log) => log.node === id && holdsDurably(log, index, entry.term));

@@ -1,26 +1,26 @@
 import type { LogIndex } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** What a voter alone found on its disk after the crash of its machine. Times in µs. */
+/** What a single voter recovered from its disk after a machine crash. Times are in µs. */
 export interface Recovery {
   readonly crashedAt: number;
   readonly lastIndex: LogIndex;
-  /** Whether it said that acknowledged writes may be lost. */
+  /** Whether the node reported that acknowledged writes may have been lost. */
   readonly isReported: boolean;
 }
 
 /**
- * Invariant 10: one voter that syncs at intervals loses, in a crash of its machine, only what was acknowledged within
- * the last interval, and says so.
+ * Invariant 10: in a machine crash, a single voter that syncs periodically loses only writes acknowledged
+ * within the last interval, and it reports the possible loss.
  */
 export class AsyncLoss implements Checker {
   readonly name = "async-loss";
   readonly #violations: Violations = new Violations(this.name);
   readonly #windowUs: number;
-  /** Acknowledged writes, oldest first; those that can no longer be lost go. */
+  /** The writes acknowledged since the last recovery, oldest first. */
   #acknowledged: { readonly index: LogIndex; readonly at: number }[] = [];
 
-  /** `windowUs`: what may be lost, as documented. */
+  /** `windowUs` is the documented window in which writes may be lost. */
   constructor(windowUs: number) {
     this.#windowUs = windowUs;
   }

@@ -1,14 +1,14 @@
 import type { NodeId } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** Invariant 18: queues and memory stay within their bounds. */
+/** Invariant 18: queues and memory stay within their limits. */
 export class Bounds implements Checker {
   readonly name = "bounds";
   readonly #violations: Violations = new Violations(this.name);
   readonly #most: Readonly<Record<string, number>>;
   readonly #isOver: Set<string> = new Set();
 
-  /** The most that each measured thing may be, by its name; units belong into the names. */
+  /** `most` maps the name of each metric to its limit. Names should include the unit. */
   constructor(most: Readonly<Record<string, number>>) {
     this.#most = most;
   }

@@ -4,7 +4,7 @@ import { type Violation, Violations } from "../checker.ts";
 import type { LogChange } from "./logs.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
-/** An entry that some node held for committed. */
+/** An entry that some node considered committed. */
 export interface CommittedEntry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -14,14 +14,17 @@ export interface CommittedEntry {
   readonly node: NodeId;
 }
 
-/** Invariant 4: whatever any node holds for committed at an index, all others hold the same there, for ever. */
+/**
+ * Invariant 4: once any node considers an entry committed, no node ever commits a different entry at that
+ * index.
+ */
 export class Committed implements ClusterChecker {
   readonly name = "state-machine-safety";
-  /** The highest index that any node held for committed. */
+  /** The highest index that any node considered committed. */
   highest: LogIndex = 0;
   readonly entries: Map<LogIndex, CommittedEntry> = new Map();
   readonly #violations: Violations = new Violations(this.name);
-  /** Up to where the node's log was compared. */
+  /** The last index of each node's log that has been compared. */
   readonly #compared: Map<NodeId, LogIndex> = new Map();
 
   observe(observation: Observation, { from, isNewBoot }: LogChange): void {

@@ -12,8 +12,8 @@ interface Standing {
 }
 
 /**
- * Invariant 19: once enough of the cluster is healed, it has one leader within the time, whom all of the healed follow,
- * and all of them have applied everything that was committed when they were.
+ * Invariant 19: within the time limit after a quorum is healed, there is one leader that all healed nodes
+ * follow, and all of them have applied everything that was committed at the time of healing.
  */
 export class Convergence implements ClusterChecker {
   readonly name = "convergence";
@@ -35,19 +35,19 @@ export class Convergence implements ClusterChecker {
   }
 
   /**
-   * From now on nothing happens to these nodes and what is between them; a quorum is among them. None as long as it is not
-   * known who they are.
+   * Records that these nodes, which include a quorum, and their links are fault-free from now on. `nodes`
+   * returns an empty list while the membership is unknown.
    */
   healed(nodes: () => readonly NodeId[], at: number): void {
     this.#goal = { nodes, target: this.#highest, until: at + this.#withinUs };
   }
 
-  /** Faults begin anew: what was healed is over. */
+  /** Records that faults have resumed, which cancels the convergence deadline. */
   disturbed(): void {
     this.#goal = undefined;
   }
 
-  /** True once it has converged, or need not. To be asked again and again, and at the end of the run. */
+  /** Whether the cluster has converged or does not have to. Must be polled during the run and at its end. */
   isReached(now: number): boolean {
     if (this.#goal === undefined) return true;
     const { target, until } = this.#goal;

@@ -7,16 +7,16 @@ interface Votes {
 }
 
 /**
- * Point 22 of the checklist: who leads has the votes of a majority of its voters, by the last configuration in its own log,
- * committed or not (thesis 4.1).
+ * Point 22 of the Raft checklist: a leader has the votes of a majority of the voters in the last
+ * configuration in its own log, committed or not (thesis 4.1).
  */
 export class Elected implements Checker {
   readonly name = "elected";
   readonly #violations: Violations = new Violations(this.name);
-  /** What each process was given in the latest term. */
+  /** The votes that each process received in its latest term. */
   readonly #votes: WeakMap<object, Votes> = new WeakMap();
 
-  /** A vote has arrived. */
+  /** Records a granted vote that has arrived. */
   given(process: object, from: NodeId, term: Term): void {
     let votes = this.#votes.get(process);
     if (votes === undefined || votes.term < term) {
@@ -26,7 +26,7 @@ export class Elected implements Checker {
     if (votes.term === term) votes.from.add(from);
   }
 
-  /** It leads from now on. Its own vote needs no message. */
+  /** Checks a node that has just become leader. Its own vote counts without a message. */
   leads(process: object, node: NodeId, term: Term, voters: readonly NodeId[]): void {
     const votes = this.#votes.get(process);
     const given = voters.filter((id) => id === node || (votes?.term === term && votes.from.has(id)));

@@ -6,7 +6,7 @@ interface FakeEntry {
   readonly hash: string;
 }
 
-/** A node for tests, whose fields a test sets as it likes. Everything in its log is durable, unless it says otherwise. */
+/** A fake node whose fields tests set directly. Its whole log is durable unless `unstable` is set. */
 export class FakeNode implements Observation {
   readonly node: NodeId;
   incarnation = "i1";
@@ -19,7 +19,7 @@ export class FakeNode implements Observation {
   firstIndex: LogIndex = 1;
   commitIndex: LogIndex = 0;
   appliedIndex: LogIndex = 0;
-  /** Entries that are not durable yet. */
+  /** The number of entries that are not durable yet. */
   unstable = 0;
   #entries: FakeEntry[] = [];
 
@@ -43,7 +43,10 @@ export class FakeNode implements Observation {
     return this.#entries[index - this.firstIndex]?.hash;
   }
 
-  /** Entries "1a 1b 2c" (term and hash) in place of everything from `from` on, by default behind the end. */
+  /**
+   * Replaces the log from index `from` on with entries written as "1a 1b 2c" (term and hash). By default it
+   * appends them.
+   */
   append(text: string, from: LogIndex = this.lastIndex + 1): this {
     const entries = text.split(" ").map((word) => ({ term: Number(word[0]), hash: word.slice(1) }));
     this.#entries = [...this.#entries.slice(0, from - this.firstIndex), ...entries];
@@ -73,7 +76,7 @@ export class FakeNode implements Observation {
     return this;
   }
 
-  /** A term with a vote, durable at once. */
+  /** Enters a term with a vote, both of which are durable immediately. */
   enter(term: Term, vote?: NodeId): this {
     this.role = "follower";
     this.term = term;

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { holdsDurably, type Logs } from "./logs.ts";
 
-/** What a leader has noted of a member. */
+/** A leader's record of one member's replication progress. */
 export interface Counted {
   readonly node: NodeId;
   readonly term: Term;
@@ -10,15 +10,16 @@ export interface Counted {
   /** The incarnation that the leader's configuration names. */
   readonly incarnation: string;
   readonly match: LogIndex;
-  /** Of the leader's own entry there; undefined: compacted. */
+  /** The term of the leader's own entry at `match`, or undefined if it is compacted. */
   readonly matchTerm: Term | undefined;
-  /** The member's own, which is a later one where another leader has told it to cut its log. */
+  /** The member's current term. If it is later, another leader may have truncated the member's log. */
   readonly peerTerm: Term;
 }
 
 /**
- * Part of invariant 7: what a leader counts for a member is on that member's disk, and is the leader's own entry. Commits
- * are made of these numbers (paper, figure 2: matchIndex).
+ * Part of invariant 7: the entry at the match index that a leader records for a member is on that member's
+ * disk and equals the leader's own. The commit index is computed from these numbers (paper, figure 2:
+ * matchIndex).
  */
 export class Held implements Checker {
   readonly name = "held";
@@ -30,8 +31,8 @@ export class Held implements Checker {
   }
 
   /**
-   * To be told when the leader has counted, after all nodes were observed. False: the member's disk was not seen yet, and it is
-   * to be told again.
+   * Must be called when the leader has updated a match index, after all nodes have been observed. Returns
+   * false if the member's disk has not been observed yet, in which case it must be called again.
    */
   counted({ node, term, peer, incarnation, match, matchTerm, peerTerm }: Counted): boolean {
     if (match === 0 || matchTerm === undefined || peerTerm > term) return true;

@@ -17,11 +17,11 @@ import { States } from "./states.ts";
 import { Votes } from "./votes.ts";
 
 /**
- * All checkers that look at nodes.
+ * All checkers that inspect the internal state of nodes.
  *
  *     const checkers = new ClusterCheckers({ convergeWithinUs });
- *     after each step of a node:    checkers.observe(node)       an Observation: the same object each time will do
- *     when something leaves it:     checkers.votes.sent(…)       and the other events of the fields below
+ *     after each step of a node:    checkers.observe(node)       an Observation; the object may be reused
+ *     when it sends a message:      checkers.votes.sent(…)       and the other events of the fields below
  *     at the end:                   checkers.finish()
  */
 export class ClusterCheckers {
@@ -54,7 +54,7 @@ export class ClusterCheckers {
     for (const checker of this.#observers) checker.observe(observation, change);
   }
 
-  /** The highest entry that any node held for committed until now. */
+  /** The highest index that any node has considered committed so far. */
   get committedIndex(): LogIndex {
     return this.#committed.highest;
   }

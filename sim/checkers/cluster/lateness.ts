@@ -1,7 +1,11 @@
-/** Late steps that are forgiven: after a pause, a process may act before it has looked at its clock. */
+/**
+ * The number of late steps that are tolerated. After a pause, a process may act before it checks its clock.
+ */
 const forgiven = 2;
 
-/** Counts the steps of a process after a deadline. Steps within `apartMs` of its clock are one. */
+/**
+ * Counts the steps that a process takes after a deadline. Steps within `apartMs` on its clock count as one.
+ */
 export class Lateness {
   readonly #apartMs: number;
   #count = 0;
@@ -11,14 +15,14 @@ export class Lateness {
     this.#apartMs = apartMs;
   }
 
-  /** Notes a step after the deadline. Returns whether it can no longer be forgiven. */
+  /** Records a step after the deadline. Returns true if there are now too many to tolerate. */
   step(atMs: number): boolean {
     if (atMs - this.#lastMs < this.#apartMs) return false;
     this.#lastMs = atMs;
     return ++this.#count > forgiven;
   }
 
-  /** The process has kept its deadline. */
+  /** Resets the count because the process met its deadline. */
   end(): void {
     this.#count = 0;
     this.#lastMs = Number.NEGATIVE_INFINITY;

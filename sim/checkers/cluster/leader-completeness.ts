@@ -4,8 +4,8 @@ import type { Committed } from "./committed.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
 /**
- * Invariant 3: a leader has every entry that was committed in a term before its own. That is looked at once, when it
- * begins to lead; later its log only grows.
+ * Invariant 3: a leader has every entry that was committed in an earlier term. This is checked once, when it
+ * becomes leader, since its log only grows afterwards.
  */
 export class LeaderCompleteness implements ClusterChecker {
   readonly name = "leader-completeness";
@@ -36,7 +36,7 @@ ${entry.node} held for committed in term ${entry.commitTerm}. Its log goes to ${
   }
 }
 
-/** In its log, or compacted into its snapshot. */
+/** Whether a node has the entry in its log or in its snapshot. */
 export function hasEntry(observation: Observation, entry: { index: LogIndex; term: Term }): boolean {
   return entry.index < observation.firstIndex || observation.termOf(entry.index) === entry.term;
 }

@@ -4,21 +4,22 @@ import { Lateness } from "./lateness.ts";
 
 interface Office {
   readonly term: Term;
-  /** When each other member was heard last, or met. */
+  /** When the leader last heard from each other member, or first saw it as a voter. */
   readonly heardMs: Map<NodeId, number>;
-  /** Heartbeats without a majority. */
+  /** Counts heartbeats sent without contact to a majority. */
   readonly lateness: Lateness;
-  /** What it has told to be committed. */
+  /** The highest commit index that the leader has announced. */
   commitIndex: LogIndex;
 }
 
-/** Less than the time between two heartbeats. */
+/** Less than the heartbeat interval. */
 const apartMs = 20;
 
 /**
- * Points 1, 5 and 21 of the checklist: a leader commits by entries of its own term alone (paper 5.4.2); one that has heard no
- * majority of the voters for so long leads no more, so that it is gone before others may elect another one; and so does one
- * that has no vote any more (thesis 4.2.2). Times are those of the process's own monotonic clock.
+ * Points 1, 5 and 21 of the Raft checklist. A leader advances its commit index only to entries of its own
+ * term (paper 5.4.2). It steps down if it has not heard from a majority of voters in time, before the others
+ * can elect a new leader. It also steps down once it is no longer a voter (thesis 4.2.2). Times are on the
+ * process's own monotonic clock.
  */
 export class Leadership implements Checker {
   readonly name = "leadership";
@@ -26,18 +27,18 @@ export class Leadership implements Checker {
   readonly #mostMs: number;
   readonly #offices: WeakMap<object, Office> = new WeakMap();
 
-  /** What a leader may go without a majority, in ms of its clock. */
+  /** `mostMs` is how long a leader may go without a majority, on its own clock. */
   constructor(mostMs: number) {
     this.#mostMs = mostMs;
   }
 
-  /** An answer of a follower has arrived. */
+  /** Records a response from a follower. */
   heard(process: object, from: NodeId, term: Term, atMs: number): void {
     const office = this.#offices.get(process);
     if (office?.term === term) office.heardMs.set(from, atMs);
   }
 
-  /** A heartbeat leaves. */
+  /** Checks a leader that sends a heartbeat. */
   leads(process: object, node: NodeId, term: Term, voters: readonly NodeId[], atMs: number): void {
     const office = this.#officeOf(process, term);
     const silent = this.#silent(office, node, voters, atMs);
@@ -48,10 +49,13 @@ export class Leadership implements Checker {
       );
   }
 
-  /** It tells that all up to this entry is committed, which is of `entryTerm`; undefined: nobody knows any more. */
+  /**
+   * Checks a commit index that a leader announces. `entryTerm` is the term of that entry, or undefined if it
+   * is no longer known.
+   */
   commits(process: object, node: NodeId, term: Term, index: LogIndex, entryTerm: Term | undefined): void {
     const office = this.#officeOf(process, term);
-    // What it knew when its term began may be of an earlier one.
+    // The commit index at the start of the term may belong to an earlier term.
     const isNews = office.commitIndex >= 0 && index > office.commitIndex;
     office.commitIndex = Math.max(office.commitIndex, index);
     if (isNews && entryTerm !== undefined && entryTerm !== term)
@@ -60,7 +64,7 @@ export class Leadership implements Checker {
       );
   }
 
-  /** Members by whom it goes, which are committed, do not let it vote. */
+  /** Reports a leader that is not a voter in its committed configuration. */
   leadsWithoutVote(node: NodeId, term: Term): void {
     this.#violations.add(`${node} leads term ${term}, and has committed that it is no voter.`);
   }
@@ -74,7 +78,7 @@ export class Leadership implements Checker {
     return office;
   }
 
-  /** Of the voters, how many were not heard for too long. */
+  /** Counts the voters that the leader has not heard from for too long. */
   #silent({ heardMs }: Office, node: NodeId, voters: readonly NodeId[], atMs: number): number {
     let silent = 0;
     for (const voter of voters) {

@@ -3,8 +3,9 @@ import type { LogChange, Logs } from "./logs.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
 /**
- * Invariant 2: where two logs have an entry of the same index and term, it is the same one, and so is everything before
- * it. Compared are neighbours: when every pair of them is the same wherever it stands, whole logs are.
+ * Invariant 2: if two logs have an entry with the same index and term, that entry and all preceding ones are
+ * identical. Each entry is compared together with its predecessor's term, which by induction covers whole
+ * logs.
  */
 export class LogMatching implements ClusterChecker {
   readonly name = "log-matching";

@@ -2,17 +2,19 @@ import type { LogIndex, NodeId, Term } from "../../../src/raft/index.ts";
 import { simLimits } from "../../limits.ts";
 import type { Observation } from "./observation.ts";
 
-/** An entry that somebody had in its log, with what stood before it; undefined where that was compacted. */
+/**
+ * An entry that was seen in some log, with its predecessor's term, which is undefined if that was compacted.
+ */
 export interface SeenEntry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly hash: string;
   readonly previousTerm: Term | undefined;
-  /** Who had it first. */
+  /** The first node that had the entry. */
   readonly node: NodeId;
 }
 
-/** A node's log, as numbers. */
+/** A summary of a node's log: its indexes and terms. */
 export interface NodeLog {
   readonly node: NodeId;
   readonly incarnation: string;
@@ -23,26 +25,26 @@ export interface NodeLog {
   readonly terms: readonly Term[];
 }
 
-/** What became of a node's log since it was looked at last. */
+/** How a node's log changed since it was last observed. */
 export interface LogChange {
-  /** As it was; undefined for a node that is new. */
+  /** The previous state, or undefined for a new node. */
   readonly before: NodeLog | undefined;
-  /** Entries from here to the end are new, or others than before. */
+  /** Entries from this index to the end are new or replaced. */
   readonly from: LogIndex;
-  /** It has started since: everything in its memory is new. */
+  /** Whether the node has restarted, losing its in-memory state. */
   readonly isNewBoot: boolean;
-  /** It began with an empty directory. */
+  /** Whether the node started with an empty data directory. */
   readonly isNewIncarnation: boolean;
 }
 
 /**
- * The logs of all nodes, and every entry that was ever in one of them. A look costs as much as the log has changed:
- * by log matching, where a log has the same entry as before, it has the same before it; whoever breaks that is found
- * by the comparison of neighbours (log-matching.ts).
+ * Tracks the logs of all nodes and every entry that was ever in one. An observation costs time proportional
+ * to the change: by log matching, an unchanged entry implies an unchanged prefix. log-matching.ts detects
+ * violations of that assumption.
  */
 export class Logs {
   readonly nodes: Map<NodeId, NodeLog> = new Map();
-  /** As they were when their disks were lost. */
+  /** The last state of logs whose disks were lost. */
   readonly lost: NodeLog[] = [];
   readonly #entries: Map<LogIndex, SeenEntry[]> = new Map();
   #oldest: LogIndex = 1;
@@ -60,7 +62,7 @@ export class Logs {
     return { before, from, isNewBoot, isNewIncarnation };
   }
 
-  /** Remembers an entry; what is returned is what was known by this name before. */
+  /** Records an entry. Returns the entry already known with this index and term, if any. */
   remember(entry: SeenEntry): SeenEntry | undefined {
     const { index, term } = entry;
     const known = this.entry(index, term);
@@ -76,13 +78,13 @@ export class Logs {
     return this.#entries.get(index)?.find((entry) => entry.term === term);
   }
 
-  /** What lies so far back is compacted everywhere. */
+  /** Drops entries so old that every node has compacted them. */
   #forget(newest: LogIndex): void {
     while (this.#oldest <= newest - simLimits.entriesKept) this.#entries.delete(this.#oldest++);
   }
 }
 
-/** The terms that are still there: of entries that were neither compacted nor replaced. */
+/** Returns the terms of the entries that were neither compacted nor replaced. */
 function keptTerms(before: NodeLog, observation: Observation): Term[] {
   const { firstIndex, lastIndex } = observation;
   const terms = before.terms as Term[];

@@ -6,16 +6,17 @@ export interface AppendedConfiguration {
   readonly node: NodeId;
   readonly term: Term;
   readonly index: LogIndex;
-  /** Where the configuration before stands. */
+  /** The index of the previous configuration. */
   readonly before: LogIndex;
   readonly commitIndex: LogIndex;
-  /** Of the entry there; undefined: nobody knows any more. */
+  /** The term of the entry at `commitIndex`, or undefined if it is no longer known. */
   readonly commitTerm: Term | undefined;
 }
 
 /**
- * Point 2 of the checklist: a leader changes members one change after the other (thesis 4.1), and none before an entry of its
- * own term is committed (Ongaro 2015). Otherwise two configurations may be in force whose majorities do not meet.
+ * Point 2 of the Raft checklist: a leader makes one membership change at a time (thesis 4.1), and none before
+ * an entry of its own term is committed (Ongaro 2015). Otherwise two configurations with disjoint majorities
+ * could be in effect.
  */
 export class MemberChanges implements Checker {
   readonly name = "member-changes";

@@ -2,7 +2,7 @@ import type { LogIndex, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type Observation, showNode } from "./observation.ts";
 
-/** An entry that says who the members are. */
+/** A configuration entry. */
 interface Stored {
   readonly index: LogIndex;
   readonly term: Term;
@@ -11,22 +11,23 @@ interface Stored {
 }
 
 /**
- * Points 2 and 25 of the checklist: the members by whom a node goes are those of the last configuration in its log, committed
- * or not, or where that has none, of its snapshot (thesis 4.1); and a snapshot has those that were committed by then.
+ * Points 2 and 25 of the Raft checklist: a node uses the last configuration in its log, committed or not, or
+ * that of its snapshot if the log has none (thesis 4.1). A snapshot contains the configuration that was
+ * committed at its index.
  */
 export class MembersInForce implements Checker {
   readonly name = "members-in-force";
   readonly #violations: Violations = new Violations(this.name);
-  /** By index, and of one index in the order in which they were seen. */
+  /** Configuration entries, sorted by index and then by when they were first seen. */
   readonly #stored: Stored[] = [];
   readonly #first: string;
 
-  /** Who the members were at the beginning. */
+  /** `first` is the initial membership. */
   constructor(first: string) {
     this.#first = first;
   }
 
-  /** Such an entry is in some log. */
+  /** Records a configuration entry that is in some node's log. */
   stored(index: LogIndex, term: Term, members: string): void {
     if (this.#stored.some((known) => known.index === index && known.term === term)) return;
     const at = this.#stored.findLastIndex((known) => known.index <= index) + 1;
@@ -34,21 +35,23 @@ export class MembersInForce implements Checker {
   }
 
   /**
-   * A node has applied the entry that named these members last. It may have left its log before the node was observed again,
-   * and then nothing else tells that it is committed.
+   * Records that a node applied this configuration entry. The entry may be compacted before the node is next
+   * observed, in which case this is the only evidence that it was committed.
    */
   applied(index: LogIndex, members: string): void {
     for (const stored of this.#stored)
       if (stored.index === index && stored.members === members) stored.isCommitted = true;
   }
 
-  /** A node goes by these members, after it was observed: all of its log is on its disk. */
+  /**
+   * Checks the members that a node uses. Must be called after it was observed, with its whole log on disk.
+   */
   goesBy(observation: Observation, members: string): void {
     const { lastIndex, commitIndex } = observation;
     for (const stored of this.#stored)
       if (stored.index <= commitIndex && observation.termOf(stored.index) === stored.term)
         stored.isCommitted = true;
-    // Nobody has told it anything yet.
+    // The node has not received anything yet.
     if (lastIndex === 0 && members === "") return;
     const right = this.#rightFor(observation);
     if (members !== right)

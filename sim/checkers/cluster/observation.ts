@@ -3,15 +3,14 @@ import type { Checker } from "../checker.ts";
 import type { LogChange } from "./logs.ts";
 
 /**
- * What a node looks like after a step, as somebody sees it who sees everything: all of one moment, and the log as consensus
- * has it in memory, which may be ahead of the disk. Checkers keep numbers of it and nothing else, so one object may be
- * shown again and again.
+ * A consistent view of a node's internal state after a step. The log is Raft's in-memory log, which may be
+ * ahead of the disk. Checkers copy the values that they need, so the same object may be passed repeatedly.
  */
 export interface Observation {
   readonly node: NodeId;
-  /** Another one for each empty directory in which the node began. */
+  /** An id that changes whenever the node starts with an empty data directory. */
   readonly incarnation: string;
-  /** Counts its starts. */
+  /** The number of times that the node has started. */
   readonly boot: number;
   readonly role: Role;
   readonly term: Term;
@@ -20,18 +19,24 @@ export interface Observation {
   readonly durableTerm: Term;
   readonly durableVote: NodeId | undefined;
   readonly firstIndex: LogIndex;
-  /** A crash at this moment leaves the entries up to here. */
+  /** The last index that would survive a crash at this moment. */
   readonly stableIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
-  /** Undefined: compacted, or behind the end. */
+  /** Returns an entry's term, or undefined if the index is compacted or beyond the end of the log. */
   termOf(index: LogIndex): Term | undefined;
-  /** A hash of the entry's kind and payload, for each index from firstIndex to lastIndex. Asked once an entry. */
+  /**
+   * Returns a hash of the entry's kind and payload, for any index from firstIndex to lastIndex. Called once
+   * per entry.
+   */
   hashOf(index: LogIndex): string | undefined;
 }
 
-/** Shown every node after every step, with what changed in its log since it was shown the node last. */
+/**
+ * A checker that observes every node after every step, along with the changes to its log since the last
+ * observation.
+ */
 export interface ClusterChecker extends Checker {
   observe(observation: Observation, change: LogChange): void;
 }

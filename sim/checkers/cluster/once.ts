@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from "../../../src/raft/index.ts";
 import { simLimits } from "../../limits.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** A write of a session that a node carried out, and did not answer from memory. */
+/** A session write that a node executed, as opposed to returning a stored reply. */
 export interface CarriedOut {
   readonly node: NodeId;
   readonly index: LogIndex;
@@ -10,7 +10,10 @@ export interface CarriedOut {
   readonly sequence: number;
 }
 
-/** Invariant 14, seen from inside: of all attempts of a write, one is carried out, and everywhere the same one. */
+/**
+ * Invariant 14, checked inside the nodes: only one attempt of a write is executed, and it is the same one on
+ * every node.
+ */
 export class Once implements Checker {
   readonly name = "once";
   readonly #violations: Violations = new Violations(this.name);

@@ -1,19 +1,19 @@
 import type { EntryId, NodeId, Role, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** A process as it stands when it answers a pre-vote. */
+/** The state of a process when it responds to a pre-vote. */
 export interface Standing {
   readonly node: NodeId;
   readonly role: Role;
   readonly term: Term;
   readonly leaderId: NodeId | undefined;
-  /** The end of its log; undefined where nobody knows it at the moment. */
+  /** The last entry of its log, or undefined if that is currently unknown. */
   readonly last: EntryId | undefined;
-  /** It knows members, and so has not lost its log. */
+  /** Whether it knows the membership, which shows that it has not lost its log. */
   readonly knowsMembers: boolean;
 }
 
-/** A heartbeat whose sender had a majority, as it arrived. */
+/** The arrival of a heartbeat from a leader that was in contact with a majority. */
 interface Confirmation {
   readonly leader: NodeId;
   readonly term: Term;
@@ -27,19 +27,23 @@ interface Question {
 
 interface Memory {
   confirmation: Confirmation | undefined;
-  /** Who has asked and has no answer, as long as the question is being taken, and afterwards. */
+  /**
+   * The sender of an unanswered request: `open` while the request is being processed, `overdue` afterwards.
+   */
   open: NodeId | undefined;
   overdue: NodeId | undefined;
-  /** What each member asked last. */
+  /** The last pre-vote request from each member. */
   readonly asked: Map<NodeId, Question>;
 }
 
 /**
- * Points 3 to 5 of the checklist. Nobody begins a term without the pre-votes of others; and whoever is asked for one says
- * no while it leads, or has just heard a leader with a majority, and else goes by term and log alone. So nobody disturbs
- * a cluster that is well, and nothing keeps one that is not from electing. Whoever asks is answered.
+ * Points 3 to 5 of the Raft checklist. No node starts a term without pre-votes from others. A node rejects a
+ * pre-vote while it is leader or has recently heard from a leader with a majority, and otherwise decides by
+ * term and log alone. As a result, no node disrupts a healthy cluster and nothing prevents an unhealthy one
+ * from electing. Every request gets a response.
  *
- * Times are those of the process's own monotonic clock, in ms: what is nearer to the limit than its ticks is not judged.
+ * Times are in ms on the process's own monotonic clock. Decisions within two ticks of the timeout are not
+ * checked.
  */
 export class PreVotes implements Checker {
   readonly name = "pre-votes";
@@ -47,21 +51,21 @@ export class PreVotes implements Checker {
   readonly #stickyMs: number;
   readonly #tickMs: number;
   readonly #memories: WeakMap<object, Memory> = new WeakMap();
-  /** Who has granted a pre-vote, by candidate and term. */
+  /** The nodes that granted a pre-vote, by candidate and term. */
   readonly #granted: Map<string, Set<NodeId>> = new Map();
 
-  /** The shortest election timeout, and what a tick is worth. */
+  /** `stickyMs` is the minimum election timeout, and `tickMs` the length of a tick. */
   constructor(stickyMs: number, tickMs: number) {
     this.#stickyMs = stickyMs;
     this.#tickMs = tickMs;
   }
 
-  /** The process was told by a leader that it has a majority. */
+  /** Records that a leader told the process that it has a majority. */
   confirmed(process: object, confirmation: Confirmation): void {
     this.#memoryOf(process).confirmation = confirmation;
   }
 
-  /** It knows no leader: whatever was heard of one counts no more. */
+  /** Records that the process knows no leader, which invalidates earlier confirmations. */
   leaderGone(process: object): void {
     const memory = this.#memories.get(process);
     if (memory !== undefined) memory.confirmation = undefined;
@@ -73,7 +77,7 @@ export class PreVotes implements Checker {
     memory.open = from;
   }
 
-  /** What had arrived has been taken. */
+  /** Records that the process has handled all messages that had arrived. */
   taken(process: object): void {
     const memory = this.#memories.get(process);
     if (memory?.open === undefined) return;
@@ -81,7 +85,7 @@ export class PreVotes implements Checker {
     memory.open = undefined;
   }
 
-  /** Something leaves the process, so it has not stopped. */
+  /** Records that the process sent a message, which shows that it has not stopped. */
   spoke(process: object, node: NodeId): void {
     const memory = this.#memories.get(process);
     if (memory?.overdue === undefined) return;
@@ -89,7 +93,7 @@ export class PreVotes implements Checker {
     memory.overdue = undefined;
   }
 
-  /** An answer leaves. */
+  /** Checks a pre-vote response that is being sent. */
   answered(process: object, standing: Standing, to: NodeId, isGranted: boolean, atMs: number): void {
     const memory = this.#memoryOf(process);
     const question = memory.asked.get(to);
@@ -108,17 +112,20 @@ export class PreVotes implements Checker {
       this.#says(standing, `would not vote for ${whom}, and has no leader with a majority`);
   }
 
-  /** A candidate asks for votes, though no leader told it to. */
+  /** Checks a candidate that requests votes outside a leadership transfer. */
   campaigned(node: NodeId, term: Term, voters: readonly NodeId[]): void {
     const granted = this.#granted.get(nameOf(node, term));
     const others = voters.filter((voter) => voter !== node && granted?.has(voter) === true).length;
-    // The question waits for the disk, and meanwhile there may be a voter more or less.
+    // The request waits for the disk, and a voter may be added or removed in the meantime.
     const needed = Math.max(1, Math.floor(voters.length / 2) - 1);
     if (voters.length > 1 && others < needed)
       this.#violations.add(`${node} asks for votes in term ${term} with pre-votes of ${others} others.`);
   }
 
-  /** Undefined: it is too near to the limit. */
+  /**
+   * Whether the node must reject pre-votes because it has a live leader. Undefined if too close to the
+   * timeout to decide.
+   */
   #isSticky({ confirmation }: Memory, { role, term, leaderId }: Standing, atMs: number): boolean | undefined {
     if (role === "leader") return true;
     if (confirmation?.leader !== leaderId || confirmation?.term !== term) return false;
@@ -156,7 +163,7 @@ function nameOf(candidate: NodeId, term: Term): string {
   return `${candidate} ${term}`;
 }
 
-/** By term and log alone. */
+/** Whether term and log alone allow granting the pre-vote. */
 function mayGrant({ term, last }: Question, own: Standing): boolean | undefined {
   if (term < own.term || !own.knowsMembers) return false;
   return own.last && covers(last, own.last);

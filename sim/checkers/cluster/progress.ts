@@ -6,8 +6,8 @@ import { type ClusterChecker, type Observation, showNode } from "./observation.t
 const counters = ["term", "commitIndex", "appliedIndex", "firstIndex"] as const;
 
 /**
- * Invariant 5: what counts up in a node never goes back while it runs; a restart keeps all that was durable, and begins
- * with at least what the snapshot has.
+ * Invariant 5: a node's term and indexes never decrease while it runs. A restart preserves everything that
+ * was durable, and starts with at least the snapshot applied.
  */
 export class Progress implements ClusterChecker {
   readonly name = "progress";

@@ -1,20 +1,21 @@
 import type { LogIndex, NodeId } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** A linearizable read that a node has carried out. */
+/** A linearizable read that a node executed. */
 export interface ReadPoint {
   readonly node: NodeId;
-  /** What it read. */
+  /** A description of the read. */
   readonly what: string;
-  /** All up to here was applied there. */
+  /** The node's applied index when it executed the read. */
   readonly appliedIndex: LogIndex;
-  /** The highest entry that any node held for committed when the node was asked. */
+  /** The highest index that any node considered committed when the request arrived. */
   readonly committedBefore: LogIndex;
 }
 
 /**
- * Point 11 of the checklist: a linearizable read sees all that was committed, anywhere, when it was asked for (thesis 6.4).
- * That is more than its client could know, so a round that proves nothing is found without a write that was missed.
+ * Point 11 of the Raft checklist: a linearizable read sees everything that was committed on any node when it
+ * was requested (thesis 6.4). This is stricter than what a client can observe, so it detects an invalid
+ * ReadIndex round even if no client missed a write.
  */
 export class ReadPoints implements Checker {
   readonly name = "read-points";

@@ -1,40 +1,42 @@
 import type { LogIndex, NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-/** A member's question to its leader, up to where it has to read: its name, for ever. */
+/** The unique id of a ReadIndex request from a member to its leader. */
 export interface ReadQuestion {
   readonly from: NodeId;
   readonly boot: number;
   readonly request: number;
 }
 
-/** A leader answers it. */
+/** A leader's response to a ReadIndex request. */
 export interface ReadAnswer extends ReadQuestion {
   readonly node: NodeId;
   readonly term: Term;
   readonly index: LogIndex;
-  /** Of the last entry that the leader has committed; undefined: nobody knows any more. */
+  /** The term of the leader's last committed entry, or undefined if it is no longer known. */
   readonly commitTerm: Term | undefined;
 }
 
-/** What was committed anywhere when a leader was asked first. */
+/** For each request, the highest index committed on any node when the request first reached the leader. */
 interface Asked {
   readonly term: Term;
   readonly committed: Map<string, LogIndex>;
 }
 
 interface Asking {
-  /** The last question; its term is 0 where that was given up. */
+  /** The term and number of the last request. The term is 0 if the request was abandoned. */
   term: Term;
   request: number;
-  /** The last one that was answered. What asks it once more may still be on its way out. */
+  /** The last request that got a response. A retransmission of it may still be waiting to be sent. */
   told: number;
 }
 
 /**
- * Point 11 of the checklist, seen at both ends. A leader answers when an entry of its own term is committed, by a round that
- * began after the question came: so its answer covers all that was committed anywhere by then (thesis 6.4). And a member asks
- * its next question when the one before has its own answer, and not that of another or of an earlier life (etcd#20418).
+ * Point 11 of the Raft checklist, checked at both ends. A leader responds only once an entry of its own term
+ * is committed, using a heartbeat round that started after the request arrived. Its response thus covers
+ * everything committed by then (thesis 6.4). A member sends its next request only after the response to its
+ * previous one, and does not accept a response to another request or to an earlier run of the process
+ * (etcd#20418).
  */
 export class ReadRounds implements Checker {
   readonly name = "read-rounds";
@@ -44,7 +46,7 @@ export class ReadRounds implements Checker {
 
   // At the leader
 
-  /** A question has arrived. `committed`: the highest entry that any node holds for committed. */
+  /** Records the arrival of a request. `committed` is the highest index that any node considers committed. */
   asked(process: object, term: Term, question: ReadQuestion, committed: LogIndex): void {
     let asked = this.#asked.get(process);
     if (asked === undefined || asked.term < term) {
@@ -52,7 +54,7 @@ export class ReadRounds implements Checker {
       this.#asked.set(process, asked);
     }
     const name = nameOf(question);
-    // What comes late from an earlier term is not heard.
+    // A late request from an earlier term is ignored.
     if (asked.term === term && !asked.committed.has(name)) asked.committed.set(name, committed);
   }
 
@@ -69,7 +71,7 @@ export class ReadRounds implements Checker {
 
   // At the member
 
-  /** A question leaves, or is repeated. */
+  /** Checks a request that is being sent or retransmitted. */
   asks(process: object, { from: node, request }: ReadQuestion, term: Term): void {
     const asking = this.#askingOf(process);
     if (asking.term === term && request > asking.request && asking.told < asking.request)
@@ -80,13 +82,13 @@ export class ReadRounds implements Checker {
     asking.request = request;
   }
 
-  /** An answer has arrived, which is for this life. */
+  /** Records the arrival of a response that is meant for this run of the process. */
   isTold(process: object, request: number): void {
     const asking = this.#askingOf(process);
     asking.told = Math.max(asking.told, request);
   }
 
-  /** The node knows no leader: what it asked is given up. */
+  /** Records that the node knows no leader, which abandons its request. */
   leaderGone(process: object): void {
     const asking = this.#asking.get(process);
     if (asking !== undefined) asking.term = 0;

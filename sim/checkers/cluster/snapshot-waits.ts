@@ -2,26 +2,26 @@ import type { NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { Lateness } from "./lateness.ts";
 
-/** How a leader stands to a member. */
+/** Whether a leader is waiting for a member to install a snapshot. */
 export interface Waiting {
   readonly node: NodeId;
   readonly term: Term;
   readonly to: NodeId;
   readonly isWaiting: boolean;
-  /** By the leader's own clock. */
+  /** The time on the leader's own clock. */
   readonly atMs: number;
 }
 
 interface Wait {
   readonly term: Term;
-  /** When a piece was sent last, or the wait began. */
+  /** When the last chunk was sent, or when the wait began. */
   sentMs: number;
   readonly lateness: Lateness;
 }
 
 /**
- * Point 10 of the checklist: a leader that waits until a member has its snapshot also sends it. A transfer ends, well or not,
- * and then the member is probed again (dgraph#2707).
+ * Point 10 of the Raft checklist: a leader that waits for a member to install a snapshot keeps sending it.
+ * Every transfer ends, successfully or not, and the member is then probed again (dgraph#2707).
  */
 export class SnapshotWaits implements Checker {
   readonly name = "snapshot-waits";
@@ -29,12 +29,12 @@ export class SnapshotWaits implements Checker {
   readonly #mostMs: number;
   readonly #waits: WeakMap<object, Map<NodeId, Wait>> = new WeakMap();
 
-  /** How long a leader may wait without sending anything, in ms of its clock. */
+  /** `mostMs` is how long a leader may wait without sending anything, on its own clock. */
   constructor(mostMs: number) {
     this.#mostMs = mostMs;
   }
 
-  /** A piece leaves. */
+  /** Records that a snapshot chunk was sent. */
   sent(process: object, to: NodeId, atMs: number): void {
     const wait = this.#waits.get(process)?.get(to);
     if (wait === undefined) return;
@@ -42,7 +42,7 @@ export class SnapshotWaits implements Checker {
     wait.lateness.end();
   }
 
-  /** A leader has taken a step, after which it waits for the member, or does not. */
+  /** Checks a leader's state towards one member after a step. */
   led(process: object, { node, term, to, isWaiting, atMs }: Waiting): void {
     let waits = this.#waits.get(process);
     if (!isWaiting) {

@@ -4,8 +4,9 @@ import { type Checker, type Violation, Violations } from "../checker.ts";
 import type { Committed } from "./committed.ts";
 
 /**
- * Invariants 15 and 16: nodes that applied the same index have the same state, and a backup has the state of a committed
- * index. Hashing a state costs as much as it has keys, so whoever shows states chooses how often.
+ * Invariants 15 and 16: nodes that applied the same index have the same state, and a backup has the state of
+ * a committed index. Hashing a state takes time proportional to its keys, so the caller decides how often to
+ * report one.
  */
 export class States implements Checker {
   readonly name = "states";
@@ -17,12 +18,12 @@ export class States implements Checker {
     this.#committed = committed;
   }
 
-  /** The state hash of a node that has just applied this index. */
+  /** Checks the state hash of a node that has just applied this index. */
   applied(node: NodeId, index: LogIndex, hash: string): void {
     this.#compare(node, index, hash);
   }
 
-  /** The state hash of a backup, as it was restored, and the index that it says it has. */
+  /** Checks the state hash of a restored backup against the index that the backup claims. */
   backup(name: string, index: LogIndex, hash: string): void {
     if (index > this.#committed.highest)
       this.#violations.add(

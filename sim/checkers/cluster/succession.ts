@@ -2,13 +2,13 @@ import type { LogIndex, NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { Lateness } from "./lateness.ts";
 
-/** A leader that hands over, after a step. */
+/** The state, after a step, of a leader that is transferring leadership. */
 export interface HandingOver {
   readonly node: NodeId;
   readonly term: Term;
   readonly to: NodeId;
   readonly lastIndex: LogIndex;
-  /** By its own clock. */
+  /** The time on the leader's own clock. */
   readonly atMs: number;
 }
 
@@ -21,8 +21,8 @@ interface HandOver {
 }
 
 /**
- * Point 13 of the checklist: who hands the lead over takes nothing new, tells the other one to campaign when that has
- * everything, and gives up after an election timeout (thesis 3.10).
+ * Point 13 of the Raft checklist: during a leadership transfer, the leader accepts no new entries, tells the
+ * target to campaign once it has caught up, and aborts after an election timeout (thesis 3.10).
  */
 export class Succession implements Checker {
   readonly name = "succession";
@@ -30,7 +30,7 @@ export class Succession implements Checker {
   readonly #mostMs: number;
   readonly #handOvers: WeakMap<object, HandOver> = new WeakMap();
 
-  /** What a hand-over may take, in ms of the leader's clock. */
+  /** `mostMs` is how long a transfer may take, on the leader's clock. */
   constructor(mostMs: number) {
     this.#mostMs = mostMs;
   }
@@ -50,12 +50,12 @@ export class Succession implements Checker {
       this.#violations.add(`${what} has not given up after ${this.#mostMs} ms.`);
   }
 
-  /** Nothing is handed over any more. */
+  /** Records that the leader has no transfer in progress. */
   leadsOn(process: object): void {
     this.#handOvers.delete(process);
   }
 
-  /** The other one is told to campaign. */
+  /** Checks a leader that tells the target to campaign. `match` is the target's match index. */
   told({ node, to, lastIndex }: Pick<HandingOver, "node" | "to" | "lastIndex">, match: LogIndex): void {
     if (match !== lastIndex)
       this.#violations.add(

@@ -3,7 +3,7 @@ import { type Violation, Violations } from "../checker.ts";
 import type { LogChange } from "./logs.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
-/** A vote that left the node: VoteReply granted, or RequestVote, which is a vote for the sender itself. */
+/** A vote that a node sent: a granted VoteReply, or a RequestVote, which is a vote for the sender itself. */
 export interface SentVote {
   readonly node: NodeId;
   readonly term: Term;
@@ -18,7 +18,9 @@ interface Memory {
   readonly incarnation: string;
 }
 
-/** Invariant 6: terms and votes never go back, also across a crash, and nobody votes twice in a term. */
+/**
+ * Invariant 6: terms and votes never go backwards, even across a crash, and no node votes twice in a term.
+ */
 export class Votes implements ClusterChecker {
   readonly name = "votes";
   readonly #violations: Violations = new Violations(this.name);
@@ -44,7 +46,7 @@ export class Votes implements ClusterChecker {
       this.#says(observation, `lost its durable vote for ${durableVote} in term ${term}: ${vote ?? "none"}`);
   }
 
-  /** To be told when the message leaves, after the node was observed. */
+  /** Must be called when the message is sent, after the node has been observed. */
   sent({ node, term, candidate }: SentVote): void {
     const memory = this.#memories.get(node);
     const name = `${node} ${memory?.incarnation ?? ""} ${term}`;

@@ -11,30 +11,31 @@ interface Told {
 
 /** The wall clock of a machine. */
 export interface WallClock {
-  /** By how much the state's wall time is ahead of it. */
+  /** How far the replicated wall time is ahead of this clock. */
   readonly offMs: number;
-  /** For how long it has not been set. */
+  /** The time since this clock was last set. */
   readonly stoodMs: number;
 }
 
-/** Ticks come late, and clocks go faster. */
+/** The tolerance for late ticks and fast clocks. */
 const earlyMs = limits.wallClockSteadyMs / 3;
 
 /**
- * Part of invariant 12: keys that end at a point of the calendar do not follow wall clocks that have only just been set, so
- * that some which are wrong for a moment do not end them all. That they follow in the end is looked at when all is healed.
+ * Part of invariant 12: keys with an absolute expiry time do not follow a wall clock that was only just set,
+ * so that briefly wrong clocks do not expire them all. That they eventually follow is checked once all faults
+ * are healed.
  */
 export class WallTime implements Checker {
   readonly name = "wall-time";
   readonly #violations: Violations = new Violations(this.name);
   readonly #told: WeakMap<object, Told> = new WeakMap();
 
-  /** What holds at a leader. */
+  /** Checks the wall time offset that a leader currently has. */
   told(process: object, node: NodeId, told: Told): void {
     const before = this.#told.get(process);
     this.#told.set(process, told);
     if (before === undefined || before.term !== told.term || before.wallAheadMs === told.wallAheadMs) return;
-    // If there is none, the clocks were set once more since then.
+    // If no clock matches, the clocks were set again in the meantime.
     const followed = told.clocks.filter(({ offMs }) => Math.abs(offMs) <= limits.wallClockOffMsMax);
     const stoodMs = Math.max(...followed.map((clock) => clock.stoodMs));
     if (followed.length > 0 && stoodMs < limits.wallClockSteadyMs - earlyMs)

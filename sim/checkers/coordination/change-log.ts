@@ -1,29 +1,29 @@
 import type { KeyState } from "../../../src/protocol/key-state.ts";
 
-/** What one revision has done to a key. */
+/** The change that one revision made to one key. */
 export interface LoggedChange {
   readonly revision: number;
-  /** Its bytes, a character each. */
+  /** The key, with one character per byte. */
   readonly key: string;
-  /** The key behind the change; undefined: it is gone. */
+  /** The key's state after the change, or undefined if it was deleted. */
   readonly state: KeyState | undefined;
   readonly previous: KeyState | undefined;
-  /** What happened to it last in this revision, in Redis' words: "set", "del", "expired" … */
+  /** The key's last keyspace event in this revision, named as in Redis: "set", "del", "expired" … */
   readonly event: string;
 }
 
 export type Changed = Pick<LoggedChange, "key" | "state" | "event">;
 
-/** All changes of the first database in the order of the log, as the first member told them that carried them out. */
+/** All changes to database 0 in log order, as reported by the first member that applied them. */
 export class ChangeLog {
-  /** The last revision that has changed a key. */
+  /** The last revision that changed a key. */
   last = 0;
-  /** The keys as they are now. */
+  /** The current state of each key. */
   readonly present: Map<string, KeyState> = new Map();
   readonly #all: LoggedChange[] = [];
   readonly #byKey: Map<string, LoggedChange[]> = new Map();
 
-  /** Adds what the next revision has changed, each key once. Returns it with what was there before. */
+  /** Adds the changes of the next revision, one per key. Returns them with each key's previous state. */
   add(revision: number, changed: readonly Changed[]): readonly LoggedChange[] {
     this.last = revision;
     const changes = changed.map((change) => ({
@@ -43,7 +43,7 @@ export class ChangeLog {
     return changes;
   }
 
-  /** The changes of some keys from one revision on up to another one, which is included. */
+  /** Returns the changes to the selected keys in the inclusive range of revisions. */
   between(from: number, to: number, isWanted: (key: string) => boolean): readonly LoggedChange[] {
     const found: LoggedChange[] = [];
     for (let i = placeOf(this.#all, from); i < this.#all.length && this.#all[i]!.revision <= to; i++)
@@ -51,7 +51,7 @@ export class ChangeLog {
     return found;
   }
 
-  /** Some keys as they were behind a revision. */
+  /** Returns the state of the selected keys after a revision. */
   keysAt(revision: number, isWanted: (key: string) => boolean): Map<string, KeyState> {
     const keys = new Map<string, KeyState>();
     for (const [key, changes] of this.#byKey) {
@@ -62,7 +62,7 @@ export class ChangeLog {
   }
 }
 
-/** Where the changes of a revision begin, or would stand. */
+/** Returns the index of the first change at or after a revision. */
 function placeOf(changes: readonly LoggedChange[], revision: number): number {
   let from = 0;
   let to = changes.length;
@@ -82,7 +82,10 @@ export function showState(state: KeyState | undefined): string {
   return `${text} (created ${created}, modified ${modified}, version ${version}${owner})`;
 }
 
-/** Programs name their keys to the checkers by the value. The keys that LOCK makes have none, and go by their own name. */
+/**
+ * Returns the name that identifies a key's owner: its value, or the key itself for LOCK's keys, whose value
+ * is empty.
+ */
 export function ownerName(key: string, value: Buffer): string {
   return value.toString("latin1") || key;
 }

@@ -4,13 +4,14 @@ import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 interface Lease {
   readonly ttlMs: number;
   renewedMs: number;
-  /** In cluster time. */
+  /** The expiry time, in cluster time. */
   deadlineMs: number;
 }
 
 /**
- * Keys of a lease go when it ends: not before its life is over since the last renewal, by cluster time, and with the first entry of
- * that time, whatever has become of leaders and members meanwhile.
+ * Checks that a lease's keys are deleted exactly when it expires: not before its TTL has passed in cluster
+ * time since the last renewal, and with the first log entry at or after that time, regardless of leader and
+ * membership changes.
  */
 export class LeaseChecker implements Checker {
   readonly name = "leases";
@@ -18,18 +19,18 @@ export class LeaseChecker implements Checker {
   readonly #areClocksRight: boolean;
   readonly #violations: Violations = new Violations(this.name);
   readonly #leases: Map<number, Lease> = new Map();
-  /** The times of entries, each once. */
+  /** The distinct timestamps of the applied entries. */
   readonly #times: number[] = [];
-  /** By the values of keys: whether their owner counts on them now. */
+  /** For each key value, a function that returns whether its owner currently relies on the key. */
   readonly #owners: Map<string, () => boolean> = new Map();
 
-  /** `areClocksRight`: clocks go as fast as time does, so that clients know when a lease ends. */
+  /** `areClocksRight` means that clocks do not drift, so clients know when a lease expires. */
   constructor(log: ChangeLog, areClocksRight: boolean) {
     this.#log = log;
     this.#areClocksRight = areClocksRight;
   }
 
-  /** An entry of this time is applied. */
+  /** Records that an entry with this timestamp was applied. */
   passed(timeMs: number): void {
     if (timeMs > (this.#times.at(-1) ?? 0)) this.#times.push(timeMs);
   }
@@ -38,7 +39,7 @@ export class LeaseChecker implements Checker {
     if (!this.#leases.has(id)) this.#leases.set(id, { ttlMs, renewedMs: timeMs, deadlineMs: timeMs + ttlMs });
   }
 
-  /** Each member tells this when it comes to it. */
+  /** Records a renewal. Every member reports it when it applies the entry. */
   renewed(id: number, timeMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined || timeMs <= lease.renewedMs || timeMs >= lease.deadlineMs) return;
@@ -46,12 +47,12 @@ export class LeaseChecker implements Checker {
     lease.deadlineMs = timeMs + lease.ttlMs;
   }
 
-  /** A client counts on keys with this value for as long as `isHeld` says so. */
+  /** Records that a client relies on keys with this value for as long as `isHeld` returns true. */
   owns(value: string, isHeld: () => boolean): void {
     this.#owners.set(value, isHeld);
   }
 
-  /** A key has changed at this time. */
+  /** Records that a key changed at cluster time `timeMs`. */
   changed({ key, state, previous, event, revision }: LoggedChange, timeMs: number): void {
     if (state !== undefined || previous?.lease === undefined || event !== "expired") return;
     const id = Number(previous.lease.readBigInt64BE());
@@ -68,7 +69,7 @@ export class LeaseChecker implements Checker {
       this.#violations.add(`${what}, ${timeMs - due} ms after an entry at which it should have gone.`);
   }
 
-  /** Keys whose leases have ended, by the last entry. */
+  /** The keys that still exist although their leases had expired as of the last entry. */
   get overdue(): readonly string[] {
     const nowMs = this.#times.at(-1) ?? 0;
     return [...this.#log.present].flatMap(([key, { lease }]) => {
@@ -77,7 +78,7 @@ export class LeaseChecker implements Checker {
     });
   }
 
-  /** Whether keys wait for the end of their lease. */
+  /** Whether any key is still attached to a lease. */
   get hasKeys(): boolean {
     return [...this.#log.present.values()].some(({ lease }) => lease !== undefined);
   }
@@ -87,7 +88,7 @@ export class LeaseChecker implements Checker {
     return this.#violations.all;
   }
 
-  /** The time of the first entry from this time on. */
+  /** Returns the timestamp of the first entry at or after `timeMs`. */
   #firstFrom(timeMs: number): number | undefined {
     let at = this.#times.length;
     while (at > 0 && this.#times[at - 1]! >= timeMs) at--;

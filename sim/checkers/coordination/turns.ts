@@ -1,32 +1,36 @@
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 
-/** A place in a queue of which the first one has its turn: the holder of a lock, or a leader. */
+/** An entry in a lock or election queue. The first entry is the lock holder or the leader. */
 interface Place {
-  /** Its key was created at this revision, so that places have an order, whatever tokens clients are told. */
+  /**
+   * The revision that created the entry's key. It orders entries independently of the tokens that clients
+   * receive.
+   */
   readonly created: number;
   isThere: boolean;
-  /** What its client was told, once it had its turn. */
+  /** The fencing token that the client received when it reached the head of the queue. */
   token: number | undefined;
 }
 
 /**
- * Two clients never act with the same token, or a later one with a lower token; and something outside that refuses lower tokens than
- * it has seen takes nothing from an earlier client once a later one has written.
+ * Checks fencing. No two clients get the same token, and a later client never gets a lower one. An external
+ * resource that rejects tokens below the highest that it has seen accepts nothing from an earlier client once
+ * a later one has written.
  */
 export class TurnChecker implements Checker {
   readonly name = "turns";
   readonly #prefix: string;
   readonly #log: ChangeLog;
   readonly #violations: Violations = new Violations(this.name);
-  /** By what their clients have announced, in the order in which the keys were created. */
+  /** The queue entries by owner name, in the order in which their keys were created. */
   readonly #places: Map<string, Place> = new Map();
-  /** The latest place from which something was taken. */
+  /** The creation revision of the latest entry whose write the external resource accepted. */
   #written = 0;
-  /** The highest token outside. */
+  /** The highest token that the external resource has seen. */
   #highest = 0;
 
-  /** `prefix` is that of the queue's keys. */
+  /** `prefix` is the prefix of the queue's keys. */
   constructor(log: ChangeLog, prefix: string) {
     this.#log = log;
     this.#prefix = prefix;
@@ -39,7 +43,7 @@ export class TurnChecker implements Checker {
     this.#places.set(ownerName(key, state.value), { created: revision, isThere: true, token: undefined });
   }
 
-  /** A client is told that it has its turn. */
+  /** Records that a client was told that it holds the lock or the leadership. */
   begins(who: string, token: number): void {
     const place = this.#places.get(who);
     if (place === undefined) {
@@ -59,7 +63,9 @@ export class TurnChecker implements Checker {
     }
   }
 
-  /** Something arrives outside that a client does in its turn: it is taken, unless a higher token was seen. */
+  /**
+   * Records a client's write to the external resource, which accepts it unless it has seen a higher token.
+   */
   writes(who: string, token: number): void {
     const { created } = this.#places.get(who)!;
     const isTaken = token >= this.#highest;

@@ -2,22 +2,22 @@ import type { KeyState } from "../../../src/protocol/key-state.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type ChangeLog, type LoggedChange, showState } from "./change-log.ts";
 
-/** A change as a client was told of it. */
+/** A change as it was delivered to a client. */
 export type ToldChange = Pick<LoggedChange, "revision" | "key" | "state" | "previous">;
 
-/** Compares what clients are told of keys with what the log has done to them. */
+/** Compares the keys and changes that clients receive with the changes in the log. */
 export class WatchChecker implements Checker {
   readonly name = "watches";
   readonly log: ChangeLog;
   readonly #violations: Violations = new Violations(this.name);
-  /** The first revision whose changes must be known: some entry has begun the history there, or forgotten what was before. */
+  /** The first revision whose changes must be available, because history was enabled or compacted there. */
   #firstKnown = Number.POSITIVE_INFINITY;
 
   constructor(log: ChangeLog) {
     this.log = log;
   }
 
-  /** An entry has begun the history with this revision. */
+  /** Records that an entry enabled or compacted the history, which now starts at `firstKnown`. */
   begins(firstKnown: number): void {
     this.#firstKnown = this.isKept ? Math.max(this.#firstKnown, firstKnown) : firstKnown;
   }
@@ -26,12 +26,12 @@ export class WatchChecker implements Checker {
     return this.#firstKnown !== Number.POSITIVE_INFINITY;
   }
 
-  /** Whether a client may be told that changes from this revision on are forgotten. */
+  /** Whether a client may be told that this revision is compacted. */
   mayForget(revision: number): boolean {
     return revision < this.#firstKnown;
   }
 
-  /** A client has read keys. */
+  /** Checks the keys that a client read at a revision. */
   read(
     who: string,
     isWanted: (key: string) => boolean,
@@ -58,9 +58,9 @@ export class WatchChecker implements Checker {
   }
 }
 
-/** One watch as its client sees it, from wherever it has begun, over all members that have served it. */
+/** One watch from the client's point of view, across all members that have served it. */
 export class WatchStream {
-  /** The next revision whose changes the client has to hear of. */
+  /** The next revision whose changes the client must receive. */
   next: number;
   readonly #name: string;
   readonly #checker: WatchChecker;
@@ -73,13 +73,13 @@ export class WatchStream {
     this.next = next;
   }
 
-  /** Whether the client knows all changes that there are. */
+  /** Whether the client has received all changes so far. */
   get isUpToDate(): boolean {
     const { log } = this.#checker;
     return this.next > log.last || log.between(this.next, log.last, this.#isWanted).length === 0;
   }
 
-  /** The client is told changes: whole revisions, in their order. */
+  /** Checks a batch of delivered changes, which must be complete revisions in order. */
   told(changes: readonly ToldChange[]): void {
     const last = changes.at(-1)!.revision;
     const isOrdered = changes.every(({ revision }, i) => revision >= (changes[i - 1]?.revision ?? 0));
@@ -91,20 +91,23 @@ export class WatchStream {
     this.next = Math.max(this.next, last + 1);
   }
 
-  /** The client is told that it knows all changes up to this revision. */
+  /** Checks a progress notification, which says that the client has all changes up to this revision. */
   knows(upTo: number): void {
     this.#missing(upTo, `is told that it knows all up to revision ${upTo}`);
     this.next = Math.max(this.next, upTo + 1);
   }
 
-  /** The watch has ended, and is to go on from here. */
+  /** Checks the revision `next` from which an ended watch is to be resumed. */
   ended(next: number): void {
     if (next < this.next) this.#add(`is to go on from ${next}, and has got as far as ${this.next}`);
     this.#missing(next - 1, `is to go on from ${next}`);
     this.next = Math.max(this.next, next);
   }
 
-  /** The changes before `oldest` are forgotten. The client has to read the keys before it goes on. */
+  /**
+   * Checks a notice that the changes before `oldest` are compacted. The client must reread the keys before it
+   * continues.
+   */
   compacted(oldest: number): void {
     if (oldest <= this.next || !this.#checker.mayForget(oldest - 1))
       this.#add(`waits for revision ${this.next}, and is told that all before ${oldest} is forgotten`);

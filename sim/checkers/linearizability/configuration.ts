@@ -1,47 +1,47 @@
 import { showsChange } from "../../history/history.ts";
 import { absent, type Held, type KeyStep } from "../register.ts";
 
-/** One more step put behind the order. */
+/** A step that is appended to the linearization, and the resulting state of the key. */
 export interface Move {
   readonly step: Candidate;
   readonly held: Held;
 }
 
-/** A step with its place among those of its kind. */
+/** A step, with its index among the required or among the optional steps. */
 export interface Candidate {
   readonly index: number;
   readonly isOptional: boolean;
-  /** Its replies say that it changes nothing, wherever it stands. */
+  /** Whether its replies show that it changes nothing, wherever it is linearized. */
   readonly isIdle: boolean;
   readonly step: KeyStep;
   readonly start: number;
-  /** Infinity for what is optional. */
+  /** The end time, or Infinity for an optional step. */
   readonly end: number;
-  /** The same for optional steps of which any may stand for any other; -1: for none. */
+  /** An id shared by interchangeable optional steps, or -1 if the step has no equivalent. */
   readonly twins: number;
   readonly hasTwins: boolean;
-  /** Stands for it in a set of optional steps. */
+  /** The step's bit in a set of optional steps. */
   readonly bit: bigint;
 }
 
 /**
- * Which steps stand in the order already, and what the key holds after them.
+ * A search state: the steps that are already linearized, and the key's state after them.
  *
- *     required  1 1 1 1 1 0 1 0 0 0 …      by start; all before `base` are in
+ *     required  1 1 1 1 1 0 1 0 0 0 …      by start time; all before `base` are linearized
  *                         base
- *     optional  0 0 1 0                     unknown outcomes: in, or never applied
+ *     optional  0 0 1 0                     unknown outcomes: linearized, or never applied
  */
 export class Configuration {
   held: Held = absent;
-  /** Required steps that are in. */
+  /** The number of linearized required steps. */
   count = 0;
-  /** The last step is an optional one. */
+  /** Whether the last linearized step is optional. */
   isOptionalLast = false;
   readonly required: readonly Candidate[];
   readonly optional: readonly Candidate[];
   readonly #isIn: Uint8Array;
   #base = 0;
-  /** Optional steps that are in, a bit each. */
+  /** The set of linearized optional steps, one bit each. */
   #optionals = 0n;
 
   constructor(steps: readonly KeyStep[]) {
@@ -55,7 +55,9 @@ export class Configuration {
     return this.count === this.required.length;
   }
 
-  /** Required steps that may come next: no other one that is not in ended before they began. */
+  /**
+   * Returns the required steps that may come next: those that started before any other pending step ended.
+   */
   requiredNext(): Candidate[] {
     const next: Candidate[] = [];
     let end = Infinity;
@@ -69,7 +71,7 @@ export class Configuration {
     return next;
   }
 
-  /** Optional steps that may come next, of twins the first. */
+  /** Returns the optional steps that may come next. Of interchangeable steps, only the first is included. */
   optionalNext(next: readonly Candidate[]): Candidate[] {
     const end = next.reduce((least, candidate) => Math.min(least, candidate.end), Infinity);
     const result: Candidate[] = [];
@@ -83,7 +85,7 @@ export class Configuration {
     return result;
   }
 
-  /** Puts the step in; what is returned takes it out again. */
+  /** Linearizes a step and returns a function that undoes this. */
   apply({ step, held }: Move): () => void {
     const before = { held: this.held, base: this.#base, isOptionalLast: this.isOptionalLast };
     this.held = held;
@@ -114,7 +116,7 @@ export class Configuration {
     return this.#optionals;
   }
 
-  /** The same for the same configuration but for its optional steps, and for no other one. */
+  /** Returns a cache key that identifies this configuration, ignoring its optional steps. */
   name(): string {
     const beyond: number[] = [];
     for (let i = this.#base, left = this.count - this.#base; left > 0; i++) {
@@ -143,7 +145,10 @@ function numbered(candidates: readonly Candidate[]): Candidate[] {
   return candidates.map((candidate, index) => ({ ...candidate, index }));
 }
 
-/** Where ten clients do not know whether INCR was applied, only the number of those that were matters. */
+/**
+ * Groups interchangeable steps. If ten INCRs have unknown outcomes, only the number that were applied
+ * matters.
+ */
 function withTwins(candidates: readonly Candidate[]): Candidate[] {
   const texts = candidates.map(({ step }) => JSON.stringify(step.parts.map(({ action }) => action)));
   const first = new Map<string, number>();
@@ -154,7 +159,7 @@ function withTwins(candidates: readonly Candidate[]): Candidate[] {
   }
   return candidates.map((candidate, i) => {
     const bit = 1n << BigInt(i);
-    // A deadline tells them apart: it depends on the time.
+    // Steps with a TTL are not interchangeable, because their effect depends on their time.
     if (!twice.has(texts[i]!) || /"ttl"|"expire"/.test(texts[i]!)) return { ...candidate, bit };
     return { ...candidate, bit, twins: first.get(texts[i]!)!, hasTwins: true };
   });

@@ -2,10 +2,10 @@ import { answersOf, type Held, type KeyStep, sightsOf, type Tolerance } from "..
 import { showHeld, showOperation, showReply } from "../show.ts";
 import type { Shortest } from "./shortest.ts";
 
-/** Unknown outcomes that are shown. */
+/** The maximum number of unknown outcomes to show. */
 const optionalShown = 6;
 
-/** Why no order explains what clients saw of a key, for whoever has to read it at night. */
+/** Explains in readable text why a key's history is not linearizable. */
 export function describeWrong(key: string, { steps, stuck }: Shortest, tolerance: Tolerance): string {
   const { last, held, count, next, optional } = stuck;
   const lines = [

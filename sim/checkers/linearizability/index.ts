@@ -11,14 +11,14 @@ import { shortestWrong } from "./shortest.ts";
 export interface Linearizability {
   readonly violations: readonly Violation[];
   readonly keys: number;
-  /** Keys that were left to the replay, since RENAME brought values from others. */
+  /** The number of keys that only the replay checks, because RENAME moved values between them. */
   readonly keysLeft: number;
-  /** Keys for which the search gave up, where it may. */
+  /** The number of keys for which the search gave up, if it is allowed to. */
   readonly keysUndecided: number;
 }
 
 export interface LinearizabilityOptions extends SearchOptions {
-  /** Somebody else judges the whole: then a search that gives up is no violation. */
+  /** Whether giving up is not a violation, because another checker covers the whole history. */
   readonly mayGiveUp: boolean;
 }
 
@@ -30,8 +30,9 @@ const defaults: LinearizabilityOptions = {
 };
 
 /**
- * Invariant 8, key by key: the operations have an order that keeps to real time and explains every reply. A key for
- * which the search gives up counts as wrong, unless it may: nobody may trust what nobody has seen.
+ * Invariant 8, per key: the operations have an order that respects real time and explains every reply. Unless
+ * `mayGiveUp` is set, a key for which the search gives up is a violation, since an unchecked history cannot
+ * be trusted.
  */
 export function checkLinearizability(
   history: readonly Operation[],

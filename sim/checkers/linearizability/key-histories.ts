@@ -3,14 +3,17 @@ import type { KeyPart, KeyStep } from "../register.ts";
 
 export interface KeyHistories {
   readonly steps: ReadonlyMap<string, readonly KeyStep[]>;
-  /** Keys of RENAME: what it brings depends on another key, so a key alone cannot be judged. Replay judges them. */
+  /**
+   * Keys involved in RENAME. They depend on another key and cannot be checked alone, so the replay checks
+   * them.
+   */
   readonly left: ReadonlySet<string>;
 }
 
 /**
- * The history of each key alone. Linearizability is local (Herlihy and Wing, theorem 1): where the whole has an order,
- * its part at one key has one too, with a transaction as one step at each of its keys. That transactions are whole
- * across keys is for the replay in revision order to say.
+ * Splits a history by key. Linearizability is local (Herlihy and Wing, theorem 1): if the whole history has a
+ * valid order, so does its projection to one key, with a transaction as one step on each of its keys. The
+ * replay in revision order checks that transactions are atomic across keys.
  */
 export function keyHistories(history: readonly Operation[]): KeyHistories {
   const steps = new Map<string, KeyStep[]>();
@@ -30,7 +33,7 @@ export function keyHistories(history: readonly Operation[]): KeyHistories {
   return { steps, left };
 }
 
-/** Reads of other modes promise less; a read without a reply says nothing; what failed never happened. */
+/** Excludes failed operations, reads without a reply, and reads in modes with weaker guarantees. */
 function isJudged(operation: Operation): boolean {
   if (operation.outcome === "failed") return false;
   if (isWrite(operation)) return true;

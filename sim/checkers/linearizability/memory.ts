@@ -1,25 +1,27 @@
 import type { Configuration } from "./configuration.ts";
 
 /**
- * Configurations from which nobody needs to look for a way on. Of two that differ in the unknown writes that are in,
- * the one with fewer of them leads wherever the other does: what is not in may still come. So a configuration is known
- * where one was that has no unknown write which this one has not.
+ * The cache of configurations that need no further search. If two configurations differ only in their
+ * linearized unknown writes, the one with a subset can reach everything that the other can, since the
+ * remaining writes may still be added. A configuration therefore counts as visited if one with a subset of
+ * its unknown writes was.
  */
 export class Memory {
   size = 0;
   bytes = 0;
-  /** Sets that were compared with another one: the price of all answers until now. */
+  /** The number of set comparisons so far, a measure of the cost of all lookups. */
   comparisons = 0;
-  /** By what is the same, the sets of unknown writes. */
+  /** The visited sets of unknown writes, by the cache key of the rest of the configuration. */
   readonly #sets: Map<string, bigint[]> = new Map();
 
-  /** False where it is known. */
+  /** Adds a configuration. Returns false if it counts as already visited. */
   add(configuration: Configuration): boolean {
     const { optionals, isOptionalLast } = configuration;
     const name = configuration.name();
     const free = this.#sets.get(name) ?? [];
     if (this.#holdsSubset(free, optionals)) return false;
-    // Behind an unknown write fewer ways on are tried, so what failed there says nothing about the others.
+    // Fewer moves are tried after an unknown write, so a failure there says nothing about other
+    // configurations.
     const place = isOptionalLast ? `${name}?` : name;
     const sets = isOptionalLast ? (this.#sets.get(place) ?? []) : free;
     if (isOptionalLast && this.#holdsSubset(sets, optionals)) return false;

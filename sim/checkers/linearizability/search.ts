@@ -4,14 +4,14 @@ import { type Candidate, Configuration, type Move } from "./configuration.ts";
 import { Memory } from "./memory.ts";
 import { isBlind, mayLeadTo } from "./stacks.ts";
 
-/** Where the order that went furthest ended. */
+/** The point at which the longest partial linearization failed. */
 export interface Stuck {
-  /** The last steps of that order, and what the key held after each. */
+  /** The last steps of that linearization, with the key's state after each. */
   readonly last: readonly { readonly step: KeyStep; readonly held: Held }[];
   readonly held: Held;
-  /** Steps in that order that have replies. */
+  /** The number of steps with known replies in that linearization. */
   readonly count: number;
-  /** What would have had to come next. */
+  /** The steps, one of which would have had to come next. */
   readonly next: readonly KeyStep[];
   /** Unknown outcomes that might have come next. */
   readonly optional: readonly KeyStep[];
@@ -20,41 +20,46 @@ export interface Stuck {
 export type Verdict =
   | { readonly type: "linearizable" }
   | { readonly type: "wrong"; readonly stuck: Stuck }
-  /** Undecided: too many configurations, or too many steps between them. */
+  /** Undecided: the search exceeded its limit of configurations or steps. */
   | { readonly type: "gaveUp"; readonly configurations: number };
 
 export interface SearchOptions {
   readonly tolerance: Tolerance;
-  /** Configurations that it remembers. */
+  /** The maximum number of cached configurations. */
   readonly configurationsMax: number;
-  /** Moves that it weighs, and sets of unknown writes that it compares: a bound of its time. */
+  /** The maximum number of evaluated moves and set comparisons, which limits the running time. */
   readonly stepsMax: number;
 }
 
 const lastShown = 8;
 
-/** A place on the way down: the moves that are possible there, and what takes back the one that is tried. */
+/** A frame of the search stack: the possible moves, and a function that undoes the current one. */
 interface Level {
   readonly moves: Move[];
   tried: number;
   undo: () => void;
-  /** Unknown outcomes are tried last, since most of them need not have happened. */
+  /**
+   * Whether unknown writes need no further attempt here. They are tried last, since most need not have been
+   * applied.
+   */
   hasOptional: boolean;
-  /** It is remembered, so that nobody looks for a way on from here again. */
+  /** Whether this configuration is cached, so that it is not searched again. */
   isNamed: boolean;
 }
 
 /**
- * Looks for an order of one key's steps that explains every reply and keeps to real time: a step that ended before
- * another began stands before it. Depth first, as Wing and Gong do; with Lowe's memory of the configurations (steps
- * that are in, and what the key holds) from which there was no way on ("Testing for linearizability", 2017).
+ * Searches for an order of one key's steps that explains every reply and respects real time: a step that
+ * ended before another started comes first. The search is depth-first, as in Wing and Gong, with Lowe's cache
+ * of dead-end configurations, each a set of linearized steps and a key state ("Testing for linearizability",
+ * 2017).
  *
- * Three things keep the tree small and leave no order out:
- * - a step that may come next, whose replies are right now and which changes nothing wherever it stands, is put in at
- *   once: any order that has it later stays right when it is moved to here;
- * - an unknown write that nothing sees before it is overwritten might as well not have happened, so one is put in only
- *   where a reply may see it next, or more of them that a reply may see (stacks.ts);
- * - of unknown writes that do the same, the one that began first stands for all.
+ * Three rules prune the tree without excluding any valid order:
+ * - An eligible step whose replies match the current state and that never changes anything is linearized
+ *   immediately. Any valid order that has it later remains valid if it is moved here.
+ * - An unknown write that is overwritten before anything observes it is equivalent to one that never
+ *   happened. It is therefore linearized only if a reply may observe it next, alone or after further unknown
+ *   writes (stacks.ts).
+ * - Among identical unknown writes, the one that started first represents all.
  */
 export function search(steps: readonly KeyStep[], options: SearchOptions): Verdict {
   return new Search(steps, options).run();
@@ -89,7 +94,7 @@ class Search {
     return size > configurationsMax || bytes > simLimits.searchBytesMax || steps > stepsMax;
   }
 
-  /** One move on, or one back; false where there is no way back. */
+  /** Makes one move or backtracks one level. Returns false if the search is exhausted. */
   #advance(): boolean {
     const level = this.#levels.at(-1)!;
     if (level.tried === level.moves.length && !level.hasOptional) this.#addOptional(level);
@@ -109,7 +114,7 @@ class Search {
     const idle = this.#idleMove(next);
     const moves = idle === undefined ? this.#movesFrom(next) : [idle];
     if (moves.length === 0) this.#noteStuck(next);
-    // A single way on needs no memory: it leads to where there are several, or to an end.
+    // A configuration with a single move is not cached: it leads to a branching point or a dead end.
     const isNamed = moves.length > 1;
     const isOver = isNamed && !this.#memory.add(this.#at);
     const hasOptional = isOver || idle !== undefined;
@@ -132,7 +137,7 @@ class Search {
     if (moves.length > 0 && (level.isNamed || this.#memory.add(this.#at))) level.moves.push(...moves);
   }
 
-  /** Whether the step may come next, and something else comes of it than without the unknown write. */
+  /** Whether the step may come next and has a different result than it would without the unknown write. */
   #isSeenBy({ step, without }: { step: Candidate; without: readonly Held[] }, held: Held): boolean {
     return this.#after(step, held).some((state) => !without.some((other) => sameHeld(state, other)));
   }

@@ -1,16 +1,16 @@
 import type { KeyStep } from "../register.ts";
 import { type SearchOptions, type Stuck, search } from "./search.ts";
 
-/** The shortest beginning of a wrong history that is wrong already. */
+/** The shortest prefix of a history that is not linearizable. */
 export interface Shortest {
   readonly steps: readonly KeyStep[];
   readonly stuck: Stuck;
 }
 
 /**
- * Cuts a wrong history at the earliest end of a step with which it is wrong. What had not ended by then becomes
- * unknown; what had not begun is gone. A cut of a right history is right, so the place is found by halving, first near
- * where the search ended.
+ * Truncates a non-linearizable history at the earliest step end at which it fails. Steps in flight at that
+ * time become unknown, and later steps are dropped. Every prefix of a linearizable history is linearizable,
+ * so a binary search finds the position, starting near where the original search got stuck.
  */
 export function shortestWrong(steps: readonly KeyStep[], whole: Stuck, options: SearchOptions): Shortest {
   const ends = [...new Set(steps.filter(isKnown).map(({ operation }) => operation.end))].sort(
@@ -27,7 +27,10 @@ export function shortestWrong(steps: readonly KeyStep[], whole: Stuck, options: 
   return result;
 }
 
-/** Looks for the first place that holds, where all behind one that holds do, and the last one does. */
+/**
+ * Searches for the first index that satisfies `holds`, starting at `guess`. `holds` must be monotonic and
+ * true for the last index.
+ */
 function firstThat(holds: (place: number) => boolean, count: number, guess: number): void {
   let [low, high] = [0, count - 1];
   for (let step = 1, place = guess; place >= low && place < high; step *= 2) {
@@ -45,7 +48,7 @@ function firstThat(holds: (place: number) => boolean, count: number, guess: numb
   }
 }
 
-/** One of these has to come next: the whole cannot go on behind the first end. */
+/** Returns the earliest end of the steps that could come next. The history cannot be linearized beyond it. */
 function firstEnd({ next }: Stuck): number {
   return Math.min(...next.map(({ operation }) => operation.end));
 }
@@ -62,7 +65,7 @@ function cutAt(steps: readonly KeyStep[], end: number): KeyStep[] {
   });
 }
 
-/** A read that has not ended says nothing. */
+/** Converts a step in flight to an unknown outcome. A read is dropped, since it carries no information. */
 function asUnknown({ operation, parts }: KeyStep): KeyStep[] {
   if (parts.every(({ action }) => action.type === "get")) return [];
   const unknown = { ...operation, outcome: "unknown", reply: null } as const;

@@ -3,18 +3,21 @@ import type { Held } from "../register.ts";
 import type { Candidate } from "./configuration.ts";
 
 /**
- * Unknown writes may stack up, one on the other, before a reply shows what became of them. There are as many stacks as
- * subsets in all their orders, and almost none of them leads to what the reply saw; these tests cut those off that
- * surely do not. They may say yes too often, and never no too often.
+ * Several unknown writes may be applied in a row before a reply shows their effect. Every ordering of every
+ * subset is a candidate, and almost none leads to the observed reply. The tests in this file prune those that
+ * certainly do not. They may return false positives, but never false negatives.
  */
 
-/** Whether it does and answers the same whatever the key held. */
+/** Whether a step's effect and reply are independent of the key's previous state. */
 export function isBlind({ step, isOptional }: Candidate): boolean {
   const type = step.parts[0]!.action.type;
   return type === "set" || type === "flush" || (type === "del" && isOptional);
 }
 
-/** Whether more of these unknown writes can bring the key from `held` to where the reply of `seen` is right. */
+/**
+ * Whether the unknown writes in `more` could take the key from `held` to a state that explains the reply of
+ * `seen`.
+ */
 export function mayLeadTo(held: Held, seen: Candidate, more: readonly Candidate[]): boolean {
   if (more.length === 0) return false;
   const value = seenValue(seen);
@@ -25,7 +28,9 @@ export function mayLeadTo(held: Held, seen: Candidate, more: readonly Candidate[
   return !isGrowing || value.startsWith(held.value ?? "");
 }
 
-/** The value that the key must have had for this reply; undefined where several would do. */
+/**
+ * Returns the value that the key must have had for this reply, or undefined if several values are possible.
+ */
 function seenValue({ step }: Candidate): string | null | undefined {
   const { action, reply } = step.parts[0]!;
   if (action.type === "get") return reply as string | null;
@@ -47,7 +52,7 @@ function mayEndWith(step: Candidate, value: string): boolean {
   }
 }
 
-/** Undefined for a transaction, and for what has to do with deadlines. */
+/** Returns the step's action if it is a single APPEND, compare-and-set or INCRBY, and undefined otherwise. */
 function actionOf({ step }: Candidate): KeyAction | undefined {
   const { action } = step.parts[0]!;
   const isSimple = action.type === "append" || action.type === "cas" || action.type === "incr";
