@@ -2,51 +2,53 @@ import { type DiskCall, DiskError } from "../../src/platform/disk/disk.ts";
 import type { Change, FileState } from "./file-state.ts";
 import type { NameChange } from "./names.ts";
 
-/** What goes wrong with a call, or how long it takes. */
+/** An error or a delay to inject into disk calls. */
 export interface DiskFault {
-  /** Only such calls count; all by default. */
+  /** Matches only calls of this kind. By default all calls match. */
   readonly call?: DiskCall;
-  /** Only calls whose path holds this count. */
+  /** Matches only calls whose path contains this string. */
   readonly path?: string;
-  /** Which of the calls from now on that count: 1, the default, is the next. */
+  /** Which of the upcoming matching calls is affected first. The default, 1, is the next one. */
   readonly nth?: number;
-  /** How many of them in a row; 1 by default, Infinity for a disk that is broken for good. */
+  /** How many consecutive matching calls are affected: 1 by default, Infinity for a permanent failure. */
   readonly times?: number;
-  /** The call fails with it: "EIO", "ENOSPC" … Without it the call is only slow. */
+  /** The error code, such as "EIO" or "ENOSPC". Without a code the call is only slow. */
   readonly code?: string;
-  /** The call is carried out nevertheless, as a network file system may do with one that was interrupted. */
+  /** Whether the call takes effect despite the error, as an interrupted call may on a network file system. */
   readonly isDone?: boolean;
-  /** A write fails after so many bytes were written; 0 by default. */
+  /** The number of bytes that a write completes before it fails. Defaults to 0. */
   readonly afterBytes?: number;
   /** Simulated time that the call takes. */
   readonly delayMs?: number;
 }
 
-/** A call on its way. */
+/** A disk call in flight. */
 export interface Flight<T = unknown> {
   readonly call: DiskCall;
   readonly path: string;
-  /** Carries the call out. Throws DiskError where that cannot be done. */
+  /** Executes the call. Throws DiskError if it cannot be executed. */
   land(): T;
-  /** Leaves what the call leaves where a fault makes it fail. */
+  /** Applies the partial effects of the call when a fault makes it fail. */
   fail?(fault: DiskFault): void;
-  /** What a crash may find of it, if it is a change of a file … */
+  /** The change to a file's contents that a crash may or may not preserve. */
   readonly write?: { readonly file: FileState; readonly change: Change };
-  /** … or of names. */
+  /** Returns the changes to directory entries that a crash may or may not preserve. */
   names?(): NameChange[];
 }
 
-/** Where time comes from: a call is done in a later turn. */
+/** The scheduler of call completions, which are always asynchronous. */
 export interface Turns {
-  /** Runs `task` when a call that nothing delays is done. */
+  /** Runs `task` when a call without an injected delay completes. */
   nextTurn(task: () => void, call: DiskCall): void;
   after(delayMs: number, task: () => void): void;
 }
 
-/** Called as a call begins, with its number, from 1. */
+/** Called when a call starts, with its sequence number, counted from 1. */
 export type CallHook = (number: number, call: DiskCall, path: string) => void;
 
-/** The calls of one process: numbers them, spoils them, and lets none return when the process is dead. */
+/**
+ * The disk calls of one process. Numbers them, injects faults, and completes none after the process has died.
+ */
 export class Calls {
   count = 0;
   onCall: CallHook | undefined;
@@ -77,7 +79,7 @@ export class Calls {
     });
   }
 
-  /** `settle` is called in a later turn, or never if the process dies before. */
+  /** Starts a call. `settle` is called asynchronously, or never if the process dies first. */
   begin<T>(flight: Flight<T>, settle: (error: DiskError | undefined, value?: T) => void): void {
     if (this.#isDead) return;
     this.#flights.add(flight);
@@ -101,7 +103,7 @@ export class Calls {
     else settle(undefined, outcome);
   }
 
-  /** All that is planned for this call, in one. */
+  /** Merges all planned faults that apply to this call. */
   #faultOf({ call, path }: Flight): DiskFault {
     let hit: DiskFault = {};
     for (const fault of this.#faults) {
@@ -120,7 +122,8 @@ type PlannedFault = DiskFault & { seen: number };
 
 function landing<T>(flight: Flight<T>, fault: DiskFault): T | DiskError {
   if (fault.code !== undefined) {
-    // A directory is opened before it is synced: what passes by itself was met there, and nothing was tried.
+    // A directory is opened before it is synced. A transient error comes from that open, so no sync was
+    // attempted.
     const opening = new DiskError(fault.code, "open", flight.path);
     if (flight.call === "syncDirectory" && opening.isPassing) return opening;
     const failure = new DiskError(fault.code, flight.call, flight.path);
@@ -131,7 +134,7 @@ function landing<T>(flight: Flight<T>, fault: DiskFault): T | DiskError {
   return landed(flight);
 }
 
-/** Carries a call out. Returns what came of it, or `told` in its place. */
+/** Executes a call and returns its result, or the error `told` instead if one is given. */
 function landed<T>(flight: Flight<T>, told?: DiskError): T | DiskError {
   try {
     const value = flight.land();

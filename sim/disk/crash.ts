@@ -1,46 +1,49 @@
 import type { Prng } from "../prng.ts";
 
 /**
- * What is left behind. After all kinds but "process" what is there is durable.
+ * What a crash leaves on the disk. After every kind except "process", whatever remains is durable.
  *
- * - process: only the process died. Nothing that was done is lost, but what was not durable still is not. Of a
- *   write on its way some first bytes were written.
- * - all-kept, all-lost: the machine stopped, and everything un-synced had reached the disk, or nothing.
- * - subset: any sectors of un-synced writes, of any age and of any files; sizes, names and removals likewise.
- * - torn: of each file the last un-synced write breaks off at some byte; all else as in "subset".
+ * - process: only the process died. No completed change is lost, but unsynced changes are still not durable.
+ *   A prefix of a write in flight has been written.
+ * - all-kept, all-lost: the machine stopped, and all or none of the unsynced changes had reached the disk.
+ * - subset: an arbitrary subset of unsynced sectors survives, of any age and file; likewise sizes, names and
+ *   removals.
+ * - torn: each file's last unsynced write ends at an arbitrary byte; otherwise as "subset".
  *
- * What was on its way counts as un-synced, in synchronous files too.
+ * Calls in flight count as unsynced, even for files opened for synchronous writes.
  */
 export type CrashKind = "process" | "all-kept" | "all-lost" | "subset" | "torn";
 
-/** Of the machine. */
+/** The kinds of crashes in which the whole machine stops. */
 export const stopKinds: readonly CrashKind[] = ["all-kept", "all-lost", "subset", "torn"];
 export const crashKinds: readonly CrashKind[] = ["process", ...stopKinds];
 
 export interface CrashOptions {
-  /** Decides what survives; without it the disk's own chance does. */
+  /** The seed that decides what survives. Defaults to a draw from the disk's own generator. */
   readonly seed?: number;
-  /** Bytes of the write that "process" and "torn" break off, instead of chance. */
+  /**
+   * The number of bytes of the interrupted write that survive a "process" or "torn" crash. Random by default.
+   */
   readonly tornAt?: number;
 }
 
-/** One crash, as those that take part in it see it. */
+/** The parameters of one crash. */
 export interface Crash {
   readonly kind: CrashKind;
   readonly random: Prng;
   readonly tornAt: number | undefined;
 }
 
-/** Whether something un-synced survives, decided anew with each call. */
+/** Returns a function that decides, independently on each call, whether an unsynced change survives. */
 export function survival({ kind, random }: Crash): () => boolean {
   if (kind === "all-lost") return () => false;
   if (kind === "all-kept") return () => true;
-  // Even odds alone would hardly ever leave nearly all or nearly nothing.
+  // With even odds alone, a crash would hardly ever keep almost everything or almost nothing.
   const odds = random.pick([0.05, 0.5, 0.95]);
   return () => random.chance(odds);
 }
 
-/** How many of the first bytes of a write of `length` were written. */
+/** Returns the length of the prefix that was written of an interrupted write of `length` bytes. */
 export function tornBytes({ random, tornAt }: Crash, length: number): number {
   return tornAt === undefined ? random.below(length + 1) : Math.min(tornAt, length);
 }

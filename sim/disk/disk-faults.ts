@@ -13,18 +13,18 @@ export const diskFaults = [
 
 export type DiskFaultKind = (typeof diskFaults)[number];
 
-/** What fits on a disk that is almost full, at most. */
+/** The maximum free space of an almost full disk. */
 const roomBytesMax = 300_000;
 
-/** From now on the disk fails, at once or soon; once, or for good. */
+/** Makes a disk fail, immediately or soon, and either once or permanently. */
 export function spoil(kind: DiskFaultKind, machine: SimMachine, random: Prng): void {
   const { disk } = machine;
-  // What passes needs nobody who mends the disk, and no restart.
+  // A transient error needs neither a repair nor a restart.
   machine.isSpoilt = kind !== "passing error";
   const nth = 1 + random.below(6);
   switch (kind) {
     case "sync error": {
-      // Once, and then all syncs succeed: what the failed one should have written is lost nevertheless.
+      // Even if later syncs succeed, the data of the failed one is lost.
       const times = random.pick([1, 1, Number.POSITIVE_INFINITY]);
       disk.inject({ call: random.pick(["sync", "sync", "syncDirectory"]), nth, times, code: "EIO" });
       break;
@@ -53,7 +53,7 @@ export function spoil(kind: DiskFaultKind, machine: SimMachine, random: Prng): v
   }
 }
 
-/** Of anything; or of snapshots alone, which are read when they are sent. */
+/** Fails reads of any file, or only of snapshots, which are read when they are sent. */
 function spoilReads(disk: SimDisk, nth: number, random: Prng): void {
   const times = random.pick([1, 1, Number.POSITIVE_INFINITY]);
   if (random.chance(0.5)) disk.inject({ call: "read", nth, times, code: "EIO" });
@@ -66,7 +66,10 @@ function spoilReads(disk: SimDisk, nth: number, random: Prng): void {
     });
 }
 
-/** The process has too many files open, or the system no memory, for calls in a row: never for a sync. */
+/**
+ * Fails consecutive calls with a transient error, such as too many open files or no memory. File syncs are
+ * never affected.
+ */
 function passSoon(disk: SimDisk, nth: number, random: Prng): void {
   const call = random.pick(["open", "write", "rename", "remove", "list", "read", "syncDirectory"] as const);
   const code = random.pick(["EMFILE", "ENFILE", "ENOMEM", "EINTR", "EAGAIN"]);
@@ -74,13 +77,16 @@ function passSoon(disk: SimDisk, nth: number, random: Prng): void {
   disk.inject({ call, nth, times: random.pick([1, 3, 12]), code, isDone, afterBytes: random.below(5_000) });
 }
 
-/** Somebody removes other files. */
+/** Frees disk space, as if other files had been deleted. */
 export function makeRoom(machine: SimMachine): void {
   machine.disk.capacityBytes = Number.POSITIVE_INFINITY;
   machine.disk.isOutOfInodes = false;
 }
 
-/** The disk is mended and the process started anew, as whoever runs a node has to: a failed write is not tried again. */
+/**
+ * Repairs the disk and restarts the process, as an operator has to, since a node never retries a failed
+ * write.
+ */
 export function mend(machine: SimMachine): void {
   if (!machine.isSpoilt) return;
   if (machine.isUp) machine.crash("process", { isMachineOn: true });

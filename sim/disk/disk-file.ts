@@ -51,7 +51,7 @@ export class SimFile implements DiskFile {
       this.#land(change);
     };
     const fail = ({ afterBytes = 0 }) => this.#landPart(change, afterBytes);
-    // On its way it is not durable, in synchronous files either.
+    // A write in flight is not durable, even in a file opened for synchronous writes.
     const write = { file: this.#state, change: { position, bytes } };
     this.#calls.begin({ call: "write", path: this.path, land, fail, write }, (error) => {
       this.#isWriting = false;
@@ -73,7 +73,7 @@ export class SimFile implements DiskFile {
     throw new DiskError("ENOSPC", "write", this.path);
   }
 
-  /** Of a failed write. Nothing will ever make it durable for sure. */
+  /** Applies the first `count` bytes of a failed write. No later sync guarantees that they become durable. */
   #landPart({ position, bytes }: Change, count: number): void {
     if (count > 0) this.#state.change({ position, bytes: bytes!.subarray(0, count), isForgotten: true });
   }

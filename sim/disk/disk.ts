@@ -19,24 +19,26 @@ import { Folder, type NameChange, type Node, namesOf } from "./names.ts";
 import { Volume } from "./volume.ts";
 
 export interface SimDiskOptions {
-  /** Decides what crashes leave; 1 by default. */
+  /** The seed that decides what survives a crash. Defaults to 1. */
   readonly seed?: number;
-  /** When calls are done. By default in the next microtask, and delays take real time. */
+  /**
+   * Schedules the completion of calls. By default they complete in a microtask, and delays take real time.
+   */
   readonly turns?: Turns;
 }
 
 /**
- * A disk in memory, as one process sees it. It keeps of what was written exactly what the contract promises, and
- * fails as it is told to. The same seed and the same calls give the same disk.
+ * An in-memory disk, as seen by one process. It preserves exactly what the Disk contract promises, and fails
+ * on demand. The same seed and the same calls give the same result.
  *
  *     const disk = new SimDisk({ seed });
  *     disk.onCall = (number) => { if (number === 17) after = disk.crash("torn"); };
  *     …run something on `disk`, then recover from `after`
  *
- * A process and its disk die together: `crash` leaves this object dead for ever, and returns the disk that the
- * next process finds. Callbacks of a dead disk never come and its promises never settle, as no code of a dead
- * process runs; whoever waits for such code must wait for the crash too. `afterCrash` returns the same disk and
- * lets this one live, so that every kind of crash can be tried at one moment of one run.
+ * A process and its disk object die together: `crash` disables this object and returns the disk that the next
+ * process finds. A dead disk never calls its callbacks or settles its promises, since no code of a dead
+ * process runs, so a test that awaits such code must also wait for the crash. `afterCrash` returns the same
+ * result but keeps this object alive, so that every kind of crash can be tried at one point of one run.
  */
 export class SimDisk implements Disk {
   readonly #volume: Volume;
@@ -52,7 +54,7 @@ export class SimDisk implements Disk {
     this.#volume = volume;
   }
 
-  /** A disk on which these files are, durable, with the directories that they need. */
+  /** Creates a disk that durably contains these files and their parent directories. */
   static fromFiles(files: ReadonlyMap<string, Uint8Array>, options: SimDiskOptions = {}): SimDisk {
     const disk = new SimDisk(options);
     for (const [path, bytes] of files) {
@@ -63,26 +65,29 @@ export class SimDisk implements Disk {
     return disk;
   }
 
-  /** What readers see in each file, by path from the root: "/data/wal/…". Empty directories are not told. */
+  /**
+   * Returns the visible contents of each file, by absolute path such as "/data/wal/…". Empty directories are
+   * omitted.
+   */
   snapshotFiles(): Map<string, Buffer> {
     const files = new Map<string, Buffer>();
     for (const [path, file] of this.#volume.names.files()) files.set(path, file.current.toBuffer());
     return files;
   }
 
-  /** Another disk in the same state, durable and not. Calls on their way are not in it. Costs little. */
+  /** Returns a cheap copy of the disk, including unsynced changes but not calls in flight. */
   fork(turns: Turns = this.#turns): SimDisk {
     return new SimDisk({ seed: this.#random.uint32(), turns }, this.#volume.copy());
   }
 
-  /** The process ends here. Returns what the next one finds. */
+  /** Simulates a crash of the process and returns the disk that the next process finds. */
   crash(kind: CrashKind, options: CrashOptions = {}): SimDisk {
     const next = this.afterCrash(kind, options);
     this.#calls.kill();
     return next;
   }
 
-  /** What `crash` would return. */
+  /** Returns what `crash` would return, without disabling this disk. */
   afterCrash(kind: CrashKind, { seed, tornAt }: CrashOptions = {}): SimDisk {
     const random = new Prng(seed ?? this.#random.uint32());
     const volume = this.#volume.afterCrash({ kind, random, tornAt }, this.#calls.inFlight);
@@ -96,14 +101,14 @@ export class SimDisk implements Disk {
   // Faults.
 
   /**
-   * Called as each call begins. The call is then on its way: a crash in here may find it done, half done or not
-   * done at all.
+   * A hook that is called when each call starts. The call is already in flight, so a crash inside the hook
+   * may leave it complete, partial or without effect.
    */
   set onCall(hook: CallHook | undefined) {
     this.#calls.onCall = hook;
   }
 
-  /** Calls so far. */
+  /** The number of calls so far. */
   get calls(): number {
     return this.#calls.count;
   }
@@ -112,46 +117,46 @@ export class SimDisk implements Disk {
     this.#calls.inject(fault);
   }
 
-  /** Bytes that fit on it, infinitely many by default. Stays as it is through crashes. */
+  /** The capacity in bytes, unlimited by default. It persists across crashes. */
   set capacityBytes(bytes: number) {
     this.#volume.capacityBytes = bytes;
   }
 
-  /** Writing over needs room as well, as on btrfs and ZFS. Stays as it is through crashes. */
+  /** Whether overwriting also needs free space, as on btrfs and ZFS. It persists across crashes. */
   set copiesOnWrite(copiesOnWrite: boolean) {
     this.#volume.copiesOnWrite = copiesOnWrite;
   }
 
-  /** No new file fits, however many bytes are free. Stays as it is through crashes. */
+  /** Whether creating files fails regardless of free space. It persists across crashes. */
   set isOutOfInodes(isOutOfInodes: boolean) {
     this.#volume.isOutOfInodes = isOutOfInodes;
   }
 
-  /** What its files take. */
+  /** The total size of all files. */
   get usedBytes(): number {
     return this.#volume.usedBytes;
   }
 
-  /** Every change is refused with EROFS. A crash ends it. */
+  /** Whether every change fails with EROFS. A crash resets it. */
   set isReadOnly(isReadOnly: boolean) {
     this.#volume.isReadOnly = isReadOnly;
   }
 
-  /** Flips a bit of a file, in what is durable and in what readers see. Bit 9 is bit 1 of byte 1. */
+  /** Flips a bit of a file, in both its durable and its visible contents. Bit 9 is bit 1 of byte 1. */
   flipBit(path: string, bit: number): void {
     const file = this.#volume.file(path, "open");
     assert(bit < file.current.size * 8, "the bit is in the file");
     file.flipBit(bit);
   }
 
-  /** Somebody puts a file there, in the place of another one. */
+  /** Creates or replaces a file from outside the process. */
   put(path: string, bytes: Uint8Array): void {
     const file = new FileState();
     file.change({ position: 0, bytes: Buffer.from(bytes), isDurable: true });
     this.#volume.change({ node: file, to: this.#volume.place(path, "open"), waitsFor: new Set() });
   }
 
-  // The contract.
+  // The Disk interface.
 
   list(directory: string): Promise<string[]> {
     return this.#promise("list", directory, () =>

@@ -1,42 +1,45 @@
 import { type Crash, survival, tornBytes } from "./crash.ts";
 import { Pages, sectorBytes } from "./pages.ts";
 
-/** A write, or a truncation to `position` where there are no bytes. */
+/** A write or, if `bytes` is undefined, a truncation to `position`. */
 export interface Change {
   readonly position: number;
   readonly bytes: Buffer | undefined;
-  /** Its sync failed: no later one makes it durable, whatever it answers. It may still have reached the disk. */
+  /**
+   * Whether its sync failed. No later sync makes it durable, even a successful one, but it may still have
+   * reached the disk.
+   */
   isForgotten?: boolean;
   isDurable?: boolean;
 }
 
 /**
- * A file: what readers see, what is durable, and the changes between the two.
+ * A file: its visible contents, its durable contents, and the changes between the two.
  *
  *     durable ──► change ─► change (durable) ─► change ──► current
  *
- * Changes are in the order in which they were done. A durable one stands behind one that is not where another
- * handle synced, or where a sync failed.
+ * Changes are in the order in which they were made. A durable change can follow a non-durable one if another
+ * handle synced it or if a sync failed.
  */
 export class FileState {
   readonly current: Pages;
   readonly #durable: Pages;
   #changes: Change[] = [];
 
-  /** With one image, everything in it is durable. */
+  /** If only `current` is given, all of it is durable. */
   constructor(current: Pages = new Pages(), durable: Pages = current.copy()) {
     this.current = current;
     this.#durable = durable;
   }
 
-  /** Carries out a change. */
+  /** Applies a change. */
   change(change: Change): void {
     apply(this.current, change);
     this.#changes.push(change);
     this.#settle();
   }
 
-  /** What a sync that begins now will make durable. */
+  /** Returns the changes that a sync starting now will make durable. */
   unsynced(): Change[] {
     return this.#changes.filter(({ isForgotten }) => isForgotten !== true);
   }
@@ -57,7 +60,7 @@ export class FileState {
     return copy;
   }
 
-  /** The file of a machine that stopped, while `inFlight` was on its way. */
+  /** Returns the file as it is after the machine stopped with the changes `inFlight` in progress. */
   afterCrash(crash: Crash, inFlight: readonly Change[]): FileState {
     const changes = [...this.#changes, ...inFlight];
     const remains = new Remains(this.#durable);
@@ -88,9 +91,9 @@ function isTearable({ bytes, isDurable }: Change): boolean {
 }
 
 /**
- * Puts together what a crash leaves of a file. The changes run by once more in the cache of the machine, and a
- * sector that was written back at some time is taken from there as it then was: so a part of a sector never
- * survives without what had been written into that sector before.
+ * Computes what a crash leaves of a file. The changes are replayed into a page cache, and a sector that was
+ * written back is copied from the cache as it was at that point. A write to a sector therefore never survives
+ * without the earlier writes to that sector.
  */
 class Remains {
   readonly #cache: Pages;
@@ -121,7 +124,7 @@ class Remains {
     else if (grows && survives()) this.#size = this.#cache.size;
   }
 
-  /** The first `count` bytes came through, and the size with them. */
+  /** Preserves the first `count` bytes of a write, and the file size that they imply. */
   tear(change: Change, count: number): void {
     if (count === 0) return;
     this.write({ ...change, bytes: change.bytes!.subarray(0, count), isDurable: true }, () => true);

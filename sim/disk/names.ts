@@ -1,29 +1,29 @@
 import type { FileState } from "./file-state.ts";
 
-/** A directory; what is in it, Names knows. */
+/** A directory. Its entries are stored in `Names`. */
 export class Folder {
   readonly isFolder = true;
 }
 
 export type Node = FileState | Folder;
 
-/** Where a node is. It is in one place at most: there are no hard links. */
+/** A directory entry. A node has at most one, since there are no hard links. */
 export interface Place {
   readonly folder: Folder;
   readonly name: string;
 }
 
-/** A new name, a new place or, without `to`, a removal. */
+/** The creation or rename of a directory entry or, without `to`, its removal. */
 export interface NameChange {
   readonly node: Node;
   readonly to: Place | undefined;
   /** Directories that must be synced before it is durable. */
   readonly waitsFor: Set<Folder>;
-  /** Its sync failed: no later one makes it durable. */
+  /** Whether its sync failed, so that no later sync makes it durable. */
   isForgotten?: boolean;
 }
 
-/** All names of a disk, at one time. */
+/** The directory tree of a disk at one point in time. */
 export class Names {
   readonly root: Folder;
   readonly #entries = new Map<Folder, Map<string, Node>>();
@@ -33,7 +33,7 @@ export class Names {
     this.root = root;
   }
 
-  /** The node of a path; relative ones begin at the root too. */
+  /** Resolves a path. Relative paths also start at the root. */
   at(path: string): Node | undefined {
     let node: Node | undefined = this.root;
     for (const name of namesOf(path)) node = node instanceof Folder ? this.in(node, name) : undefined;
@@ -52,7 +52,7 @@ export class Names {
     return this.#places.get(node);
   }
 
-  /** Moves a node, in place of what is there, or removes it. */
+  /** Moves a node to `to`, replacing any existing entry, or removes it if `to` is undefined. */
   place(node: Node, to: Place | undefined): void {
     const from = this.#places.get(node);
     if (from !== undefined) this.#entries.get(from.folder)!.delete(from.name);
@@ -73,7 +73,7 @@ export class Names {
     }
   }
 
-  /** The same names for other nodes. */
+  /** Copies the tree, mapping each node through `twinOf`. */
   copy(twinOf: <T extends Node>(node: T) => T = (node) => node): Names {
     const copy = new Names(twinOf(this.root));
     for (const [node, { folder, name }] of this.#places) {

@@ -1,13 +1,13 @@
 /**
- * Bytes of a file, in pages. A copy shares them until one of the two is written to, so a state is forked for the
- * price of its page table. A page that was never written, or only with zeros, takes no room.
+ * The bytes of a file, in copy-on-write pages, so a copy costs only its page table. A page that was never
+ * written, or only with zeros, uses no memory.
  *
  * Invariant: bytes from `size` on are zero.
  */
 export class Pages {
   #size = 0;
   #pages: (Page | undefined)[] = [];
-  /** Pages with this mark are ours alone. */
+  /** Pages with this mark are not shared with any copy. */
   #mark: object = {};
 
   get size(): number {
@@ -22,7 +22,7 @@ export class Pages {
     return copy;
   }
 
-  /** Reads up to `length` bytes, fewer where the file ends. Returns their number. */
+  /** Reads up to `length` bytes, or fewer at the end of the file. Returns the number read. */
   read(into: Buffer, at: number, length: number, position: number): number {
     const count = Math.max(0, Math.min(length, this.#size - position));
     into.fill(0, at, at + count);
@@ -45,7 +45,7 @@ export class Pages {
     if (bytes.length > 0) this.#size = Math.max(this.#size, position + bytes.length);
   }
 
-  /** Cuts, or grows with zeros. */
+  /** Truncates the file, or extends it with zeros. */
   resize(size: number): void {
     this.#size = size;
     const [number, offset] = placeOf(size);
@@ -54,7 +54,10 @@ export class Pages {
     if (this.#pages.length > first) this.#pages.length = first;
   }
 
-  /** Takes over one sector, whatever the sizes: for images that are put together. `resize` comes last. */
+  /**
+   * Copies one sector from another image, ignoring both sizes. Used to assemble a crash image; call `resize`
+   * last.
+   */
   takeSector(from: Pages, sector: number): void {
     const [number, offset] = placeOf(sector * sectorBytes);
     const page = from.#pages[number];
@@ -93,13 +96,13 @@ interface Page {
   readonly bytes: Buffer;
 }
 
-/** What a disk writes whole or not at all. */
+/** The unit that a disk writes atomically. */
 export const sectorBytes = 512;
 const pageBytes = 4096;
 const zeroPage = Buffer.alloc(pageBytes);
 const zeroSector = Buffer.alloc(sectorBytes);
 
-/** The page of a position, and the place in it. */
+/** Returns the page number of a position and the offset within that page. */
 function placeOf(position: number): [number, number] {
   const offset = position % pageBytes;
   return [(position - offset) / pageBytes, offset];

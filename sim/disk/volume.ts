@@ -6,14 +6,14 @@ import { FileState } from "./file-state.ts";
 import { Folder, type NameChange, Names, type Node, namesOf, type Place } from "./names.ts";
 
 /**
- * A file system: names, files, and how much of both is durable. What was done to names since is kept in order;
- * each change goes to the durable names when the directories it waits for were synced and those before it are
- * there.
+ * A file system: directory entries, files, and which parts of both are durable. Unsynced directory changes
+ * are kept in order. Each becomes durable once the directories that it affects are synced and all earlier
+ * changes are durable.
  */
 export class Volume {
-  /** Bytes that fit; what files have now counts by their sizes. */
+  /** The capacity in bytes. Files count with their current sizes. */
   capacityBytes: number = Number.POSITIVE_INFINITY;
-  /** What is written over takes new room before the old is free, as on btrfs and ZFS; so do new names. */
+  /** Whether overwrites and new directory entries need free space, as on btrfs and ZFS. */
   copiesOnWrite = false;
   /** Refuses new files and directories with ENOSPC, however many bytes are free. */
   isOutOfInodes = false;
@@ -23,7 +23,7 @@ export class Volume {
   readonly #durable: Names;
   #changes: NameChange[] = [];
 
-  /** With one set of names, all of them are durable. */
+  /** If only `names` is given, all of it is durable. */
   constructor(names: Names = new Names(), durable: Names = names.copy()) {
     this.names = names;
     this.#durable = durable;
@@ -56,7 +56,7 @@ export class Volume {
     return node;
   }
 
-  /** Where a file of this path is, or would be. */
+  /** Returns the directory entry that a file with this path has or would have. */
   place(path: string, call: DiskCall): Place {
     const names = namesOf(path);
     const name = names.pop();
@@ -71,15 +71,15 @@ export class Volume {
     if (this.isReadOnly) throw new DiskError("EROFS", call, path);
   }
 
-  /** For a new name, or a new file. */
+  /** Throws ENOSPC if there is no space for a new directory entry or a new file. */
   refuseWithoutRoom(call: DiskCall, path: string, isNewFile: boolean): void {
     const isFull = this.copiesOnWrite && this.freeBytes < nameBytes;
     if (isFull || (isNewFile && this.isOutOfInodes)) throw new DiskError("ENOSPC", call, path);
   }
 
-  // Changes of names.
+  // Directory changes.
 
-  /** A change that is not carried out yet. */
+  /** Builds a directory change without applying it. */
   planned(node: Node, to: Place | undefined): NameChange {
     const from = this.names.placeOf(node);
     const folders = [from?.folder, to?.folder].filter((folder) => folder !== undefined);
@@ -91,7 +91,7 @@ export class Volume {
     this.#changes.push(change);
   }
 
-  /** What a sync of the directory that begins now will make durable. */
+  /** Returns the changes that a sync of this directory starting now will make durable. */
   unsynced(folder: Folder): NameChange[] {
     return this.#changes.filter(({ waitsFor, isForgotten }) => waitsFor.has(folder) && isForgotten !== true);
   }
@@ -101,7 +101,7 @@ export class Volume {
     this.#settle();
   }
 
-  /** The directories on the way to this one become durable too. */
+  /** Makes every directory on this path durable. */
   syncWay(path: string): void {
     let node: Node | undefined = this.names.root;
     for (const name of namesOf(path)) {
@@ -122,7 +122,7 @@ export class Volume {
 
   // Copies.
 
-  /** The same state, with what is not durable, in files of its own. */
+  /** Returns an independent copy, including the changes that are not durable. */
   copy(): Volume {
     return this.#copy(twins((file) => file.copy()));
   }
@@ -137,7 +137,7 @@ export class Volume {
     return copy;
   }
 
-  /** What the next process finds, if this one ends with these calls on their way. */
+  /** Returns what the next process finds if this one dies with these calls in flight. */
   afterCrash(crash: Crash, flights: readonly Flight[]): Volume {
     const found =
       crash.kind === "process" ? this.#afterKill(crash, flights) : this.#afterStop(crash, flights);
@@ -177,12 +177,12 @@ export class Volume {
   }
 }
 
-/** What a volume that copies on write needs for a change of names. */
+/** The free space that a copy-on-write volume needs for a directory change. */
 const nameBytes = 4_096;
 
 type TwinOf = <T extends Node>(node: T) => T;
 
-/** Makes one twin for each node, and gives the same one again. */
+/** Returns a memoized function that maps each node to its copy. */
 function twins(fileTwin: (file: FileState) => FileState): TwinOf {
   const known = new Map<Node, Node>();
   return <T extends Node>(node: T): T => {
@@ -208,7 +208,7 @@ function changesInFlight(file: FileState, flights: readonly Flight[]) {
   return flights.flatMap(({ write }) => (write?.file === file ? [write.change] : []));
 }
 
-/** What a call on names would have changed; nothing if it would have been refused. */
+/** Returns the directory changes that a call in flight would make, or none if it would fail. */
 function namesInFlight(flight: Flight): NameChange[] {
   try {
     return flight.names?.() ?? [];

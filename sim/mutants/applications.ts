@@ -1,6 +1,9 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Commands that wait, groups of consumers, scripts, DUMP and RESTORE: what programs use that were written for Redis. */
+/**
+ * Bugs in features that Redis applications use: blocking commands, consumer groups, scripts, DUMP and
+ * RESTORE.
+ */
 export const applications: readonly Mutant[] = [
   {
     name: "last-waiter-served-first",

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Hashes, lists, sets and sorted sets: the same elements in the same order everywhere. */
+/** Bugs that make hashes, lists, sets or sorted sets differ between members in their elements or order. */
 export const collections: readonly Mutant[] = [
   {
     name: "members-draw-for-themselves",

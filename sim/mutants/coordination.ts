@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Watches, leases and locks: what programs agree by. */
+/** Bugs in watches, leases and locks. */
 export const coordination: readonly Mutant[] = [
   {
     name: "watch-resumes-late",

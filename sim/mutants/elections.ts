@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Terms, votes, and who may ask for them when. */
+/** Bugs in terms, votes and election timing. */
 export const elections: readonly Mutant[] = [
   {
     name: "vote-twice",

@@ -7,21 +7,21 @@ import { Planted } from "./plant.ts";
 export interface HuntOptions {
   /** The first seed. */
   readonly first: number;
-  /** Seeds after which a bug has escaped. */
+  /** The number of seeds after which an undetected bug counts as escaped. */
   readonly most: number;
   readonly threads: number;
   readonly run: RunOptions;
 }
 
 export interface Catch {
-  /** So many were run, this one included. */
+  /** The number of seeds run, including the one that failed. */
   readonly seeds: number;
-  /** Whoever found something wrong in it, the first finder first. */
+  /** The checkers that found a violation, in the order of their reports. */
   readonly checkers: readonly string[];
   readonly text: string;
 }
 
-/** Runs seeds with the bug until one of them fails. Undefined: it has escaped. */
+/** Runs seeds with the bug planted until one fails. Returns undefined if the bug escaped. */
 export async function hunt(
   mutant: Mutant,
   { first, most, threads, run }: HuntOptions,
@@ -38,7 +38,7 @@ export async function hunt(
   };
   await Promise.all(Array.from({ length: threads }, work));
   await pool.close();
-  // Of those that ran at a time, the first one counts: so the answer is the same on any number of threads.
+  // Use the lowest failing seed, so that the result does not depend on the number of threads.
   const [found] = failures.sort((a, b) => a.seed - b.seed);
   return found && catchOf(found, first);
 }

@@ -31,7 +31,7 @@ export function mutantsFoundBy(finder: Finder): readonly Mutant[] {
   return mutants.filter(({ foundBy }) => foundBy.includes(finder));
 }
 
-/** Points of the checklist of which no bug can be planted, and why. */
+/** Points of the checklist for which no bug can be planted, with the reason. */
 export const notPlanted: ReadonlyMap<number, string> = new Map([
   [12, "there are no leases: nothing answers a read without a round"],
 ]);

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Who counts, and who leads next. */
+/** Bugs in membership changes, quorums and leadership transfer. */
 export const membership: readonly Mutant[] = [
   {
     name: "two-changes-at-once",

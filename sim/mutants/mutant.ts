@@ -1,34 +1,39 @@
 import type { RunOptions } from "../run/options.ts";
 
-/** A piece of a built file, and what a hasty hand would have written there. */
+/** A text replacement that plants a bug in a built file. */
 export interface Patch {
-  /** From the folder of the built sources on: "raft/raft.js". */
+  /** The path relative to the built `src` folder, such as "raft/raft.js". */
   readonly file: string;
-  /** Stands there exactly once. */
+  /** The correct text, which must occur exactly once in the file. */
   readonly right: string;
   readonly wrong: string;
 }
 
 /**
- * Tests that have to find a planted bug:
+ * The kinds of tests that must find a planted bug:
  * - `simulator`: runs of whole clusters, `npm run sim -- --mutants`;
- * - `storm`: random runs of bare Raft cores, test/support/raft/storm.ts;
- * - `paper`: the tests of single claims of the papers, test/paper. Some bugs break no guarantee, but disturb a cluster, let it
- *   stand still or fill its memory: these tests alone see them.
+ * - `storm`: randomized runs of bare Raft cores, test/support/raft/storm.ts;
+ * - `paper`: tests of individual claims in the Raft papers, test/paper. Only these find bugs that break no
+ *   guarantee but disrupt a cluster, stall it or exhaust its memory.
  */
 export type Finder = "simulator" | "storm" | "paper";
 
-/** A bug that somebody might make, or has made. */
+/** A plausible bug, or one that another implementation has had. */
 export interface Mutant extends Patch {
-  /** As the command line has it: words with dashes. */
+  /** The name for the command line, in kebab case. */
   readonly name: string;
   /** What the node does with the bug. */
   readonly bug: string;
-  /** What it breaks, and who says so. */
+  /** The rule that the bug breaks, with its source. */
   readonly rule: string;
-  /** Of the checklist of known mistakes; absent where the rule is one of our own. */
+  /**
+   * The point of the checklist of known mistakes in docs/internals/testing.md. Absent if the rule is kvorum's
+   * own.
+   */
   readonly point?: number;
   readonly foundBy: readonly Finder[];
-  /** What runs have that look for it: programs, where it is in what nobody else uses. */
+  /**
+   * The programs that runs need in order to reach the bug, if ordinary clients do not use the affected code.
+   */
   readonly run?: Pick<RunOptions, "programs" | "applications">;
 }

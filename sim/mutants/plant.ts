@@ -7,13 +7,13 @@ import type { Patch } from "./mutant.ts";
 const built = join(import.meta.dirname, "../..");
 
 /**
- * A copy of what was built, with a bug in it: production itself has no switch for it. Without a patch, the copy is as the
- * original. Disposing removes the folder.
+ * A temporary copy of the build with one bug planted, so that production code needs no switch for it. Without
+ * a patch, the copy equals the original. Disposal removes the folder.
  */
 export class Planted {
   readonly folder: string;
 
-  /** `rooms` of the built sources, and of the built folder itself where they say so: "src/raft", "sim". */
+  /** `rooms` lists the folders of the build to copy, such as "src/raft" or "sim". */
   constructor(patch: Patch | undefined, rooms: readonly string[] = ["src", "sim"]) {
     this.folder = mkdtempSync(join(tmpdir(), "kvorum-mutant-"));
     try {
@@ -28,19 +28,19 @@ export class Planted {
     }
   }
 
-  /** Of a built source: "raft/raft.js". */
+  /** Returns the path in the copy of a built source file such as "raft/raft.js". */
   pathOf(file: string): string {
     return join(this.folder, "src", file);
   }
 
-  /** The text of the patch's file with the bug in it. */
+  /** Returns the text of the patch's file with the bug applied. */
   patched({ file, right, wrong }: Patch): string {
     const source = readFileSync(this.pathOf(file), "utf8");
     assert.equal(source.split(right).length - 1, 1, `the bug finds its place in ${file} once: ${right}`);
     return source.replace(right, () => wrong);
   }
 
-  /** The script of a thread that runs seeds on the copy. */
+  /** The script of a worker thread that runs seeds on the copy. */
   get seedWorker(): string {
     return join(this.folder, "sim/run/seed-worker.js");
   }

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** What a read may be answered from. */
+/** Bugs in linearizable reads and in read and write quorums. */
 export const reads: readonly Mutant[] = [
   {
     name: "read-before-first-entry",

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Entries on their way to all members, and when they are committed. */
+/** Bugs in log replication and commitment. */
 export const replication: readonly Mutant[] = [
   {
     name: "prior-term-counted",

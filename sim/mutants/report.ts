@@ -4,7 +4,7 @@ import { mutantsFoundBy } from "./index.ts";
 import type { Mutant } from "./mutant.ts";
 
 export interface MutantsOptions extends HuntOptions {
-  /** Of the bugs; none: all. */
+  /** The names of the bugs to plant. Empty means all. */
   readonly names: readonly string[];
   readonly print: (line: string) => void;
 }
@@ -15,8 +15,8 @@ interface Row {
 }
 
 /**
- * Plants one bug after the other, and runs with each of them the seeds that are run without. Tells who found it, and after
- * how many seeds. Resolves with true where none escaped.
+ * Plants each bug in turn and runs the normal seeds against it. Prints which checker found it, and after how
+ * many seeds. Resolves to true if none escaped.
  */
 export async function runMutants(options: MutantsOptions): Promise<boolean> {
   const { print } = options;
@@ -51,12 +51,12 @@ function describe({ mutant, found }: Row, most: number): string {
   return `${head}\n    ${found.checkers[0]}, seed by seed ${found.seeds}: ${line!.slice(0, lineMax)}`;
 }
 
-/** Of what a checker says, for an overview. */
+/** The maximum length of a checker's message in the overview. */
 const lineMax = 200;
-/** More of them say the same. */
+/** The maximum number of checkers listed per bug. Further ones add nothing. */
 const checkersMax = 3;
 
-/** In Markdown. */
+/** Formats the results as a Markdown table. */
 function table(rows: readonly Row[]): string[] {
   const cells = rows.map(({ mutant: { name, point }, found }) => [
     name,

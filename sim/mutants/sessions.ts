@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** The state machine: the same everywhere, each write once, in its order. */
+/** Bugs in the state machine, which must be deterministic and apply each write once and in order. */
 export const sessions: readonly Mutant[] = [
   {
     name: "sessions-not-in-snapshot",

@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** What is on a disk, and what a node makes of that after a crash. */
+/** Bugs in persistence and crash recovery. */
 export const storage: readonly Mutant[] = [
   {
     name: "log-not-synced",

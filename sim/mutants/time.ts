@@ -1,6 +1,6 @@
 import type { Mutant } from "./mutant.ts";
 
-/** Which clock decides when a key ends. */
+/** Bugs in the choice of the clock that decides when a key expires. */
 export const time: readonly Mutant[] = [
   {
     name: "wall-clock-followed-at-once",

@@ -5,29 +5,29 @@ import type { SimProcess } from "../machine/process.ts";
 import type { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 
-/** Clients are near their nodes. */
+/** The latency between a client and a node, which are close to each other. */
 const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
-/** After so long a connection breaks, while things go wrong. */
+/** The time after which a connection breaks while faults are active. */
 const breaks: Delay = { minMs: 1, meanMs: 15_000 };
 
-/** A process that takes connections. */
+/** A listening process. */
 interface Door {
   readonly process: SimProcess;
   readonly accept: ListenOptions["accept"];
-  /** Its machine is off: whoever connects hears nothing. */
+  /** Whether its machine is off, so that connection attempts get no response. */
   isSilent: boolean;
 }
 
 /**
- * Connections between clients and the servers of nodes: twin of Net and Dialer. Bytes arrive in order. When a connection breaks or a
- * process dies, the other end is told, or hears nothing more.
+ * The simulated Net and Dialer for connections between clients and servers. Bytes arrive in order. When a
+ * connection breaks or a process dies, the other end either gets a reset or receives nothing more.
  */
 export class SimSockets {
-  /** Nothing breaks any more but with its process. */
+  /** If set, connections break only when their process dies. */
   isCalm = false;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
-  /** By host. */
+  /** The listeners, by host. */
   readonly #doors: Map<string, Door> = new Map();
   readonly #ends: Set<End> = new Set();
 
@@ -36,7 +36,7 @@ export class SimSockets {
     this.#random = random;
   }
 
-  /** Where a node's process listens. Its host is the node's id. */
+  /** Returns the Net on which a node's process listens. Its host is the node's id. */
   netOf(process: SimProcess): Net {
     return {
       listen: async ({ port, accept }: ListenOptions): Promise<Listener> => {
@@ -56,7 +56,7 @@ export class SimSockets {
     return { connect: (options) => this.#connect(process, options) };
   }
 
-  /** A process has died. */
+  /** Closes the connections of a process that died. */
   left(process: SimProcess): void {
     const isSilent = this.#random.chance(0.5);
     const door = this.#doors.get(process.id);
@@ -111,7 +111,7 @@ export class SimSockets {
     });
   }
 
-  // For the ends
+  // Used by End.
 
   delayMs(): number {
     return drawMs(this.#random, delay);
@@ -131,17 +131,17 @@ class End implements DialledStream {
   readonly queuedBytes = 0;
   handler!: StreamHandler;
   other: End | undefined;
-  /** The process at this end has closed the connection, or was told that it is closed. */
+  /** Whether the process at this end closed the connection or was told that it is closed. */
   isOver = false;
-  /** Nothing that is sent here arrives. */
+  /** Whether data sent from this end is silently dropped. */
   isCut = false;
   readonly #sockets: SimSockets;
-  /** Nothing overtakes what was sent before. */
+  /** The arrival time of the last data sent, which keeps deliveries in order. */
   #arrivesMs = 0;
-  /** Was sent before the connection was there. */
+  /** Data written before the connection was established. */
   #early: Buffer[] = [];
   #isPaused = false;
-  /** Has arrived while the process took nothing. */
+  /** Deliveries that arrived while reading was paused. */
   #kept: (() => void)[] = [];
 
   constructor(process: SimProcess, remoteAddress: string, sockets: SimSockets) {
@@ -167,7 +167,7 @@ class End implements DialledStream {
     for (const bytes of this.#early.splice(0)) this.write(bytes);
   }
 
-  /** Does something at the other end when it arrives there. */
+  /** Runs `task` at the other end after the network delay. */
   tell(task: (other: End) => void): void {
     const { scheduler } = this.process;
     const { other } = this;
@@ -200,7 +200,7 @@ class End implements DialledStream {
     this.#over(undefined);
   }
 
-  /** The connection is gone, and this end is told so. */
+  /** Closes this end with an error after the network delay. */
   breaksSoon(code: string): void {
     const error = Object.assign(new Error(`${code} ${this.remoteAddress}`), { code });
     const { scheduler } = this.process;

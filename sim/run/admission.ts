@@ -1,7 +1,7 @@
 import type { PeerMessage } from "../../src/peers/message.ts";
 import type { PlacedConfiguration } from "../../src/raft/types.ts";
 
-/** One end of a connection between two nodes: who it is, and the members by whom it goes. */
+/** One end of a connection between two nodes: its identity and its current configuration. */
 export interface End {
   readonly id: string;
   readonly incarnation: string;
@@ -9,16 +9,17 @@ export interface End {
 }
 
 /**
- * What the handshake of peers has to decide (src/peers/README.md, "Who is let in"): a node that lost its disk never acts
- * for its former self.
+ * Models the decision of the peer handshake (see src/peers/README.md): a node that lost its disk must never
+ * act as its former incarnation.
  *
- * - A node asks only the incarnation that its own configuration names, or one that it does not know of: so an
- *   empty node is not asked for a vote that its former self may have given.
- * - It hears the incarnation that its own configuration names, or one that is no member there; or one that a newer
- *   configuration names, which the other has: a node that was away while another one lost its disk, joined again and leads
- *   now would otherwise never hear of it.
+ * - A node sends requests only to the incarnation that its own configuration names, or to a node that it does
+ *   not know. An empty node is therefore never asked for a vote that its former incarnation may already have
+ *   given.
+ * - A node accepts messages from the incarnation that its own configuration names, from a non-member, or from
+ *   an incarnation that the sender's newer configuration names. Without the last rule, a node that was down
+ *   while another lost its disk, rejoined and became leader would never hear from that leader.
  *
- * Answers go back on the connection on which they were asked for.
+ * Replies return on the connection that carried the request.
  */
 export function mayHear(receiver: End, sender: End, isReply: boolean): boolean {
   if (!isReply && names(sender.placed, receiver) === "another") return false;

@@ -5,7 +5,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 
-/** What a node's state answers to a read, in RESP2. */
+/** Executes a read directly on a node's engine and returns the decoded RESP2 reply. */
 export function askEngine(engine: Engine, ...words: readonly string[]): Reply {
   const args = encodeArguments(words.map((word) => Buffer.from(word)));
   const out = new ReplyWriter();
@@ -16,7 +16,7 @@ export function askEngine(engine: Engine, ...words: readonly string[]): Reply {
   return decoder.value;
 }
 
-/** What a list holds on a node. */
+/** Returns the elements of a list on a node. */
 export function entriesOf(engine: Engine, key: string): readonly string[] {
   return askEngine(engine, "LRANGE", key, "0", "-1") as readonly string[];
 }

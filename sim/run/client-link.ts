@@ -6,21 +6,27 @@ import type { Scheduler } from "../world/scheduler.ts";
 import type { NodeLife } from "./node.ts";
 import { type Call, type ConnectionEvents, NodeConnection } from "./node-connection.ts";
 
-/** Clients are near their nodes: what happens between nodes is the network's affair. */
+/**
+ * The latency between a client and a node, which are close. Faults between nodes are simulated by the
+ * network.
+ */
 const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
 
-/** A client's connection to one process of a node. Both ends see it close, or the node goes silent. */
+/**
+ * A client's connection to one process of a node. It ends with a close that both sides see, or with a silent
+ * node.
+ */
 export class ClientLink {
   readonly life: NodeLife;
   isOpen = true;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
   readonly #connection: NodeConnection;
-  /** Nothing overtakes anything, in each direction. */
+  /** The latest arrival time in each direction, which keeps deliveries in order. */
   #arrivesMs = 0;
   #answersMs = 0;
 
-  /** The node serves, or is loading. */
+  /** The node must be serving or loading. */
   constructor(life: NodeLife, scheduler: Scheduler, random: Prng, events: ConnectionEvents) {
     this.life = life;
     this.#scheduler = scheduler;
@@ -28,7 +34,7 @@ export class ClientLink {
     this.#connection = new NodeConnection(life, events);
   }
 
-  /** Where the node writes this connection's replies. */
+  /** The writer to which the node writes this connection's replies. */
   get out(): NodeConnection["out"] {
     return this.#connection.out;
   }
@@ -41,7 +47,7 @@ export class ClientLink {
     this.#scheduler.at(this.#arrivesMs, () => this.life.reach(() => this.#connection.arrive(arriving)));
   }
 
-  /** The client goes away: what it sent may still be carried out. */
+  /** Closes the connection from the client's side. Commands already sent may still be executed. */
   close(): void {
     this.isOpen = false;
     this.#scheduler.after(drawMs(this.#random, delay), () => this.life.reach(() => this.#connection.close()));

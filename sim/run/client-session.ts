@@ -1,20 +1,20 @@
 import type { Action } from "../history/history.ts";
 import type { Numbered, Told } from "../history/wire.ts";
 
-/** A write that is sent until it is known what became of it. */
+/** A write that is retried until its outcome is known. */
 export interface SessionWrite<Asked = Action> {
   readonly sequence: number;
   readonly action: Asked;
-  /** An attempt waits for its reply. */
+  /** Whether an attempt is in flight. */
   isUnderWay: boolean;
   tries: number;
 }
 
 const outstandingMax = 5;
-/** Then the client says that it will not ask again. */
+/** After this many attempts, the client abandons the write. */
 const triesMax = 30;
 
-/** A client's side of SESSION: numbers for writes, and which of them are still outstanding. */
+/** The client side of SESSION: assigns sequence numbers to writes and tracks which are outstanding. */
 export class ClientSession<Asked = Action> {
   #id: string | undefined;
   #next = 1;
@@ -24,7 +24,7 @@ export class ClientSession<Asked = Action> {
     return this.#id !== undefined;
   }
 
-  /** No write is outstanding. */
+  /** Whether no write is outstanding. */
   get isAtRest(): boolean {
     return this.#writes.length === 0;
   }
@@ -35,7 +35,7 @@ export class ClientSession<Asked = Action> {
     this.#writes = [];
   }
 
-  /** A new write, unless too many are outstanding. */
+  /** Adds a write. Returns undefined if too many are outstanding. */
   add(action: Asked): SessionWrite<Asked> | undefined {
     if (this.#writes.length >= outstandingMax) return undefined;
     const write = { sequence: this.#next++, action, isUnderWay: false, tries: 0 };
@@ -43,7 +43,7 @@ export class ClientSession<Asked = Action> {
     return write;
   }
 
-  /** Writes that have to be sent, again or at all. */
+  /** Returns the writes that need to be sent or retried. */
   due(): SessionWrite<Asked>[] {
     return this.#writes.filter(({ isUnderWay }) => !isUnderWay);
   }
@@ -61,7 +61,10 @@ export class ClientSession<Asked = Action> {
       this.#writes = this.#writes.filter((one) => one !== write);
   }
 
-  /** It has expired. What was outstanding stays unknown: under another session it could be applied twice. */
+  /**
+   * Drops an expired session. Its outstanding writes stay unknown, since a retry in another session could
+   * apply them twice.
+   */
   #forget(): void {
     this.#id = undefined;
     this.#writes = [];

@@ -15,10 +15,10 @@ import type { Numbers, WorkloadOptions } from "./workload.ts";
 
 type Asking = Action | Commands;
 
-/** Draws what a client does next. */
+/** Generates a client's next action. */
 export interface Source {
   draw(): Asking;
-  /** Something was read or written. */
+  /** Records a value that the client read or wrote. */
   saw(key: string, value: string | null): void;
 }
 
@@ -36,34 +36,35 @@ export interface ClientParts {
   readonly hasSession: boolean;
 }
 
-/** What is under way on the present connection. */
+/** A command in flight on the current connection. */
 interface Asked {
   readonly pending: Pending;
   readonly write: SessionWrite<Asking> | undefined;
 }
 
 /**
- * A client of the cluster: one connection at a time, several commands under way on it, another node when one is gone
- * or does not answer. It may number its writes, and then it sends them again until it knows what became of them.
+ * A simulated client. It has one connection at a time, with several commands in flight, and switches to
+ * another node if its node dies or does not reply. With a session, it numbers its writes and retries them
+ * until their outcome is known.
  */
 export class SimClient {
   readonly name: string;
-  /** No new commands; what is under way is waited for. */
+  /** If set, the client sends no new commands and only waits for those in flight. */
   isLeaving = false;
   readonly #parts: ClientParts;
   readonly #random: Prng;
   readonly #source: Source;
   readonly #session: ClientSession<Asking> | undefined;
   #link: ClientLink | undefined;
-  /** Where it was connected last, unless it was sent away. */
+  /** The node of the last connection, unless that node timed out or had no leader. */
   #last: SimNode | undefined;
   #connections = 0;
   #position = 0;
   #asked: Asked[] = [];
-  /** A command that is no part of the history is under way: SESSION OPEN, WATCH. */
+  /** Whether a command that is not part of the history is in flight: SESSION OPEN or WATCH. */
   #isBusy = false;
   #busySince = 0;
-  /** This node knows no leader: another may. */
+  /** Whether to switch nodes because the current one knows no leader. */
   #wantsOther = false;
 
   constructor(parts: ClientParts) {
@@ -82,12 +83,15 @@ export class SimClient {
     return this.#asked.length === 0 && !this.#isBusy && (this.#session?.isAtRest ?? true);
   }
 
-  /** Ends waiting. */
+  /** Closes the connection without waiting for outstanding replies. */
   close(): void {
     this.#drop();
   }
 
-  /** The process at the other end is dead; its machine said so, or is silent. */
+  /**
+   * Handles the death of a node's process. `isTold` means that its machine reset the connection instead of
+   * going silent.
+   */
   lost(life: NodeLife, isTold: boolean): void {
     if (this.#link?.life === life && isTold)
       this.#parts.scheduler.after(0.3, () => {
@@ -114,7 +118,7 @@ export class SimClient {
     const node = last ?? this.#random.pick(nodes);
     const life = node.alive;
     if (life?.member === undefined || life.isClosing) return;
-    // Who has been told of a cluster is told of its members, and asks seldom who knows no leader.
+    // Real clients know the cluster's members, and rarely pick a node that has no leader.
     const { status } = life.member;
     const isLost = last === undefined && status !== undefined && status.leaderId === undefined;
     if (isLost && this.#random.chance(0.8)) return;
@@ -123,7 +127,7 @@ export class SimClient {
     this.#connections++;
     this.#position = 0;
     const { settlement, outs } = this.#parts.watch;
-    // An earlier connection may still have something carried out.
+    // The node may still execute commands from an earlier connection.
     const executed = (execution: Execution): void => {
       if (this.#link === link) this.#executed(execution, life);
     };
@@ -132,7 +136,7 @@ export class SimClient {
     this.#link = link;
   }
 
-  /** A node has carried out a command of this connection. */
+  /** Records that a node executed a command of this connection. */
   #executed({ wire, revision, hasChanged, time }: Execution, life: NodeLife): void {
     const asked = this.#asked.find(({ pending }) => pending.wire === wire && pending.index === 0);
     if (asked === undefined) return;
@@ -182,7 +186,7 @@ export class SimClient {
     });
   }
 
-  /** WATCH, and then the transaction. */
+  /** Sends WATCH and then the transaction. */
   #watchFirst(action: Action): void {
     const keys = [...keysOf({ action } as never)];
     const args = encodeArguments(["WATCH", ...keys].map((word) => Buffer.from(word, "latin1")));
@@ -213,7 +217,7 @@ export class SimClient {
     const number = write === undefined ? undefined : this.#session!.numberOf(write);
     const args = commandOfAction(action, number, watched, `-${this.#parts.numbers.value()}`);
     const wire = args.bytes.toString("latin1", args.from, args.to);
-    // Two of the same could not be told apart.
+    // Two identical commands in flight could not be told apart.
     if (this.#asked.some(({ pending }) => pending.wire === wire)) return;
     const { workload, recorder, voters, watch } = this.#parts;
     const isWriteAction = isWriting(action);

@@ -6,17 +6,18 @@ import type { Prng } from "../prng.ts";
 import type { Numbers, WorkloadOptions } from "./workload.ts";
 
 /**
- * What clients do that work with collections: commands of all kinds on keys of their own. Nobody judges the replies, but all
- * members must have the same state afterwards. Two lists, to which each entry is pushed once, are judged: checkers/lists.ts.
+ * Generates collection commands of all kinds, on keys that other workloads do not use. Their replies are not
+ * checked, but all members must end up with the same state. Two lists with unique entries are checked by
+ * checkers/lists.ts.
  */
 export class CollectionSource {
   readonly #random: Prng;
   readonly #padding: string;
-  /** Only the runs with longer elements have the long list, since it takes time to send and to compare. */
+  /** Only runs with long elements use the long list, since it is slow to send and to compare. */
   readonly #hasLongList: boolean;
   readonly #ttlsMs: readonly number[];
   readonly #numbers: Numbers;
-  /** Whether this client has made the long list, and has not cut or moved it since. */
+  /** Whether this client has created the long list and has not trimmed or moved it since. */
   #hasMadeLongList = false;
 
   constructor(random: Prng, { elementBytes = 0, ttlsMs }: WorkloadOptions, numbers: Numbers) {
@@ -35,7 +36,7 @@ export class CollectionSource {
     if (random.chance(0.25)) return this.#onJudgedList();
     if (random.chance(0.1)) return { type: "commands", argument: [this.#words(reads)], isWrite: false };
     if (random.chance(0.7)) return { type: "commands", argument: [this.#words(writes)], isWrite: true };
-    // A transaction, which also draws elements for its reply, and at times is undone.
+    // A transaction that also picks random elements for its reply, and is sometimes rolled back.
     const argument: (readonly string[])[] = [this.#words(writes)];
     while (random.chance(0.6)) argument.push(this.#words(writes));
     argument.push(this.#words(reads));
@@ -43,7 +44,7 @@ export class CollectionSource {
     return { type: "commands", argument, isWrite: true };
   }
 
-  /** Makes a list that is long enough for commands to go on in slices, or sends such a command. */
+  /** Creates a list long enough for commands to run in slices, or sends such a command. */
   #onLongList(): Commands {
     const random = this.#random;
     if (!this.#hasMadeLongList) {
@@ -66,7 +67,7 @@ export class CollectionSource {
     return { type: "commands", argument: [["RPUSH", key, entry]], isWrite: true };
   }
 
-  /** One of these commands, in which words in lower case stand for what chance decides. */
+  /** Picks one of these command templates and replaces its lower-case placeholders with random values. */
   #words(commands: readonly string[]): string[] {
     return this.#random
       .pick(commands)
@@ -103,7 +104,7 @@ export class CollectionSource {
     }
   }
 
-  /** One element, or many neighbours. */
+  /** Generates the arguments for one element or for a run of consecutive elements. */
   #several(wordsOf: (element: string) => string[]): string[] {
     const first = this.#random.below(elements);
     const count = this.#random.pick([1, 1, 3, 40]);
@@ -116,7 +117,7 @@ export class CollectionSource {
   }
 }
 
-/** How many different elements there are. */
+/** The number of distinct elements. */
 const elements = 100;
 
 const writes: readonly string[] = [
@@ -135,7 +136,10 @@ const writes: readonly string[] = [
   ...["PEXPIRE any ttl", "PERSIST any", "MOVE any 1"],
 ];
 
-/** Those with a random choice, whose draws must not change what members draw for writes; and long ones. */
+/**
+ * Long reads, and reads with a random choice, which must not affect the random numbers that members use for
+ * writes.
+ */
 const reads: readonly string[] = [
   ...["HRANDFIELD hash 3 WITHVALUES", "SRANDMEMBER set", "SRANDMEMBER set -5", "ZRANDMEMBER zset 3"],
   ...["HGETALL hash", "LRANGE list 0 -1", "SINTER set set", "ZRANGE zset 0 -1 WITHSCORES"],
@@ -151,7 +155,10 @@ const longWrites: readonly string[] = [
 ];
 const longReads: readonly string[] = ["LPOS LONG number COUNT 0", "SORT_RO LONG LIMIT 0 3"];
 
-/** More work than a transaction may take, though it is refused at once: so the transaction is undone. */
+/**
+ * Commands that exceed a transaction's work limit and are rejected immediately, which rolls the transaction
+ * back.
+ */
 const tooMuch: readonly (readonly string[])[] = [
   ["SADD", "set0", "1"],
   ...Array.from({ length: 2 }, () => ["SRANDMEMBER", "set0", "-70000"]),

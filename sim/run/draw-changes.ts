@@ -4,8 +4,9 @@ import type { Prng } from "../prng.ts";
 import type { SimNode } from "./node.ts";
 
 /**
- * Changes that somebody who knows these members may want, in the order in which he wants them: mostly one; or a member
- * takes another one's place; or all leave but the last. Not all that is drawn is allowed.
+ * Draws a sequence of membership changes that an operator might request: usually a single change, sometimes
+ * the replacement of a member or the removal of all members in turn. Some of the changes are invalid on
+ * purpose.
  */
 export function drawChanges(
   { members }: Configuration,
@@ -26,7 +27,8 @@ export function drawChanges(
 function drawOne(members: readonly Member[], strangers: readonly SimNode[], random: Prng): Change[] {
   const learners = members.filter(({ isVoter }) => !isVoter);
   const voters = members.filter(({ isVoter }) => isVoter);
-  // More come than go, or there would soon be one voter for the rest of the run.
+  // Additions are more likely than removals, or the cluster would soon have one voter for the rest of the
+  // run.
   const kind = random.pick(["add", "add", "promote", "promote", "promote", "demote", "remove", "remove"]);
   if (kind === "add" && strangers.length > 0) {
     const { id, incarnation } = random.pick(strangers);

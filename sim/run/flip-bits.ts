@@ -18,8 +18,9 @@ const sectorBytes = 512;
 const sectorsMax = 8;
 
 /**
- * Changes one bit of a file, or some near each other; or sectors in the middle of the log become empty, as where a disk has
- * said that it wrote them and had not. Returns where; undefined: there is no such file.
+ * Flips one bit or a few adjacent bits of a file, or zeroes sectors in the middle of the log, as if the disk
+ * had acknowledged a write and lost it. Returns the kind of location, or undefined if there is no suitable
+ * file.
  */
 export function flipBits(disk: SimDisk, random: Prng): Place | undefined {
   const place = random.pick(places);
@@ -37,8 +38,9 @@ export function flipBits(disk: SimDisk, random: Prng): Place | undefined {
 }
 
 /**
- * The last record stays: it shows that what is missing was on the disk. Without it, nobody could tell this from a crash
- * before the write was done. Undefined: there is nothing of which that is true.
+ * Zeroes sectors of a log segment, but keeps the last record, which proves that the missing data had been
+ * durable. Without it, the damage would look like a crash during the write. Returns undefined if no record
+ * qualifies.
  */
 function loseWrite(disk: SimDisk, path: string, bytes: Buffer, random: Prng): Place | undefined {
   const records = recordsIn(bytes);
@@ -85,7 +87,7 @@ function isOf(place: Place, path: string): boolean {
   return path.endsWith(".log");
 }
 
-/** Bytes that say something. */
+/** Returns the range of bytes that hold meaningful data. */
 function rangeOf(place: Place, bytes: Buffer): [from: number, to: number] {
   if (place === "a snapshot" || place === "a small file") return [0, bytes.length];
   if (place === "a segment's header") return [0, Math.min(512, bytes.length)];

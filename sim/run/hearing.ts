@@ -18,10 +18,10 @@ import type { NodeLife } from "./node.ts";
 
 const ofLeader: ReadonlySet<Message["type"]> = new Set(["appendEntries", "heartbeat", "installSnapshot"]);
 
-/** A hand-over ends after an election timeout; ticks are late. */
+/** The tolerance for late ticks, added to the election timeout that ends a leadership transfer. */
 const handOverLateMs = 200;
 
-/** Hears what cores say to each other, and tells the checkers of votes and of leadership. */
+/** Observes the messages between Raft cores and feeds the vote and leadership checkers. */
 export class Hearing {
   readonly preVotes: PreVotes;
   readonly leadership: Leadership;
@@ -32,13 +32,13 @@ export class Hearing {
   readonly readRounds: ReadRounds = new ReadRounds();
   readonly #onVote: (vote: SentVote) => void;
   readonly #committedIndex: () => LogIndex;
-  /** When each process heard a leader last, and the shortest time after which it gives one up. */
+  /** When each process last heard from a leader, and the shortest time after which it may give up on one. */
   readonly #heardMs: WeakMap<NodeLife, number> = new WeakMap();
   readonly #patienceMs: number;
 
   readonly #machines: () => readonly SimMachine[];
 
-  /** `committedIndex`: the highest entry that any node holds for committed. */
+  /** `committedIndex` returns the highest index that any node considers committed. */
   constructor(
     { electionTicksMin, checkQuorumTicks }: Pick<Config, "electionTicksMin" | "checkQuorumTicks">,
     onVote: (vote: SentVote) => void,
@@ -61,7 +61,7 @@ export class Hearing {
     );
   }
 
-  /** The node knows no leader. */
+  /** Records that a node knows no leader. */
   leaderGone(life: NodeLife): void {
     this.preVotes.leaderGone(life);
     this.readRounds.leaderGone(life);
@@ -77,7 +77,7 @@ export class Hearing {
       this.leadership.commits(life, node, said.term, said.commitIndex, life.log!.termOf(said.commitIndex));
     else if (said.type === "timeoutNow") this.#toldToCampaign(life, said.term, to);
     else if (said.type === "readIndex") this.readRounds.asks(life, said, said.term);
-    // It had given its leader up, and may have heard it again in the same step.
+    // The node had given up on its leader, even if it heard from it again in the same step.
     else if (said.type === "preVote") this.readRounds.leaderGone(life);
     else if (said.type === "readIndexReply") this.#tellsWhereToRead(life, said);
     if (said.type !== "requestVote") return;
@@ -108,12 +108,12 @@ export class Hearing {
     this.readRounds.answers(life, { ...question, node: life.id, term, index, commitTerm });
   }
 
-  /** It leads from now on. */
+  /** Records that a node has just become leader. */
   wins(life: NodeLife, { id, term, configuration }: NodeStatus): void {
     this.elected.leads(life, id, term, votersOf(configuration));
   }
 
-  /** A leader has taken a step. */
+  /** Records a step of a leader. */
   led(life: NodeLife, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
     if (to === undefined) this.succession.leadsOn(life);
     else this.succession.handsOver(life, { node, term, to, lastIndex, atMs: life.monotonicMs });
@@ -121,7 +121,7 @@ export class Hearing {
 
   #toldToCampaign(life: NodeLife, term: Term, to: NodeId): void {
     const { id: node, role, term: own, successor, lastIndex, peers } = life.member!.status;
-    // A leader that has lost its vote tells whoever is best, and is none any more.
+    // A leader that is no longer a voter picks the best follower itself, and has already stepped down.
     if (role !== "leader" || term !== own || successor !== to) return;
     this.succession.told({ node, to, lastIndex }, peers.find(({ id }) => id === to)?.match ?? 0);
   }
@@ -140,7 +140,10 @@ export class Hearing {
       this.readRounds.isTold(life, said.request);
   }
 
-  /** Who hears it late has given it up before, maybe in the same step. */
+  /**
+   * Records a message from a leader. After a long silence, the node had given up on it, possibly in the same
+   * step.
+   */
   #heardLeader(life: NodeLife): void {
     const atMs = life.monotonicMs;
     const lastMs = this.#heardMs.get(life) ?? atMs;
@@ -155,7 +158,7 @@ export class Hearing {
   #preVoted(life: NodeLife, { to, isGranted }: PreVoteReply): void {
     const { id: node, role, term, vote, leaderId, lastIndex, configuration } = life.member!.status;
     const { log, saved } = life;
-    // Otherwise something is on its way into it.
+    // If these differ, a write to the log is still in flight.
     const isLogTrue = log!.lastIndex === lastIndex && saved.term === term && saved.vote === vote;
     const last = isLogTrue ? { term: log!.lastTerm, index: lastIndex } : undefined;
     const knowsMembers = configuration.members.length > 0;

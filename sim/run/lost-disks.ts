@@ -10,15 +10,16 @@ import { flipBits } from "./flip-bits.ts";
 import { type Copy, type SimNode, votePath } from "./node.ts";
 import type { Orders } from "./orders.ts";
 
-/** Between two orders by which a node comes to be a member again. */
+/** The interval between the membership changes that make a node a member again. */
 const everyMs = 150;
 
 /**
- * Disks that are not the node's own any more: an empty one under the same id, or by mistake another node's.
+ * Faults that replace a node's disk: with an empty one under the same id, or by mistake with another node's.
  *
- * What a quorum promises is lost with the disks of a quorum. So one disk is lost at a time, of members that can do without
- * it, and while it is known everywhere who the members are: a change that only a dead node knows of could want just this
- * one. Until the node is a member again, as a new incarnation, nobody else leaves.
+ * Losing the disks of a quorum loses what the quorum promised. So only one disk is lost at a time, only if
+ * the cluster can do without it, and only while all members agree on the membership: a change that only a
+ * dead node knows of might depend on this very disk. No other node leaves until this one has rejoined as a
+ * new incarnation.
  */
 export class LostDisks {
   readonly #world: SimWorld;
@@ -37,18 +38,18 @@ export class LostDisks {
     this.#orders = orders;
   }
 
-  /** A node that lost its disk is not yet what it was: members still change. */
+  /** Whether a node that lost its disk has not yet regained its former role. */
   get isBusy(): boolean {
     return this.#lost !== undefined;
   }
 
   end(): void {
     this.#isOver = true;
-    // A damaged disk is replaced in any case.
+    // A damaged disk is replaced regardless.
     for (const node of this.#nodes) this.#putBack(node);
   }
 
-  /** Amnesia. */
+  /** Wipes a node's disk (the "amnesia" fault). */
   lose(machine: SimMachine): void {
     const node = this.#nodeOf(machine);
     if (!this.#mayLose(node)) return;
@@ -61,10 +62,10 @@ export class LostDisks {
     this.#bringBack(node);
   }
 
-  /** Somebody mounts another node's disk; it is found out, and the right one put back. */
+  /** Mounts a copy of another node's disk by mistake, and restores the right one later. */
   mistake(machine: SimMachine): void {
     const node = this.#nodeOf(machine);
-    // A disk with another's directory on it: the own one would come back as a copy.
+    // Skip nodes that have a foreign disk themselves, or this node could get a copy of its own.
     const others = this.#nodes
       .filter(
         (other) => other !== node && other.ownDisk === undefined && other.alive?.directory !== undefined,
@@ -72,7 +73,7 @@ export class LostDisks {
       .map((other) => other.machine);
     if (node.alive === undefined || node.alive.isClosing || others.length === 0 || node.ownDisk !== undefined)
       return;
-    // A disk that fails is mended where it is.
+    // A failing disk is repaired in place.
     if (node.isDamaged || machine.isSpoilt) return;
     machine.crash(this.#random.pick(crashKinds), { isMachineOn: true });
     const other = this.#random.pick(others);
@@ -86,10 +87,10 @@ export class LostDisks {
   }
 
   /**
-   * An old copy of the node's own directory. Its boot number is no higher than one that the others remember, so they refuse
-   * it, and it can neither lead nor vote; somebody notices, and puts the right one back. What the others cannot notice is
-   * left out: a copy that is started more often than the original, one of the time when the node was alone, and others that
-   * have not met its later starts.
+   * Starts a node from an old copy of its own directory, and restores the right one later. The copy's boot
+   * number is not higher than the one that the others remember, so they reject it and it can neither lead nor
+   * vote. Cases that the others cannot detect are excluded: a copy that is started more often than the
+   * original, a copy from when the node was alone, and peers that have not seen its later starts.
    */
   goBack(machine: SimMachine): void {
     const node = this.#nodeOf(machine);
@@ -107,7 +108,7 @@ export class LostDisks {
       machine.disk = copy.disk;
       node.copy = undefined;
       node.isStray = true;
-      // A second start of the copy could have a number that is new to the others.
+      // A second start of the copy could have a boot number that the others have not seen.
       let starts = 0;
       machine.beforeStart = () => {
         if (++starts > 1) this.#swapBack(node);
@@ -130,8 +131,8 @@ export class LostDisks {
   }
 
   /**
-   * Somebody has restored a part of the copy: the vote, and not the log. What the log itself shows to be too old is refused;
-   * the rest nobody can notice, and is left out.
+   * Restores only the vote file from the copy, and not the log. A node must refuse to start if its log shows
+   * that the vote is too old. Other cases are undetectable and excluded.
    */
   #takeOldVote(node: SimNode, { disk }: Copy): void {
     const { machine } = node;
@@ -150,7 +151,7 @@ export class LostDisks {
     this.#later(() => this.#later(() => this.#putBack(node)));
   }
 
-  /** Everybody whom the copy or the cluster knows has met a later start of the node. */
+  /** Whether every node in the copy's or the current configuration has seen a later start of this node. */
   #isKnownToAll({ id, incarnation }: SimNode, { boot, ids }: Copy): boolean {
     const now = this.#orders.leader?.member?.inForce.configuration.members.map((member) => member.id);
     if (now === undefined) return false;
@@ -162,8 +163,9 @@ export class LostDisks {
   }
 
   /**
-   * Bits of a stopped node's files change. Either it refuses to start, and gets its disk mended or an empty one; or it found
-   * no need of them, and its disk is replaced later. As the data may be lost, the rules of a lost disk hold meanwhile.
+   * Flips bits in a stopped node's files. Either the node refuses to start and gets its intact disk or an
+   * empty one, or it does not read those bits and its disk is replaced later. Since data may be lost, the
+   * rules for a lost disk apply meanwhile.
    */
   flip(machine: SimMachine): void {
     const node = this.#nodeOf(machine);
@@ -184,7 +186,10 @@ export class LostDisks {
     this.#startLater(machine);
   }
 
-  /** What refused to start may get its own data back: nothing has happened since. */
+  /**
+   * Replaces a damaged disk. A node that refused to start may get its intact data back, since nothing has
+   * happened since.
+   */
   #replace(node: SimNode, intact: SimDisk): void {
     const { machine } = node;
     const hasStarted = node.hasTakenPart || !node.wasRefused;
@@ -201,13 +206,13 @@ export class LostDisks {
     machine.start();
   }
 
-  /** An empty disk. */
+  /** Gives a node an empty disk and a new incarnation. */
   #forget(node: SimNode): void {
     node.machine.wipe();
     node.machine.isSpoilt = false;
     node.incarnation++;
     node.first = { members: [] };
-    // What is under way from its lives before was sent by somebody who knew.
+    // Use a new map: messages still in flight from earlier processes keep what those processes knew.
     node.met = new Map();
     node.copy = undefined;
   }
@@ -246,7 +251,7 @@ export class LostDisks {
     });
   }
 
-  /** All members are up and have applied the same members, and these can do without the node. */
+  /** Whether all members are up, have applied the same configuration, and can do without this node. */
   #mayLose(node: SimNode): boolean {
     const placed = this.#orders.leader?.member?.placed;
     if (this.#lost !== undefined || placed === undefined) return false;
@@ -263,7 +268,10 @@ export class LostDisks {
     return !this.#wasVoter || (voters.length >= 3 && voters.length > this.#world.knobs.writeQuorum);
   }
 
-  /** As an operator does it: the voter becomes a learner of another incarnation, and votes again when it has all. */
+  /**
+   * Rejoins a node as an operator would: the voter becomes a learner with a new incarnation, and is promoted
+   * once it has caught up.
+   */
   #bringBack(node: SimNode): void {
     this.#world.scheduler.after(everyMs, () => {
       if (this.#step(node)) this.#lost = undefined;
@@ -271,7 +279,7 @@ export class LostDisks {
     });
   }
 
-  /** True: it is what it was. */
+  /** Requests the next membership change. Returns true once the node has its former role. */
   #step(node: SimNode): boolean {
     const { id } = node;
     const about = String(node.incarnation);
@@ -279,7 +287,8 @@ export class LostDisks {
     if (life === undefined) return false;
     const { configuration, index } = life.member!.inForce;
     const member = configuration.members.find((one) => one.id === id);
-    // By the index: of members that came with a snapshot, consensus knows that one, and not their entry.
+    // Compare indexes: for a configuration from a snapshot, Raft knows the snapshot's index and not the
+    // original entry.
     const isCommitted = index <= life.member!.appliedIndex;
     if (member?.about === about && member.isVoter === this.#wasVoter) return isCommitted;
     if (member?.about === about) this.#orders.change(life, { type: "promote", id });
@@ -291,7 +300,7 @@ export class LostDisks {
   }
 }
 
-/** It has applied these members, and knows of no others. */
+/** Whether a member has applied this configuration and has no newer one in its log. */
 function goesBy({ placed, inForce }: Member, configuration: Configuration): boolean {
   const text = JSON.stringify(configuration);
   return JSON.stringify(placed.configuration) === text && JSON.stringify(inForce?.configuration) === text;

@@ -4,13 +4,13 @@ import type { Command } from "../../src/protocol/commands/row.ts";
 import type { Replica } from "../../src/replica/contract.ts";
 import { Evictor } from "../../src/server/memory/evictor.ts";
 
-/** How much data a node may have, and which keys make room. */
+/** A node's memory limit and eviction policy. */
 export interface CacheOptions {
   readonly bytes: number;
   readonly policy: string;
 }
 
-/** How often this looks: as often as the server's own tick. */
+/** The eviction interval, which equals the server's own tick. */
 const tickMs = 100;
 export const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 
@@ -23,7 +23,8 @@ export class NodeCache {
       ...{ maxmemoryBytes: bytes, maxmemoryPolicy: policy, maxmemorySamples: 5 },
       ...{ lfuLogFactor: 10, lfuDecayMinutes: 1 },
     };
-    // A page has room for all that a run writes, so what counts is what is in the pages.
+    // One page holds everything that a run writes, so count the bytes of the records rather than of the
+    // pages.
     this.#evictor = new Evictor(replica, clock, settings, {
       get countedBytes() {
         return engine.recordBytes + engine.eviction.looseBytes;
@@ -35,7 +36,7 @@ export class NodeCache {
     clock.every(tickMs, () => this.#evictor.tick());
   }
 
-  /** Makes room for a command that may take memory. False: there is none, and the command is refused. */
+  /** Evicts keys for a command that may need memory. Returns false if the command must be rejected. */
   hasRoomFor({ denyOom }: Command): boolean {
     return !denyOom || this.#evictor.admits(0, false);
   }

@@ -6,45 +6,37 @@ import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import {
-  DONE,
-  FULL,
-  type Origin,
-  type ReadMode,
-  type Replica,
-  type Request,
-  type Unavailability,
-} from "../../src/replica/contract.ts";
+import { DONE, FULL, type Origin, type ReadMode, type Replica, type Request, type Unavailability } from "../../src/replica/contract.ts";
 import type { Settlement } from "../checkers/settlement.ts";
 import type { NodeLife } from "./node.ts";
 import { outOfMemory } from "./node-cache.ts";
 import type { Execution } from "./observed-engine.ts";
 
-/** A command on its way through a connection. */
+/** A command in flight on a connection. */
 export interface Call {
   readonly args: Arguments;
   readonly readMode: ReadMode;
   readonly readQuorum: number;
   readonly writeQuorum: number;
-  /** Of WATCH: the keys. */
+  /** The keys, if the command is WATCH. */
   readonly watches: readonly string[];
-  /** The node has it. */
+  /** Called when the command reaches the node. */
   arrives(): void;
-  /** The node has written the reply. */
+  /** Called when the node has written the reply. */
   leaves(answer: Reply): void;
-  /** It has arrived. With what WATCH saw, of WATCH. */
+  /** Called when the reply reaches the client. For WATCH, `watched` holds the revisions that it saw. */
   answered(answer: Reply, watched: readonly Watched[]): void;
 }
 
 export interface ConnectionEvents {
   readonly settlement: Settlement;
-  /** The node has carried out a command of this connection. */
+  /** Called when the node has executed a command of this connection. */
   executed(execution: Execution): void;
 }
 
 /**
- * The node's end of a connection: offers commands to the replica in their order, as src/server does, and reads what it
- * answers.
+ * The node's end of a connection. It submits commands to the replica in order, as src/server does, and
+ * decodes the replies.
  */
 export class NodeConnection implements Origin {
   readonly out: ReplyWriter;
@@ -53,11 +45,11 @@ export class NodeConnection implements Origin {
   readonly #replica: Replica;
   readonly #events: ConnectionEvents;
   readonly #decoder = new ReplyDecoder("bytes");
-  /** Not offered yet. */
+  /** Calls that have not been submitted yet. */
   readonly #line: Call[] = [];
-  /** Taken, and not answered. */
+  /** Calls that were accepted and have no reply yet. */
   readonly #taken: Call[] = [];
-  /** Those of them that are to be settled, as the checker knows them. */
+  /** The settlement checker's ids of the calls that the replica still has to complete. */
   readonly #unsettled: number[] = [];
   #isFull = false;
   #isOffering = false;
@@ -79,7 +71,7 @@ export class NodeConnection implements Origin {
     return this.#unsettled.length > 0;
   }
 
-  /** Nobody waits any more, or the process is dead. */
+  /** Abandons all pending calls, because the client left or the process died. */
   close(): void {
     this.isGone = true;
     for (const call of this.#unsettled.splice(0)) this.#events.settlement.settled(call, "given up");
@@ -121,13 +113,13 @@ export class NodeConnection implements Origin {
     this.#isOffering = false;
   }
 
-  /** False: not now. */
+  /** Submits a call. Returns false if it has to wait. */
   #offer(call: Call): boolean {
     const command = commandOf(call.args);
     const refusal =
       refusalOf(this.#replica.trouble, command) ??
       (this.#life.cache?.hasRoomFor(command) === false ? outOfMemory : undefined);
-    // What is refused here is answered in its turn.
+    // A rejection must also be sent in request order.
     if (refusal !== undefined && this.isWaiting) return false;
     if (refusal !== undefined) {
       this.out.error(refusal);
@@ -177,7 +169,7 @@ function showCall({ id }: NodeLife, { args }: Call): string {
   return `${JSON.stringify(args.bytes.toString("latin1", args.from, args.to))} on ${id}`;
 }
 
-/** Tells when a transaction is over, which the engine itself does not know as a command. */
+/** A reply writer that reports the end of a transaction, which the engine does not see as a command. */
 class ConnectionOutput extends ReplyWriter {
   readonly #engine: Engine;
   readonly #transacted: (item: Arguments, hasChanged: boolean) => void;
@@ -198,7 +190,7 @@ class ConnectionOutput extends ReplyWriter {
   }
 }
 
-/** As src/server has it (dispatch.ts). */
+/** Returns the error with which src/server rejects a command while the replica is unavailable, if any. */
 function refusalOf(trouble: Unavailability | undefined, command: Command): string | undefined {
   if (trouble === undefined) return undefined;
   if (trouble.everything !== undefined) return trouble.everything;

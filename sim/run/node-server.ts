@@ -5,10 +5,10 @@ import type { ServerSettings } from "../../src/settings/settings.ts";
 import type { SimSockets } from "../network/sockets.ts";
 import type { NodeLife } from "./node.ts";
 
-/** Where all nodes listen, each at a host of its own. */
+/** The client port of every node. Each node has its own host. */
 export const clientPort = 6_379;
 
-/** The server of a node, for clients that come with connections of their own. */
+/** Starts a node's production server, for clients that use simulated sockets. */
 export function serverOf(life: NodeLife, sockets: SimSockets, changes: Partial<ServerSettings> = {}): Server {
   const { clusterId } = life.node.options.identity;
   const server = new Server(
@@ -41,7 +41,7 @@ const settings: ServerSettings = {
   loginMsMax: 0,
   idleMsMax: 0,
   tcpKeepAliveMs: 0,
-  // A limit for the data is kept by node-cache.ts.
+  // node-cache.ts enforces the memory limit.
   maxmemoryBytes: 0,
   maxmemoryPolicy: "noeviction",
   notifyClasses: "",
@@ -54,7 +54,7 @@ const settings: ServerSettings = {
   debugCommand: "no",
 };
 
-/** What a node would ask its machine, with the same answer in each run. */
+/** Fixed information about the host, so that every run sees the same values. */
 const host: HostProcess = {
   id: 1,
   system: "simulated",

@@ -22,24 +22,24 @@ import { type CacheOptions, NodeCache } from "./node-cache.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { type CarriedOut, type Execution, ObservedEngine } from "./observed-engine.ts";
 
-/** Who watches the nodes. */
+/** Receives the events of all nodes. */
 export interface NodeObserver {
-  /** What this node sent to another leaves it. */
+  /** Called when a node sends a message to another. */
   sent(life: NodeLife, message: PeerMessage): void;
-  /** What another node sent is about to be taken. */
+  /** Called just before a node processes a message from another. */
   received(life: NodeLife, message: PeerMessage): void;
   taken(life: NodeLife): void;
   executed(life: NodeLife, execution: Execution): void;
   partExecuted(life: NodeLife, execution: Execution): void;
   carriedOut(life: NodeLife, write: CarriedOut): void;
-  /** Keys of the first database were removed, since there was too much data. */
+  /** Called when keys of database 0 were evicted. */
   evicted(life: NodeLife, revision: number, keys: readonly string[]): void;
-  /** The state of everything up to the member's applied index. */
+  /** Called between two entries, when the state reflects exactly the member's applied index. */
   between(life: NodeLife): void;
-  /** The start was refused, or failed. */
+  /** Called when a node refused or failed to start. */
   refused(life: NodeLife, error: unknown): void;
   began(life: NodeLife): void;
-  /** It has sent its clients away. */
+  /** Called when a node has disconnected its clients during shutdown. */
   closing(life: NodeLife): void;
   died(life: NodeLife): void;
 }
@@ -48,11 +48,14 @@ export interface NodeOptions {
   readonly knobs: Knobs;
   readonly identity: ClusterIdentity;
   readonly first: Configuration;
-  /** Called when a process has its engine and its member, before they begin. Returns the server that runs beside them, if any. */
+  /**
+   * Called when a process has created its engine and member, before they start. Returns its server, if it has
+   * one.
+   */
   readonly opened: (life: NodeLife) => Server | undefined;
 }
 
-/** An old directory: of which start, and by which members it went. */
+/** An old copy of a data directory, with the boot number and the member ids at that time. */
 export interface Copy {
   readonly disk: SimDisk;
   readonly incarnation: number;
@@ -66,35 +69,35 @@ export interface Met {
   readonly life: NodeLife;
 }
 
-/** Where the node's data is on its disk, and where in it the vote. */
+/** The paths of a node's data directory and of its vote file. */
 const dataPath = "/data";
 export const votePath: string = `${dataPath}/hard-state`;
 
-/** A node: what of it outlives its processes, for those who watch. */
+/** The state of a node that outlives its processes, for the simulator's use. */
 export class SimNode {
   readonly id: string;
   machine!: SimMachine;
-  /** The process that runs, or the last one that did. */
+  /** The current or most recent process. */
   life: NodeLife | undefined;
-  /** Counts the empty disks on which it began. */
+  /** Incremented whenever the node starts over with an empty disk. */
   incarnation = 1;
-  /** Its disk is another node's: it has to refuse to start. */
+  /** Whether it has another node's disk, so that it must refuse to start. */
   isForeign = false;
-  /** It is an old copy of the node's own: nobody has to listen to it. */
+  /** Whether it has an old copy of its own directory, so that other nodes must reject it. */
   isStray = false;
-  /** Its vote alone is an old one: it has to refuse to start. */
+  /** Whether only its vote file is outdated, so that it must refuse to start. */
   hasOldVote = false;
-  /** Bits of it have changed: it may refuse to start, and has done so. */
+  /** Whether bits of its disk were flipped, so that it may refuse to start, and whether it did refuse. */
   isDamaged = false;
   wasRefused = false;
-  /** Since its disk was damaged. */
+  /** Whether it has participated in the cluster since its disk was damaged. */
   hasTakenPart = false;
-  /** The disk that was taken out meanwhile. */
+  /** Its own disk, while another one is mounted. */
   ownDisk: SimDisk | undefined;
   copy: Copy | undefined;
-  /** What this node remembers of others: their latest starts. */
+  /** The latest start of each peer that this node has seen. */
   met: Map<string, Met> = new Map();
-  /** Of a new cluster; once its disk was lost, the node waits to be told. */
+  /** The bootstrap configuration. It is empty after a disk loss, so that the node waits to be added. */
   first: Configuration;
   readonly options: NodeOptions;
   readonly #observer: NodeObserver;
@@ -106,7 +109,7 @@ export class SimNode {
     this.#observer = observer;
   }
 
-  /** The program of its machine. */
+  /** The program that its machine runs at each process start. */
   start(platform: Platform): () => void {
     const life = new NodeLife(this, platform, this.#observer);
     this.life = life;
@@ -114,13 +117,13 @@ export class SimNode {
     return () => life.died();
   }
 
-  /** The process, where one is alive. */
+  /** The current process, if it is alive. */
   get alive(): NodeLife | undefined {
     return this.life?.process.isAlive === true ? this.life : undefined;
   }
 }
 
-/** One process of a node: the production member, from the opening of its directory on. */
+/** One process of a node. It opens the data directory and runs the production member. */
 export class NodeLife {
   readonly node: SimNode;
   readonly process: SimProcess;
@@ -129,22 +132,22 @@ export class NodeLife {
   directory: DataDirectory | undefined;
   durable: DurableMember | undefined;
   engine: ObservedEngine | undefined;
-  /** Where this node may not have as much data as it wants. */
+  /** The evictor, if this node has a memory limit. */
   cache: NodeCache | undefined;
-  /** For clients that come with connections of their own. */
+  /** The server for clients that use simulated sockets. */
   server: Server | undefined;
   log: Wal | undefined;
   /** Term and vote as a crash would leave them. */
   saved: HardState = { term: 0, vote: undefined };
   isServing = false;
-  /** Its clients are sent away, and it is about to end. */
+  /** Whether the process is shutting down and disconnecting its clients. */
   isClosing = false;
-  /** Of clients. */
+  /** The client connections. */
   readonly connections: Set<NodeConnection> = new Set();
   readonly isStray: boolean;
-  /** What it has to notice, and refuse to start. */
+  /** Describes the damage that this process must detect by refusing to start, if any. */
   readonly damage: string | undefined;
-  /** The node's, as of then. */
+  /** The node's incarnation when this process started. */
   readonly incarnation: number;
   readonly met: Map<string, Met>;
   #savesSoon = false;
@@ -169,12 +172,15 @@ export class NodeLife {
     return this.#platform.clock;
   }
 
-  /** By the process's own clock. */
+  /** The time on the process's own monotonic clock. */
   get monotonicMs(): number {
     return this.#platform.clock.monotonicMs();
   }
 
-  /** Wall time by the state, where this node leads by an engine version in which that has to follow clocks; else undefined. */
+  /**
+   * The replicated wall time, if this node is leader and its engine version tracks wall clocks. Otherwise
+   * undefined.
+   */
   get wallMs(): number | undefined {
     const { member, engine } = this;
     if (member?.leads !== true || engine!.version < broughtBy.calendarDeadlines) return undefined;
@@ -191,12 +197,12 @@ export class NodeLife {
       await this.durable!.start();
       this.isServing = true;
     } catch (error) {
-      // Who ends while it starts gives up.
+      // A shutdown during startup aborts it, which is not a failure.
       if (!this.isClosing) this.#observer.refused(this, error);
     }
   }
 
-  /** Ends as a program does that is asked to; the process goes on until it is killed. */
+  /** Shuts down gracefully. The simulated process continues to exist until it is killed. */
   async close(handsOver: boolean, saves: boolean): Promise<void> {
     this.isClosing = true;
     if (handsOver) await this.member?.transferLeadership().catch(() => {});
@@ -206,7 +212,7 @@ export class NodeLife {
     await this.durable?.close(saves);
   }
 
-  /** Runs `task` as this process's own, when it is not paused. */
+  /** Runs `task` in this process, as soon as it is not paused. */
   reach(task: () => void): void {
     this.process.reach(task);
   }
@@ -265,7 +271,9 @@ export class NodeLife {
     });
   }
 
-  /** The log of a run is too small for a node to save by itself: somebody asks, as often as for every state. */
+  /**
+   * Requests a snapshot every `snapshotEntries` entries, since a run's log is often too small to trigger one.
+   */
   #saveWhereDue(): void {
     const durable = this.durable!;
     if (this.#savesSoon || !this.isServing || this.isClosing || durable.isSaving) return;
@@ -277,7 +285,7 @@ export class NodeLife {
     });
   }
 
-  /** Term and vote are durable when they were saved; and the log is looked at. */
+  /** Hooks into the directory to track the durable term and vote, and to get access to the log. */
   async #watchDirectory(directory: DataDirectory): Promise<void> {
     const { term, vote } = await directory.hardState();
     this.saved = { term, vote: vote === "" ? undefined : vote };

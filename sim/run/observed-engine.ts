@@ -7,20 +7,20 @@ import type { Arguments } from "../../src/protocol/arguments.ts";
 import type { Command } from "../../src/protocol/commands/row.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 
-/** A command that was carried out on a node. */
+/** A command that a node executed. */
 export interface Execution {
-  /** RESP bytes. */
+  /** The command in RESP. */
   readonly wire: string;
   readonly out: ReplyWriter;
   /** The store's revision afterwards. */
   readonly revision: number;
-  /** It is this command's own. */
+  /** Whether this command created that revision. */
   readonly hasChanged: boolean;
-  /** The cluster time that it saw. */
+  /** The cluster time at which it ran. */
   readonly time: number;
 }
 
-/** A write of a session that was carried out. */
+/** A session write that was executed. */
 export interface CarriedOut {
   readonly session: string;
   readonly sequence: number;
@@ -32,20 +32,20 @@ export interface CarriedOut {
 
 export interface EngineObserver {
   executed(execution: Execution): void;
-  /** The same of a part of a transaction. */
+  /** Like `executed`, for one command of a transaction. */
   partExecuted(execution: Execution): void;
-  /** A session's write was carried out, and not answered from memory. */
+  /** Called when a session write was executed, as opposed to returning a stored reply. */
   carriedOut(write: CarriedOut): void;
-  /** The next entry begins: all before it is applied in whole. */
+  /** Called before the next entry, when all earlier ones are completely applied. */
   between(): void;
 }
 
-/** The production engine, and somebody who is told what it does. */
+/** The production engine, with listeners for what it executes. */
 export class ObservedEngine extends Engine {
   observer: EngineObserver | undefined;
-  /** Are told of each command outside of transactions, after it was carried out. */
+  /** Listeners that are called after each command outside a transaction. */
   readonly onCommand: ((command: Command, args: Arguments) => void)[] = [];
-  /** Is told of each command that has waited for a key and has got something. */
+  /** Called for each blocked command that is served. */
   onServed: ((waiter: Waiter) => void) | undefined;
   override readonly executor: Executor = new ObservedExecutor(this);
 
@@ -58,9 +58,9 @@ export class ObservedEngine extends Engine {
 /** The production executor, which reports to the listeners of its engine. */
 class ObservedExecutor extends Executor {
   readonly #engine: ObservedEngine;
-  /** The session's write that is being carried out. */
+  /** The session write that is being executed. */
   #outer: Arguments | undefined;
-  /** What runs is undone in any case. */
+  /** Whether this is a trial run, which is always rolled back. */
   #isTrying = false;
 
   constructor(engine: ObservedEngine) {
@@ -86,14 +86,14 @@ class ObservedExecutor extends Executor {
 
   override executeWithin(command: Command, args: Arguments, out: ReplyWriter): Slice | undefined {
     const outer = this.#outer;
-    // KVORUM WAIT carries a command without a number, or SESSION ID.
+    // KVORUM WAIT wraps either an unnumbered command or SESSION ID.
     if (outer === undefined) return super.executeWithin(command, args, out);
     const before = this.#engine.revision;
     const slice = super.executeWithin(command, args, out);
     const session = outer.text(2);
     const [sequence, low] = [Number(outer.text(3)), Number(outer.text(4))];
     return afterwards(slice, () => {
-      // The command only waits so far, and begins to wait anew when the client sends it again.
+      // The command has only blocked so far, and blocks again if the client retries it.
       if (this.#engine.waiters.findNumbered(Number(session), sequence) !== undefined) return;
       const { revision, now: time } = this.#engine;
       this.#engine.observer?.carriedOut({
@@ -158,7 +158,7 @@ class ObservedExecutor extends Executor {
   }
 }
 
-/** Calls `tell` when a command is done: now, or with the last of its slices. */
+/** Calls `tell` when a command is complete: immediately, or after its last slice. */
 function afterwards(slice: Slice | undefined, tell: () => void): Slice | undefined {
   if (slice !== undefined) {
     return () => {

@@ -12,12 +12,12 @@ import { LostDisks } from "./lost-disks.ts";
 import type { NodeLife, SimNode } from "./node.ts";
 import { Orders } from "./orders.ts";
 
-/** A process that has not ended by itself after so long is killed. */
+/** A process that has not shut down within this time is killed. */
 const patienceMs = 2_000;
-/** Transfers one after the other, and the time between two of them. */
+/** The maximum number of consecutive leadership transfers, and the maximum delay between them. */
 const transfersMax = 8;
 const transferEveryMs = 300;
-/** Between two orders of a series, and how often each is given. */
+/** The delay between the changes of a series, and the number of attempts for each. */
 const seriesEveryMs = 200;
 const triesMax = 8;
 /** Faults after which the cluster may have other voters. */
@@ -28,8 +28,8 @@ function isHealthy({ alive }: SimNode): boolean {
 }
 
 /**
- * People and their scripts: they hand over the lead, change the members and restart nodes, at the worst moments. What they are answered is
- * not relied on: an order may be refused, or its outcome unknown.
+ * Simulates operators and their scripts, who transfer leadership, change members and restart nodes at the
+ * worst moments. Their results are not relied on: a request may be rejected or have an unknown outcome.
  */
 export class ClusterOperator implements Operator {
   readonly #world: SimWorld;
@@ -49,7 +49,7 @@ export class ClusterOperator implements Operator {
     this.#disks = new LostDisks(world, nodes, this.#orders);
   }
 
-  /** A node is on its way to become a member again. */
+  /** Whether a node is in the process of rejoining. */
   get isBusy(): boolean {
     return this.#disks.isBusy;
   }
@@ -72,7 +72,7 @@ export class ClusterOperator implements Operator {
       case "members":
         if (this.#disks.isBusy) break;
         this.#changes();
-        // Two people at a time do not know of each other.
+        // Simulate a second operator who acts at the same time.
         if (this.#random.chance(0.4)) this.#changes();
         break;
       case "amnesia":
@@ -95,7 +95,7 @@ export class ClusterOperator implements Operator {
     }
   }
 
-  /** Until the disk is mended and the process started anew, as whoever runs a node has to. */
+  /** Makes a disk fail until it is repaired and the process is restarted, as an operator would have to do. */
   #spoil(kind: DiskFaultKind, machine: SimMachine): void {
     if (!machine.isUp || machine.isSpoilt || machine.process!.isPaused) return;
     this.#world.faults.count(kind);
@@ -103,7 +103,7 @@ export class ClusterOperator implements Operator {
     spoil(kind, machine, this.#random);
     const { scheduler, knobs } = this.#world;
     const forMs = drawMs(this.#random, knobs.faultFor);
-    // A log that was only short of room goes on where there is some again.
+    // A log that only ran out of space resumes when space is freed.
     if (this.#random.chance(0.5)) scheduler.after(forMs / 2, () => makeRoom(machine));
     scheduler.after(forMs, () => {
       if (!this.#isOver) mend(machine);
@@ -131,7 +131,7 @@ export class ClusterOperator implements Operator {
     });
   }
 
-  // The lead
+  // Leadership
 
   #transfers(left: number): void {
     this.#transfer();
@@ -141,20 +141,25 @@ export class ClusterOperator implements Operator {
       });
   }
 
-  /** Asks who leads, or who believes so, or sometimes anybody; for a node of the asker's choice, or for any. */
+  /**
+   * Asks a presumed leader, or occasionally any node, to transfer leadership to a random node or to its own
+   * choice.
+   */
   #transfer(): void {
     const life = this.#orders.leaderOrAnybody;
     if (life === undefined) return;
     const to = this.#random.chance(0.6) ? this.#random.pick(this.#nodes).id : undefined;
-    // Whoever is to lead next is not reached.
+    // Sometimes make the target unreachable.
     if (to !== undefined && to !== life.id && this.#random.chance(0.25))
       this.#cutOff(to, "successor cut off");
     this.#orders.give(life, "transfer", to ?? "anybody", () => life.member!.transferLeadership(to));
   }
 
-  // The members
+  // Membership
 
-  /** One change, also of a leader that is cut off; or one after the other, until all are carried out. */
+  /**
+   * Requests one membership change, possibly from a partitioned leader, or a series of changes in sequence.
+   */
   #changes(): void {
     const life = this.#orders.leaderOrAnybody;
     if (life === undefined) return;
@@ -168,7 +173,7 @@ export class ClusterOperator implements Operator {
   #change(life: NodeLife, change: Change, then: () => void): void {
     const { type, id } = change;
     this.#orders.give(life, type, id, async () => {
-      // It may be heard of late: see lost-disks.ts.
+      // The request may arrive late, after a disk was lost: see lost-disks.ts.
       if (this.#disks.isBusy) throw new Error("too late");
       await life.member!.changeMembers(change);
       then();
@@ -176,7 +181,7 @@ export class ClusterOperator implements Operator {
     });
   }
 
-  /** Who is no member any more is mostly stopped at once. */
+  /** Usually stops a removed member right away. */
   #endRemoved(id: string): void {
     const { alive, machine } = this.#nodes.find((node) => node.id === id)!;
     if (this.#isOver || alive === undefined || !this.#random.chance(0.7)) return;
@@ -185,7 +190,7 @@ export class ClusterOperator implements Operator {
     });
   }
 
-  /** The rest of a series: asks whoever leads, again and again, until the next one is done. */
+  /** Continues a series of changes, retrying each on the current leader until it succeeds. */
   #goOn(changes: readonly Change[], tries: number): void {
     const [next, ...others] = changes;
     if (next === undefined || tries === 0) return;
@@ -220,7 +225,10 @@ export class ClusterOperator implements Operator {
 
   // Processes
 
-  /** The process ends as it should: with what it has taken finished, maybe after a hand-over and with a last snapshot. */
+  /**
+   * Restarts a process gracefully: it finishes accepted work, and may transfer leadership and take a final
+   * snapshot.
+   */
   #restart(machine: SimMachine): void {
     const life = this.#nodes.find(({ id }) => id === machine.id)?.alive;
     if (life === undefined || life.process.isPaused || life.isClosing) return;

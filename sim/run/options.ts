@@ -2,20 +2,20 @@ import { calmNetwork } from "../network/network.ts";
 import type { Knobs, StormFault } from "../world/knobs.ts";
 import type { WorkloadOptions } from "./workload.ts";
 
-/** What of a run is not left to its seed. */
+/** Overrides for the parameters that a seed would draw. */
 export interface RunOptions {
   /** Simulated seconds of the safety phase. */
   readonly seconds?: number;
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
-  /** Programs that hold locks, own keys with leases and follow changes: coordination/. */
+  /** The number of programs that hold locks, own leased keys and watch changes: see coordination/. */
   readonly programs?: number;
-  /** Programs that wait for elements, share a stream and run scripts: applications/. */
+  /** The number of programs that block on elements, share a stream and run scripts: see applications/. */
   readonly applications?: number;
   /** The kinds of faults that may happen, instead of those that the seed has drawn. */
   readonly faults?: readonly StormFault[];
-  /** Nothing goes wrong in the network, but for cuts and slow links. */
+  /** Disables network faults, except partitions and slow links. */
   readonly isCalm?: boolean;
 }
 
@@ -45,7 +45,7 @@ export function limited(
   };
 }
 
-/** As arguments of the command line. */
+/** Formats the options as command-line arguments. */
 export function argumentsOf(options: RunOptions): string {
   const { seconds, voters, learners, clients, programs, applications, faults, isCalm } = options;
   const words = [

@@ -3,7 +3,7 @@ import type { Prng } from "../prng.ts";
 import type { SimWorld } from "../world/world.ts";
 import type { NodeLife, SimNode } from "./node.ts";
 
-/** Orders to nodes, and whom to give them to. */
+/** Sends administrative requests to nodes, and picks their recipients. */
 export class Orders {
   readonly #world: SimWorld;
   readonly #nodes: readonly SimNode[];
@@ -15,7 +15,7 @@ export class Orders {
     this.#random = world.fork();
   }
 
-  /** The node hears of it when its process runs. What it answers is not relied on. */
+  /** Delivers a request as soon as the node's process runs. Its result is not relied on. */
   give(life: NodeLife, kind: string, what: string, order: () => Promise<void>): void {
     const { faults, trace } = this.#world;
     faults.count(kind);
@@ -33,12 +33,12 @@ export class Orders {
     this.give(life, change.type, change.id, () => life.member!.changeMembers(change));
   }
 
-  /** Who leads the latest term. */
+  /** The leader with the highest term. */
   get leader(): NodeLife | undefined {
     return this.#leaders.sort((a, b) => b.member!.status.term - a.member!.status.term)[0];
   }
 
-  /** Somebody who leads, or believes so; seldom anybody. */
+  /** A node that considers itself leader or, occasionally, any node. */
   get leaderOrAnybody(): NodeLife | undefined {
     const leaders = this.#leaders;
     const some = leaders.length > 0 && this.#random.chance(0.9) ? leaders : this.#lives;

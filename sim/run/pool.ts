@@ -5,13 +5,13 @@ import type { RunResult } from "./run.ts";
 import { SeedThread } from "./seed-thread.ts";
 
 export interface PoolOptions {
-  /** Real time after which a seed without a result stands still. */
+  /** The real time after which a seed without a result counts as stuck. */
   readonly patienceMs?: number;
-  /** What the threads run, where it is another build. */
+  /** The worker script, to run another build. */
   readonly script?: string;
 }
 
-/** Threads that run seeds. */
+/** A pool of worker threads that run seeds. */
 export class SeedPool {
   readonly #options: Required<PoolOptions>;
   readonly #threads: Set<SeedThread> = new Set();
@@ -29,7 +29,7 @@ export class SeedPool {
     for (let i = 0; i < size; i++) this.#idle.push(this.#start());
   }
 
-  /** There is a result, whatever becomes of the thread. */
+  /** Runs a seed. It always resolves with a result, even if the thread dies. */
   async run(seed: number, options: RunOptions): Promise<RunResult> {
     const thread =
       this.#idle.pop() ?? (await new Promise<SeedThread>((resolve) => this.#waiting.push(resolve)));

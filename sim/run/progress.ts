@@ -1,19 +1,21 @@
 import { simLimits } from "../limits.ts";
 
-/** What a run says when its time does not go on. */
+/** Thrown when a run's simulated time stops advancing. */
 export class StandStill extends Error {}
 
-/** Simulated ms; events; and 1 where whoever waits wants the run to end. */
+/**
+ * Three shared numbers: the simulated time in ms, the event count, and a flag that is 1 if the run must stop.
+ */
 export type SharedProgress = Float64Array;
 
 export function sharedProgress(): SharedProgress {
   return new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT));
 }
 
-/** How far a run has come: for whoever waits for it in another thread, and for itself, to see that it comes further. */
+/** Publishes a run's progress to the thread that waits for it, and detects livelocks. */
 export class Progress {
   readonly #shared: SharedProgress;
-  /** The end of the present second, and the events before it. */
+  /** The end of the current simulated second, and the event count at its start. */
   #untilMs = 0;
   #before = 0;
 
@@ -22,12 +24,12 @@ export class Progress {
     shared.fill(0, 0, 2);
   }
 
-  /** After each event. Throws where far more of them happen in a second than there is anything to do. */
+  /** Must be called after each event. Throws if one simulated second has implausibly many events. */
   at(nowMs: number, events: number): void {
     const shared = this.#shared;
     shared[0] = nowMs;
     shared[1] = events;
-    // To end a thread does not end what it runs where that is in a circle of promises: only this circle.
+    // Terminating a worker does not stop an endless chain of microtasks, so the run has to stop itself.
     if (shared[2] === 1) throw new StandStill("Stopped from outside.");
     if (nowMs >= this.#untilMs) {
       this.#untilMs = nowMs + 1_000;

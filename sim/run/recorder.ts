@@ -11,7 +11,7 @@ import { type Commands, type Numbered, wireOfPart } from "../history/wire.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { CarriedOut } from "./observed-engine.ts";
 
-/** An operation that is under way, and what is known of it until now. */
+/** An operation in flight, and what is known about it so far. */
 export interface Pending {
   readonly process: string;
   readonly position: number;
@@ -21,48 +21,48 @@ export interface Pending {
   readonly number: Numbered | undefined;
   /** The command's bytes. */
   readonly wire: string;
-  /** µs. */
+  /** The start time in µs. */
   readonly start: number;
-  /** No entry with a later time was applied anywhere when it began. */
+  /** The latest cluster time that any node had applied when the operation started. */
   readonly clockStart: number;
   outcome: Outcome;
   reply: Reply;
   end: number;
-  /** As soon as a node has carried it out: where that was, and in which state. */
+  /** The store's revision after a node executed the operation. Undefined until then. */
   revision: number | undefined;
-  /** The revision is its own. */
+  /** Whether the operation created that revision. */
   hasChanged: boolean;
   clock: number | undefined;
-  /** What was committed anywhere when it arrived at the node. */
+  /** The highest index committed on any node when the operation reached its node. */
   committedBefore: LogIndex;
   index: number;
-  /** Of a session's write: what the attempt that was carried out said of its lowest sequence. */
+  /** For a session write, the lowest sequence number declared by the attempt that was executed. */
   lowCarriedOut: number | undefined;
   isEnded: boolean;
 }
 
-/** Keys that members removed by themselves. */
+/** Keys that the members evicted. */
 interface Eviction {
   readonly revision: number;
   readonly keys: readonly string[];
-  /** When the first member did so. */
+  /** When the first member evicted them, in µs. */
   readonly us: number;
-  /** The cluster time of then. */
+  /** The cluster time of the eviction. */
   readonly clock: number;
 }
 
-/** What all clients asked and were answered: the history of a run. */
+/** Records the requests and replies of all clients, which form the history of a run. */
 export class Recorder {
   readonly #scheduler: Scheduler;
   readonly #clusterTime: () => number;
   readonly #operations: (Pending & { readonly action: Action })[] = [];
-  /** What is no part of the history. */
+  /** Raw commands, which are not part of the history. */
   readonly others: (Pending & { readonly action: Commands })[] = [];
-  /** By revision. */
+  /** The evictions, by revision. */
   readonly #evictions: Map<number, Eviction> = new Map();
-  /** Writes whose bytes no other write has. */
+  /** Writes that are uniquely identified by their RESP bytes. */
   readonly #byWire: Map<string, Pending> = new Map();
-  /** Attempts of each write of a session. */
+  /** The attempts of each session write. */
   readonly #byNumber: Map<string, Pending[]> = new Map();
   readonly counts: Record<"known" | "unknown" | "failed", number> = { known: 0, unknown: 0, failed: 0 };
 
@@ -107,12 +107,12 @@ export class Recorder {
     this.counts[outcome]++;
   }
 
-  /** The unnumbered write of these bytes, where it can be told from all others. */
+  /** Returns the unnumbered write with these RESP bytes, if they identify it uniquely. */
   unnumbered(wire: string): Pending | undefined {
     return this.#byWire.get(wire);
   }
 
-  /** A session's write was carried out, and not answered from memory. */
+  /** Records that a session write was executed, as opposed to returning a stored reply. */
   carriedOut({ session, sequence, low, revision, hasChanged, time }: CarriedOut): void {
     for (const attempt of this.#byNumber.get(`${session}/${sequence}`) ?? []) {
       attempt.revision = revision;
@@ -123,8 +123,8 @@ export class Recorder {
   }
 
   /**
-   * Keys made room for others. For the history, a client has deleted them in the moment in which the first member did so: nobody
-   * can have seen it earlier.
+   * Records an eviction. In the history it is a delete by a separate client at the moment when the first
+   * member applied it, since no client can have observed it earlier.
    */
   evicted(revision: number, keys: readonly string[], clock: number): void {
     if (!this.#evictions.has(revision))
@@ -137,7 +137,10 @@ export class Recorder {
     return [...operations, ...[...this.#evictions.values()].flatMap((one) => operationsOf(one, keys))];
   }
 
-  /** Linearizable operations that happened at an earlier cluster time than what was applied before they began. */
+  /**
+   * Linearizable operations that ran at an earlier cluster time than had already been applied when they
+   * started.
+   */
   get beforeTheirTime(): Operation[] {
     return this.#operations
       .filter(({ mode, number, outcome, clock, clockStart }) => {
@@ -182,14 +185,14 @@ export class Recorder {
 }
 
 /**
- * Nobody was told, and nothing came of it; as the run is over, nothing will. (Of the attempts of a session's write
- * another one may have been told.)
+ * Whether an operation got no reply and had no effect. Since the run is over, it never will. This is not
+ * valid for session writes, where another attempt may have got the reply.
  */
 function isVain({ action, outcome, revision, hasChanged }: Pending & { readonly action: Action }): boolean {
   return outcome === "unknown" && !hasChanged && (revision !== undefined || isUnique(action));
 }
 
-/** An eviction as an operation, but for keys that no other operation names. */
+/** Converts an eviction to an operation, omitting keys that no other operation names. */
 function operationsOf({ revision, keys, us, clock }: Eviction, known: ReadonlySet<string>): Operation[] {
   const argument = keys.filter((key) => known.has(key)).map((key) => ({ type: "del", key }) as const);
   if (argument.length === 0) return [];
@@ -206,7 +209,10 @@ function isOfHistory(pending: Pending): pending is Pending & { readonly action: 
   return pending.action.type !== "commands";
 }
 
-/** The lowest sequence counts where it was said by the attempt that was carried out. */
+/**
+ * Returns the session fields of an attempt. `low` is included only if it matches that of the executed
+ * attempt.
+ */
 function numberOf({ lowCarriedOut }: Pending, { session, sequence, low }: Numbered): Partial<Numbered> {
   return { session, sequence, ...((lowCarriedOut ?? low) === low && { low }) };
 }
@@ -215,7 +221,7 @@ function nameOf({ session, sequence }: Numbered): string {
   return `${session}/${sequence}`;
 }
 
-/** Workloads write each value once. */
+/** Whether an action's bytes identify it uniquely, which holds because workloads write each value once. */
 function isUnique(action: Action): boolean {
   if (action.type === "exec") return action.argument.some(isUnique);
   return ["set", "cas", "append", "incr", "expire", "del"].includes(action.type);

@@ -35,35 +35,39 @@ export interface RunResult {
   readonly simulatedMs: number;
   readonly events: number;
   readonly operations: Readonly<Record<"known" | "unknown" | "failed", number>>;
-  /** Keys for which the search for an order gave up, so that only the replay has judged them. */
+  /**
+   * The number of keys for which the linearizability search gave up, so that only the replay checked them.
+   */
   readonly undecided: number;
   readonly faults: readonly (readonly [kind: string, count: number])[];
-  /** How often each of the states that src names was reached: src/base/points.ts. */
+  /** How often each named state in src/base/points.ts was reached. */
   readonly reached: readonly (readonly [point: string, count: number])[];
 }
 
-/** A disk that hangs may do so for 30 s after the end of the storm, and then an election has to come. */
+/** A disk may hang for 30 s after the storm ends, and an election must follow. */
 const convergeMsMax = 90_000;
-/** Operations tell the cluster time at which they happened and their revision: so deadlines are exact, and the replay
- * judges what takes the search for an order too long. */
+/**
+ * Operations record their cluster time and revision, so expiry is checked exactly, and the replay covers keys
+ * for which the linearizability search would take too long.
+ */
 const judging = {
   tolerance: { drift: 0, lateMs: 0 },
   ...{ configurationsMax: 20_000, stepsMax: 300_000, mayGiveUp: true },
 };
-/** Until what is under way has its outcome: the longest write timeout, and the clients' own. */
+/** The time for operations in flight to complete: the longest write timeout plus the clients' own timeout. */
 const restMsMax = 60_000;
 /**
- * By how much wall time may be off from the median of the clocks: it follows differences of more than a second, a leader counts on its
- * own clock up to a second from the others, and what they tell is late.
+ * How far the replicated wall time may be from the median of the clocks. It corrects only differences above a
+ * second, a leader trusts its own clock up to a second from the others, and their reports are delayed.
  */
 const wallOffMsMax = 3 * limits.wallClockOffMsMax;
-/** Longest election timeouts that pass when all agree. */
+/** How many maximum election timeouts the idle cluster is observed for after it has converged. */
 const timeoutsOfRest = 2;
-/** With shorter times, late timers and slow disks alone bring elections. */
+/** With shorter timeouts, late timers and slow disks alone cause elections. */
 const restTicksMin = 15;
 
 /**
- * One run: a cluster of production nodes and its clients, made from a seed.
+ * One run: a cluster of production nodes and its clients, derived from a seed.
  *
  *     storm and clients (safety) ──► everything heals (liveness) ──► all agree ──► checkers
  */
@@ -121,7 +125,7 @@ export class SimRun {
     return words.join("; ");
   }
 
-  /** What a smaller run would have less of. */
+  /** The dimensions of the run that shrinking can reduce. */
   get size(): Required<RunOptions> {
     const { voters, learners, faults, network } = this.world.knobs;
     const isCalm = network === calmNetwork;
@@ -166,7 +170,7 @@ export class SimRun {
     this.#programs?.leave();
     const limitMs = scheduler.nowMs + convergeMsMax;
     if (!(await this.#until(() => convergence.isReached(scheduler.nowMs * 1000), limitMs))) {
-      // As long as they live: the dead are members of nothing.
+      // Record the failure while the nodes are alive, since dead nodes report no membership.
       convergence.isReached(limitMs * 1000 + 1);
       return;
     }
@@ -176,7 +180,7 @@ export class SimRun {
     if (!(await this.#until(haveEnded, scheduler.nowMs + restMsMax)))
       this.#violations.add(`Long after everything was healed, ${this.#programs!.waitsFor}.`);
     for (const client of this.#clients) client.close();
-    // Until the nodes have heard of it.
+    // Wait until the nodes have noticed the closed connections.
     await this.#advance(scheduler.nowMs + 10);
     if (!(await this.#until(() => this.#followsWall, scheduler.nowMs + restMsMax)))
       this.#violations.add("Keys that end at a point of the calendar go by the clocks of a minority.");
@@ -190,7 +194,7 @@ export class SimRun {
     }
   }
 
-  /** The members have the same state, so one of them tells for all. */
+  /** Checks the final state on one member, since all have the same state. */
   #judgeState(): void {
     const engine = this.#members[0]!.life!.engine!;
     const isWhole =
@@ -201,7 +205,10 @@ export class SimRun {
     this.#programs?.judge(engine, isWhole);
   }
 
-  /** Neither more than half of the voters' clocks are ahead of the wall time of the state, nor more than half behind it. */
+  /**
+   * Whether at most half of the voters' clocks are ahead of the replicated wall time, and at most half behind
+   * it.
+   */
   get #followsWall(): boolean {
     return this.#members.every(({ life }) => {
       const wallMs = life?.wallMs;
@@ -218,11 +225,11 @@ export class SimRun {
     });
   }
 
-  /** Nothing happens any more: whoever leads leads on. */
+  /** Checks that an idle, healthy cluster keeps its leader. */
   async #rest(): Promise<void> {
     const { scheduler, knobs } = this.world;
     if (knobs.raft.checkQuorumTicks < restTicksMin) return;
-    // A connection that looks well and is not is noticed by then.
+    // Half-open connections have been detected by then.
     await this.#advance(scheduler.nowMs + 2 * calmNetwork.stallMsMax);
     await this.#until(() => this.#isSettled, scheduler.nowMs + restMsMax);
     const before = this.#terms;
@@ -252,7 +259,7 @@ export class SimRun {
     return this.#nodes.filter(({ id }) => members.includes(id));
   }
 
-  /** All members have applied all of the log. */
+  /** Whether all members have applied the whole log. */
   get #areEven(): boolean {
     const members = this.#members.map(({ alive }) => alive?.member);
     if (members.length === 0) return false;
@@ -272,7 +279,7 @@ export class SimRun {
       .join("; ");
   }
 
-  /** No code of the nodes runs any more. */
+  /** Kills all processes, so that no node code runs any more. */
   #stopAll(): void {
     for (const { process } of this.world.machines) process?.kill();
   }

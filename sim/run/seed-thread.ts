@@ -7,15 +7,15 @@ import { type RunResult, SimRun } from "./run.ts";
 import type { SeedTask } from "./seed-worker.ts";
 import { whereIs } from "./where.ts";
 
-/** Why there is no result of a seed, and what is known of it all the same. */
+/** Why a seed has no result, and the end of its trace if that is available. */
 interface Loss {
   readonly text: string;
   readonly traceLines: readonly string[];
 }
 
-/** A thread that runs seeds, one at a time, and what becomes of a seed whose thread does not answer. */
+/** A worker thread that runs one seed at a time, and reports a failure if the thread hangs or dies. */
 export class SeedThread {
-  /** It is gone, and so is the seed that it ran. */
+  /** Whether the thread has been terminated while running a seed. */
   isLost = false;
   readonly #patienceMs: number;
   readonly #worker: Worker;
@@ -29,7 +29,10 @@ export class SeedThread {
     });
   }
 
-  /** Never rejects: that the thread stands still, runs out of memory or ends is a failure of the seed. */
+  /**
+   * Runs a seed. Never rejects: a thread that hangs, runs out of memory or exits counts as a failure of the
+   * seed.
+   */
   async run(seed: number, options: RunOptions): Promise<RunResult> {
     const ended = await this.#outcome({ seed, options });
     if (!("text" in ended)) return ended;

@@ -3,13 +3,13 @@ import type { RunOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
 import { type RunResult, SimRun } from "./run.ts";
 
-/** A thread that runs seeds, one after the other, as it is told. */
+/** A seed for this worker thread to run. The thread runs one at a time. */
 export interface SeedTask {
   readonly seed: number;
   readonly options: RunOptions;
 }
 
-/** What went wrong in a promise that nobody waits for: told by Node.js once the run is over. */
+/** Unhandled rejections, which Node.js reports once the run is over. */
 let unhandled: string[] = [];
 process.on("unhandledRejection", (error) => {
   unhandled.push(error instanceof Error ? `${error.stack}` : String(error));
@@ -29,7 +29,7 @@ async function resultOf(seed: number, options: RunOptions): Promise<RunResult> {
   return { ...result, violations: [...result.violations, ...more] };
 }
 
-/** For whoever asks a thread that stands still (where.ts). */
+/** Exposes the trace as a global, so that where.ts can read it from a stuck thread. */
 function showTrace({ world }: SimRun): void {
   Object.assign(globalThis, {
     seedWorker: {

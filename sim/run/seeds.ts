@@ -6,11 +6,11 @@ import { Totals } from "./totals.ts";
 
 export interface SeedsOptions {
   readonly first: number;
-  /** Infinity: until the time is over. */
+  /** The number of seeds. Infinity runs seeds until the time is up. */
   readonly count: number;
   readonly minutes: number;
   readonly threads: number;
-  /** Real time after which a seed stands still. */
+  /** The real time after which a seed counts as stuck. */
   readonly patienceMs: number;
   readonly shrinks: boolean;
   readonly run: RunOptions;
@@ -21,7 +21,7 @@ export interface SeedsOptions {
 const tailLines = 60;
 const progressEveryMs = 10_000;
 
-/** Runs seeds on several threads and tells how they went. Resolves with true where nothing is wrong. */
+/** Runs seeds on several threads and prints the results. Resolves to true if all passed. */
 export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   const { first, count, minutes, threads, patienceMs, print } = options;
   const startMs = performance.now();
@@ -49,14 +49,17 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
     print(describeFailure(...(await shrink(pool, failures[0], options.run, print))));
   await pool.close();
   print(totals.report(performance.now() - startMs));
-  // End with the line with which tests end, so that .ci/run can add up both.
+  // End with the same summary line as the tests, so that .ci/run can add up both.
   print(`${totals.seeds - totals.failed} passed, ${totals.failed} failed`);
-  // Whoever leaves something out of the runs reaches less.
+  // Restricted runs reach fewer named states, so only unrestricted ones must reach them all.
   const isWhole = Object.keys(options.run).length === 0;
   return totals.failed === 0 && !(isWhole && totals.hasMissed);
 }
 
-/** What was violated, the command that repeats it, what was drawn, and the end of the trace. */
+/**
+ * Describes a failure: the violations, the run's parameters, the end of the trace, and the command that
+ * reproduces it.
+ */
 function describeFailure(result: RunResult, options: RunOptions): string {
   const { seed, violations, description, traceLines } = result;
   return [

@@ -3,11 +3,14 @@ import type { NodeStatus } from "../../src/raft/raw-node.ts";
 import type { HardState, LogIndex, NodeId } from "../../src/raft/types.ts";
 import type { NodeLife } from "./node.ts";
 
-/** What one node looked like when it was shown to the checkers last, and how far its process had come. */
+/** A node's state when it was last shown to the checkers, and the step count of its process. */
 export class Seen {
   life: NodeLife | undefined;
   steps = -1;
-  /** A snapshot has taken the place of its log and not yet of its engine: what was seen of it is of before. */
+  /**
+   * Whether a snapshot has replaced its log but not yet its engine state, so the last observation is
+   * outdated.
+   */
   isLoading = false;
   /** The last term in which it was seen to lead. */
   ledTerm = 0;
@@ -16,7 +19,7 @@ export class Seen {
   saved: HardState | undefined;
   configuration: Configuration | undefined;
   configurationIndex: LogIndex = 0;
-  /** Of a leader, for each member: what it counts on. */
+  /** For a leader, the term, incarnation and match index that were last seen for each member. */
   readonly counted: Map<NodeId, string> = new Map();
   readonly numbers: Float64Array = new Float64Array(7);
 

@@ -2,10 +2,10 @@ import type { RunOptions } from "./options.ts";
 import type { SeedPool } from "./pool.ts";
 import { type RunResult, SimRun } from "./run.ts";
 
-/** How large a run is: what was drawn, but for what is taken away. */
+/** The dimensions of a run: the drawn values, with any reductions applied. */
 type Size = Required<RunOptions>;
 
-/** Ways to take something away, the smallest rest first. */
+/** The ways to reduce a run. Each lists its smallest candidates first. */
 const ways: readonly ((size: Size) => Partial<Size>[])[] = [
   ({ faults }) => (faults.length > 0 ? [{ faults: [] }] : []),
   ({ seconds }) => (seconds > 1 ? [{ seconds: Math.floor(seconds / 2) }] : []),
@@ -24,8 +24,8 @@ function below(count: number): number[] {
 }
 
 /**
- * Takes away what a failure does not need: time, nodes, clients, kinds of faults; as long as the same checker still
- * finds something. Another run is another run, so what it finds may be another instance of it.
+ * Minimizes a failing run by removing time, nodes, clients and kinds of faults for as long as the same
+ * checker still fails. A reduced run is a different execution, so it may show another instance of the bug.
  */
 export async function shrink(
   pool: SeedPool,
@@ -37,7 +37,7 @@ export async function shrink(
   const { checker } = violations[0]!;
   const drawn = new SimRun(seed, options).size;
   let best: [RunResult, RunOptions] = [failure, options];
-  /** Goes one such way, if it leads to a failure. */
+  /** Applies one kind of reduction, if the run still fails with it. */
   const goes = async (way: (typeof ways)[number]): Promise<boolean> => {
     for (const less of way({ ...drawn, ...best[1] })) {
       const candidate = { ...best[1], ...less };

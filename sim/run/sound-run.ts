@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { RunOptions } from "./options.ts";
 import { type RunResult, SimRun } from "./run.ts";
 
-/** Runs a seed for a test, which fails when a checker finds something, and says how the run is repeated. */
+/** Runs a seed in a test. On a violation, the test fails with the command that reproduces the run. */
 export async function soundRun(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const result = await new SimRun(seed, options).run();
   const { violations, description, traceLines } = result;

@@ -2,7 +2,7 @@ import { points } from "../../src/base/points.ts";
 import { simLimits } from "../limits.ts";
 import type { RunResult } from "./run.ts";
 
-/** What many runs add up to, as a report. */
+/** Aggregates the results of many runs into a report. */
 export class Totals {
   seeds = 0;
   failed = 0;
@@ -28,17 +28,17 @@ export class Totals {
     for (const [point, count] of reached) this.#reached.set(point, (this.#reached.get(point) ?? 0) + count);
   }
 
-  /** States that no run has reached, of those that src names. */
+  /** The named states that no run has reached. */
   get neverReached(): string[] {
     return pointNames.filter((point) => !this.#reached.has(point));
   }
 
-  /** So many runs should have reached all of them, and have not. */
+  /** Whether a named state was missed although there were enough runs to reach them all. */
   get hasMissed(): boolean {
     return this.seeds >= simLimits.seedsOfLongRun && this.neverReached.length > 0;
   }
 
-  /** Acknowledged operations of the run in the middle. */
+  /** The median number of acknowledged operations per run. */
   get median(): number {
     return this.#known.toSorted((a, b) => a - b)[this.#known.length >> 1] ?? 0;
   }
@@ -60,7 +60,7 @@ ${this.#undecided} keys too tangled for the search for an order, judged by repla
     ].join("\n");
   }
 
-  /** Few runs reach few states: which ones they have not, says nothing. */
+  /** Reports the coverage of named states. With few runs, missing states mean nothing. */
   get #reachedReport(): string {
     const { neverReached } = this;
     const sum = `reached: ${pointNames.length - neverReached.length} of ${pointNames.length} named states`;

@@ -29,14 +29,14 @@ import { Seen } from "./seen.ts";
 
 const uncommittedBytes = "bytes of uncommitted entries";
 /**
- * How long a leader may wait for a snapshot without sending any of it: while its disk tries again to read a piece, and four times
- * what it takes to send a piece again.
+ * How long a leader may go without sending a chunk of a snapshot: the time for which it retries a failed disk
+ * read, plus four retransmission intervals.
  */
 const snapshotWaitMs: number = limits.diskRetryMsMax + 2_000;
-/** Entries between two looks at the whole state of a node. */
+/** The number of entries between two hashes of a node's whole state. */
 const hashEvery = 32;
 
-/** Shows the nodes to the checkers after each step, and tells the checkers what leaves the nodes. */
+/** Shows the nodes to the checkers after each step, and reports the nodes' outgoing messages to them. */
 export class Watch implements NodeObserver {
   readonly checkers: ClusterCheckers;
   readonly hearing: Hearing;
@@ -46,11 +46,11 @@ export class Watch implements NodeObserver {
   readonly bounds: Bounds;
   readonly settlement: Settlement = new Settlement();
   readonly violations: Violations = new Violations("nodes");
-  /** Connections by their replies: who hears of what was carried out for them. */
+  /** Maps a connection's reply writer to the listener for the commands executed for it. */
   readonly outs: WeakMap<ReplyWriter, (execution: Execution) => void> = new WeakMap();
-  /** The latest time that any node has applied. */
+  /** The latest cluster time that any node has applied. */
   clusterTime = 0;
-  /** Called where a start was refused or failed. */
+  /** Called when a node refused or failed to start. */
   onRefused: (life: NodeLife, error: unknown) => void = () => {};
   onDied: (life: NodeLife) => void = () => {};
   readonly #world: SimWorld;
@@ -62,12 +62,12 @@ export class Watch implements NodeObserver {
   readonly #replies: { readonly index: number; readonly life: NodeLife; readonly quorum: number }[] = [];
   /** Hashes of entries, by term and index. */
   readonly #hashes: Map<string, string> = new Map();
-  /** At which revision each unnumbered write was carried out. */
+  /** The revision at which each unnumbered write was executed. */
   readonly #revisions: Map<Pending, number> = new Map();
   readonly #alarmed: WeakSet<NodeLife> = new WeakSet();
   readonly #hashed: Set<string> = new Set();
   readonly #lives: WeakMap<SimProcess, NodeLife> = new WeakMap();
-  /** By their names: voters of configurations that were in force somewhere. */
+  /** The voter sets that were in effect on some node, keyed by their joined ids. */
   readonly #members: Map<string, { readonly index: LogIndex; readonly voters: readonly NodeId[] }> =
     new Map();
 
@@ -93,7 +93,7 @@ export class Watch implements NodeObserver {
     world.network.admits = (letter) => this.#admits(letter);
   }
 
-  /** After each event. */
+  /** Observes the nodes that have changed. Must be called after each event. */
   look(): void {
     for (const node of this.#nodes) {
       const { life } = node;
@@ -112,7 +112,7 @@ export class Watch implements NodeObserver {
     if (this.#replies.length > 0) for (const reply of this.#replies.splice(0)) this.#acknowledge(reply);
   }
 
-  /** What cannot be judged yet is told again. */
+  /** Checks a leader's match index. If that is not possible yet, it is checked again later. */
   #count(counted: Counted, seen: Seen): void {
     const peer = this.#nodes.find(({ id }) => id === counted.peer);
     const isUnseen = peer !== undefined && this.#seenOf(peer).isLoading;
@@ -128,7 +128,7 @@ export class Watch implements NodeObserver {
     return seen;
   }
 
-  /** A client is told that its write is applied. */
+  /** Records that a client is being told that its write was applied. */
   acknowledged(life: NodeLife, index: number, quorum: number): void {
     if (life.isStray)
       this.violations.add(`${life.id} acknowledged a write, and its directory is an old copy.`);
@@ -141,7 +141,7 @@ export class Watch implements NodeObserver {
     return [...this.violations.all, ...all.flatMap((checker) => checker.finish())];
   }
 
-  // From the nodes
+  // Events from the nodes
 
   sent(life: NodeLife, message: PeerMessage): void {
     this.checkers.quarantine.acted(life.id, `sent a message of type ${message.type}`);
@@ -191,7 +191,7 @@ export class Watch implements NodeObserver {
   between(life: NodeLife): void {
     const { engine } = life;
     if (engine!.now > this.clusterTime) this.clusterTime = engine!.now;
-    // While a leader's state is loaded, what is there is none.
+    // There is no valid state while a snapshot from the leader is being loaded.
     if (!life.isServing || life.member!.trouble?.everything !== undefined) return;
     const index = life.member!.appliedIndex;
     if (index % hashEvery !== 0) return;
@@ -201,7 +201,7 @@ export class Watch implements NodeObserver {
     this.hash(life);
   }
 
-  /** The node's state as it is now, between two entries. */
+  /** Reports the hash of a node's current state. Must be called between two entries. */
   hash(life: NodeLife): void {
     const hash = life.stateHash();
     this.checkers.states.applied(life.id, life.member!.appliedIndex, hash);
@@ -219,17 +219,20 @@ export class Watch implements NodeObserver {
     else quarantine.damaged(life.id, life.damage);
   }
 
-  /** Requests are for the incarnation that the sender's configuration names; the rest for the one that it has met. */
+  /**
+   * Returns the incarnation that a message is for: the configured one for requests, otherwise the one that
+   * the sender last met.
+   */
   #addressee(sender: NodeLife, message: PeerMessage): Addressee {
     const named = sender.member?.inForce.configuration.members.find(({ id }) => id === message.to)?.about;
     const met = sender.met.get(message.to)?.incarnation;
     return isReply(message) || named === undefined ? met?.toString() : named;
   }
 
-  /** Whether the handshakes of both ends let this message in. */
+  /** Whether the handshakes of both ends admit this message. */
   #admits({ sender: from, receiver: to, message, addressee }: Letter): boolean {
     const [sender, receiver] = [this.#lives.get(from)!, this.#lives.get(to)!];
-    // Who does not get so far as to take part has met nobody.
+    // A node that has not finished starting has completed no handshake.
     if (receiver.member?.status === undefined) return false;
     if (!hasMet(receiver, sender) || !hasMet(sender, receiver)) return false;
     if (addressee !== undefined && addressee !== String(receiver.incarnation)) return false;
@@ -244,7 +247,7 @@ export class Watch implements NodeObserver {
     this.onDied(life);
   }
 
-  // To the checkers
+  // Reports to the checkers
 
   #observe(life: NodeLife, seen: Seen): void {
     const { log, member } = life;
@@ -261,7 +264,7 @@ export class Watch implements NodeObserver {
       this.hearing.wins(life, status);
     }
     const { appliedIndex } = member!;
-    // A snapshot that was received takes the place of the log before it takes that of the engine.
+    // A received snapshot replaces the log before it replaces the engine's state.
     seen.isLoading = appliedIndex < log.firstIndex - 1;
     if (seen.isLoading) return;
     const { role } = seen;
@@ -308,7 +311,7 @@ export class Watch implements NodeObserver {
     this.memberChanges.appended({ node, term, index, before, commitIndex, commitTerm });
   }
 
-  /** What a leader was given and has not committed. One proposal alone may be larger than the bound. */
+  /** Checks the size of a leader's uncommitted entries. A single proposal may exceed the limit. */
   #measure(life: NodeLife, { term, commitIndex, lastIndex }: NodeStatus): void {
     let count = 0;
     let bytes = 0;
@@ -336,7 +339,9 @@ export class Watch implements NodeObserver {
     };
   }
 
-  /** Of an entry that is no longer in memory, what it was when it came. */
+  /**
+   * Returns an entry's hash. For an entry that is no longer in memory, it uses the hash recorded on arrival.
+   */
   #hashOf(life: NodeLife, index: number): string | undefined {
     const entry = life.log!.cached(index, 0)?.[0];
     const name = `${life.log!.termOf(index)} ${index}`;
@@ -360,7 +365,10 @@ export class Watch implements NodeObserver {
     this.checkers.acknowledged.acknowledged({ index, quorums });
   }
 
-  /** By which voters some leader may have counted, and the highest entry that made them so. */
+  /**
+   * Records a voter set that some leader may have used for a quorum, with the highest index that configured
+   * it.
+   */
   #knowMembers({ index, configuration }: PlacedConfiguration): void {
     const voters = votersOf(configuration);
     const name = voters.join(" ");
@@ -368,7 +376,7 @@ export class Watch implements NodeObserver {
     if (known === undefined || known.index < index) this.#members.set(name, { index, voters });
   }
 
-  /** The members by whom the leader of the latest term goes; none while nobody leads. */
+  /** The members in the configuration of the leader with the highest term. Empty while there is no leader. */
   get members(): readonly NodeId[] {
     let latest: NodeStatus | undefined;
     for (const [node, { role, numbers }] of this.#seen) {
@@ -381,8 +389,8 @@ export class Watch implements NodeObserver {
 }
 
 /**
- * Each start has a higher boot number, which the others remember on their disks; a lower or an equal one of another start is
- * refused.
+ * Models the boot number check of the handshake. Each start has a higher boot number, which peers store
+ * durably, and another start with a lower or equal number is rejected.
  */
 function hasMet({ met: known }: NodeLife, other: NodeLife): boolean {
   const { incarnation } = other;
@@ -397,7 +405,7 @@ function endOf({ id, incarnation, member }: NodeLife): End {
   return { id, incarnation: String(incarnation), placed: member?.inForce };
 }
 
-/** All that it knows is on its disk. */
+/** Whether the node's whole log is on its disk. */
 function isSettled(log: Wal, { firstIndex, stableIndex, lastIndex }: NodeStatus): boolean {
   const isWritten = log.lastIndex === lastIndex && log.stableIndex === lastIndex;
   return isWritten && stableIndex === lastIndex && log.firstIndex === firstIndex;

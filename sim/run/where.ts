@@ -1,21 +1,22 @@
 import { Session } from "node:inspector";
 import type { Worker } from "node:worker_threads";
 
-/** A thread that does not even tell where it is; then nobody will know. */
+/** The timeout for a thread that does not even respond to the debugger. */
 const patienceMs = 5_000;
 const callsShown = 12;
 
-/** What a thread says of itself while it is held. */
+/** What the debugger reads from a paused thread. */
 export interface Whereabouts {
-  /** Calls, the innermost first. */
+  /** The call stack, innermost first. */
   readonly calls: readonly string[];
-  /** What `expression` is there; undefined where it is nothing that can be sent. */
+  /** The value of `expression` in the thread, or undefined if it cannot be serialized. */
   readonly value: unknown;
 }
 
 /**
- * Asks a thread that is in an endless loop, as a debugger would: it is held where it is, tells its calls and what
- * `expression` is among its globals, and goes on. Undefined where it is so deep in native code that it hears nothing.
+ * Inspects a thread that is in an endless loop: pauses it with the debugger, reads its call stack, evaluates
+ * `expression` in its global scope, and resumes it. Returns undefined if the thread is in native code and
+ * does not respond.
  */
 export async function whereIs(worker: Worker, expression: string): Promise<Whereabouts | undefined> {
   const session = new Session();
@@ -45,7 +46,7 @@ async function ask(session: Session, worker: Worker, expression: string): Promis
   void thread.call("Debugger.pause");
   const { callFrames } = await paused;
   const { result } = await thread.call("Runtime.evaluate", { expression, returnByValue: true });
-  // Whoever is held does not hear that it is to end.
+  // A paused thread could not be terminated.
   await thread.call("Debugger.resume");
   const calls = callFrames.map(({ functionName, location: { scriptId, lineNumber } }) => {
     const file = (scripts.get(scriptId) ?? "").replace(/^.*\/(?=(?:src|sim)\/)/, "");
@@ -66,7 +67,7 @@ interface Paused {
   }[];
 }
 
-/** The debugger's protocol with one thread, inside that with this process. */
+/** An inspector session with one worker thread, tunnelled through the session with this process. */
 class ThreadSession {
   readonly #session: Session;
   readonly #sessionId: string;
@@ -97,7 +98,7 @@ class ThreadSession {
   call(method: string, params: object = {}): Promise<{ result?: { value: unknown } }> {
     const id = this.#calls.size + 1;
     const message = JSON.stringify({ id, method, params });
-    // Within a message that has just come, the next one would be lost.
+    // A message sent from within the handler of a received message would be lost.
     setImmediate(() => {
       this.#session.post("NodeWorker.sendMessageToWorker", { sessionId: this.#sessionId, message });
     });

@@ -1,27 +1,35 @@
 import type { Action, PartAction, ReadMode } from "../history/history.ts";
 import type { Prng } from "../prng.ts";
 
-/** What clients do: few keys, so that they meet, and every value once, so that it says who wrote it. */
+/**
+ * The clients' workload. It uses few keys, so that clients conflict, and unique values, so that each
+ * identifies its writer.
+ */
 export interface WorkloadOptions {
-  /** In the simulator the second one works with collections, and the sixth one: collections.ts. */
+  /**
+   * The number of clients. In the simulator, the second and the sixth use collections: see collections.ts.
+   */
   readonly clients: number;
-  /** Commands of one connection that may be under way. */
+  /** The maximum number of commands in flight per connection. */
   readonly depth: number;
   readonly thinkMs: number;
-  /** Without a reply for so long, a client closes its connection. */
+  /** A client closes its connection after waiting this long for a reply. */
   readonly timeoutMs: number;
-  /** Chance that a client which has lost its connection looks for the same node again, as those that know one address do. */
+  /**
+   * The probability that a disconnected client returns to the same node, like a client that knows only one
+   * address.
+   */
   readonly loyalty: number;
   readonly keys: readonly string[];
-  /** Keys that RENAME moves values between, and nothing else moves. */
+  /** Keys that are used for RENAME, and that the other actions avoid. */
   readonly movedKeys: readonly string[];
   readonly flushChance: number;
   readonly readShare: number;
   readonly modes: readonly ReadMode[];
-  /** W of single writes, beside the cluster's. */
+  /** Per-write values of W, the write quorum. 0 uses the cluster's setting. */
   readonly writeQuorums: readonly number[];
   readonly ttlsMs: readonly number[];
-  /** Length of the elements of collections: with long ones a collection soon becomes a tree. */
+  /** The length of collection elements. With long ones, a collection soon becomes a tree. */
   readonly elementBytes?: number;
 }
 
@@ -58,7 +66,7 @@ export function describeWorkload(workload: WorkloadOptions): string {
   return `${clients} clients${stays} of depth ${depth} think ${thinkMs}ms timeout ${timeoutMs}ms keys ${[...keys, ...movedKeys].join("")}`;
 }
 
-/** What all clients of a run have in common: values, steps and times to live, each of them once. */
+/** Generates values, increments and TTLs that are unique across all clients of a run. */
 export class Numbers {
   #values = 0;
   #ttls = 0;
@@ -67,19 +75,19 @@ export class Numbers {
     return ++this.#values;
   }
 
-  /** Near one of these, and unlike all others. */
+  /** Returns a TTL that is close to one of `near` and differs from earlier ones. */
   ttlMs(random: Prng, near: readonly number[]): number {
     const choice = random.below(near.length);
     return near[choice]! + near.length * ++this.#ttls + choice;
   }
 }
 
-/** Draws what a client does next. */
+/** Generates a client's next action. */
 export class ActionSource {
   readonly #random: Prng;
   readonly #options: WorkloadOptions;
   readonly #numbers: Numbers;
-  /** What this client has seen last of each key. */
+  /** The last value that this client saw for each key. */
   readonly #seen: Map<string, string | null> = new Map();
 
   constructor(random: Prng, options: WorkloadOptions, numbers: Numbers) {
@@ -88,7 +96,7 @@ export class ActionSource {
     this.#numbers = numbers;
   }
 
-  /** Something was read or written. */
+  /** Records a value that the client read or wrote. */
   saw(key: string, value: string | null): void {
     this.#seen.set(key, value);
   }
@@ -138,7 +146,7 @@ export class ActionSource {
     return { type: "rename", key, argument };
   }
 
-  /** MGET, MSET, or a transaction of other parts. */
+  /** Generates MGET, MSET or a mixed transaction. */
   #several(): Action {
     const { keys } = this.#options;
     const two = [...keys].sort(() => this.#random.below(3) - 1).slice(0, 2);
@@ -164,7 +172,7 @@ export class ActionSource {
     return `v${this.#numbers.value()}${"-".repeat(length)}`;
   }
 
-  /** Each once, so that the command can be told from all others. */
+  /** Returns a unique TTL, so that the command can be told from all others. */
   #ttl(): number {
     return this.#numbers.ttlMs(this.#random, this.#options.ttlsMs);
   }

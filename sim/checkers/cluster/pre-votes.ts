@@ -37,10 +37,10 @@ interface Memory {
 }
 
 /**
- * Points 3 to 5 of the Raft checklist. No node starts a term without pre-votes from others. A node rejects a
- * pre-vote while it is leader or has recently heard from a leader with a majority, and otherwise decides by
- * term and log alone. As a result, no node disrupts a healthy cluster and nothing prevents an unhealthy one
- * from electing. Every request gets a response.
+ * Points 3 to 5 of the checklist in docs/internals/testing.md. No node starts a term without pre-votes from
+ * others. A node rejects a pre-vote while it is leader or has recently heard from a leader with a majority,
+ * and otherwise decides by term and log alone. As a result, no node disrupts a healthy cluster and nothing
+ * prevents an unhealthy one from electing. Every request gets a response.
  *
  * Times are in ms on the process's own monotonic clock. Decisions within two ticks of the timeout are not
  * checked.

@@ -20,8 +20,9 @@ interface Wait {
 }
 
 /**
- * Point 10 of the Raft checklist: a leader that waits for a member to install a snapshot keeps sending it.
- * Every transfer ends, successfully or not, and the member is then probed again (dgraph#2707).
+ * Point 10 of the checklist in docs/internals/testing.md: a leader that waits for a member to install a
+ * snapshot keeps sending it. Every transfer ends, successfully or not, and the member is then probed again
+ * (dgraph#2707).
  */
 export class SnapshotWaits implements Checker {
   readonly name = "snapshot-waits";

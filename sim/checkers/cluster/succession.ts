@@ -21,8 +21,9 @@ interface HandOver {
 }
 
 /**
- * Point 13 of the Raft checklist: during a leadership transfer, the leader accepts no new entries, tells the
- * target to campaign once it has caught up, and aborts after an election timeout (thesis 3.10).
+ * Point 13 of the checklist in docs/internals/testing.md: during a leadership transfer, the leader accepts no
+ * new entries, tells the target to campaign once it has caught up, and aborts after an election timeout
+ * (thesis 3.10).
  */
 export class Succession implements Checker {
   readonly name = "succession";

@@ -3,7 +3,7 @@ import type { RequestArgument } from "../../../src/protocol/request-encoder.ts";
 import { Program, type ProgramParts } from "../programs/program.ts";
 import { NumberedCalls } from "./numbered-calls.ts";
 
-/** A program that uses the cluster as one that was written for Redis does. */
+/** A program that uses the cluster like an application written for Redis. */
 export abstract class Application extends Program {
   protected readonly calls: NumberedCalls;
 
@@ -13,7 +13,7 @@ export abstract class Application extends Program {
     this.calls = new NumberedCalls({ client: () => this.client, clock, random, hosts: parts.hosts });
   }
 
-  /** A write that KvClient numbers, and sends again by itself. */
+  /** Sends a write that KvClient numbers and retries automatically. */
   protected write(...words: readonly RequestArgument[]): Promise<Reply> {
     return this.client.run({ kind: "write", words, convert: (reply) => reply }, undefined);
   }

@@ -19,7 +19,9 @@ import { Consumer, groupName, streamKey } from "./consumer.ts";
 import { jobsKey, QueueWorker, rankedKey, takenKey } from "./queue-worker.ts";
 import { accountKeys, runsKey, ScriptRunner } from "./script-runner.ts";
 
-/** Programs as they are written for Redis: they wait for elements, share the entries of a stream, run scripts and move data. */
+/**
+ * Programs like those written for Redis: they block on elements, share a stream, run scripts and copy data.
+ */
 export class Applications implements Team {
   readonly waitsFor = undefined;
   readonly #waits: WaitChecker = new WaitChecker();
@@ -46,7 +48,7 @@ export class Applications implements Team {
     }
   }
 
-  /** Tells who waits, and who waits no more, from the member that is the first to carry it out. */
+  /** Reports when commands block and unblock, from the first member that applies each entry. */
   follow({ engine }: NodeLife): void {
     const { waiters } = engine!;
     engine!.onCommand.push(({ fullName }) => {
@@ -82,12 +84,15 @@ function keysOf({ args, firstKey, endKey }: Waiter): readonly string[] {
   return Array.from({ length: endKey - firstKey }, (_, i) => args.text(firstKey + i));
 }
 
-/** Its time is over. */
+/** Whether a blocked command has timed out. */
 function isLate({ deadline }: Waiter, { now }: Engine): boolean {
   return deadline > 0 && deadline <= now;
 }
 
-/** One of its keys has an element. A stream is there also without anything new for a group. */
+/**
+ * Whether one of a blocked command's keys has an element. Streams are excluded, since they exist even without
+ * new entries.
+ */
 function hasElements(waiter: Waiter, { keyspaces }: Engine): boolean {
   if (waiter.kind === groupReaders) return false;
   return keysOf(waiter).some((key) => keyspaces[0]!.find(Buffer.from(key), 0, key.length) !== 0);
@@ -114,7 +119,7 @@ function textOf([, [, value]]: StreamEntry): string {
   return value!;
 }
 
-/** Ids of entries are TIME-NUMBER. */
+/** Whether the stream id `id` comes after `other`. Ids have the form TIME-SEQUENCE. */
 function isBehind(id: string, other: string): boolean {
   const [time = 0, number = 0] = id.split("-").map(Number);
   const [otherTime = 0, otherNumber = 0] = other.split("-").map(Number);

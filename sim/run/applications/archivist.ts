@@ -3,7 +3,7 @@ import type { CopyChecker } from "../../checkers/applications/copies.ts";
 import type { ProgramParts } from "../programs/program.ts";
 import { Application } from "./application.ts";
 
-/** How the elements of each kind of collection are added, and read again. */
+/** The commands that add and read the elements of each kind of collection. */
 const kinds = [
   { kind: "hash", add: "HSET", read: ["HKEYS"], isPaired: true },
   { kind: "list", add: "RPUSH", read: ["LRANGE", 0, -1], isPaired: false },
@@ -11,10 +11,10 @@ const kinds = [
   { kind: "sorted set", add: "ZADD", read: ["ZRANGE", 0, -1], isPaired: true },
 ] as const;
 
-/** Elements that one command adds. */
+/** The number of elements that one command adds. */
 const addedTogether = 500;
 
-/** Builds collections of many elements, and copies them by DUMP and RESTORE, as those do that move data. */
+/** Builds large collections and copies them with DUMP and RESTORE, as migration tools do. */
 export class Archivist extends Application {
   readonly #copies: CopyChecker;
 
@@ -37,7 +37,7 @@ export class Archivist extends Application {
       { kind: "read", words: ["DUMP", key], bulkForm: "bytes", convert: (reply) => reply },
       undefined,
     );
-    // Something has removed it to make room.
+    // The key was evicted.
     if (dumped === null) return;
     await this.write("RESTORE", copy, 0, dumped as Buffer, "REPLACE");
     const [command, ...range] = read;

@@ -8,7 +8,9 @@ import { Application } from "./application.ts";
 export const streamKey = "events";
 export const groupName = "workers";
 
-/** Adds entries to a stream, and works on those that its group gives to it, or that others have left undone. */
+/**
+ * Adds entries to a stream, and processes those that its group delivers or that other consumers left pending.
+ */
 export class Consumer extends Application {
   readonly #deliveries: DeliveryChecker;
   #added = 0;
@@ -49,7 +51,7 @@ export class Consumer extends Application {
     if (reply !== null) await this.#take(pairs(reply)[0]![1]!, startMs, undefined);
   }
 
-  /** Takes over what another consumer has not finished in time. */
+  /** Claims entries that another consumer has not acknowledged in time. */
   async #claim(): Promise<void> {
     const idleMs = this.random.pick([500, 3_000]);
     const startMs = this.nowMs;
@@ -65,7 +67,7 @@ export class Consumer extends Application {
     );
     for (const [, value] of all) this.#deliveries.delivered(value, { who: name, startMs, endMs, idleMs });
     for (const [id, value] of all) {
-      // At times it dies before it is done.
+      // Sometimes the consumer dies before it acknowledges.
       if (this.random.chance(0.2)) return;
       this.#deliveries.finishes(value);
       const done = await this.write("XACK", streamKey, groupName, id);

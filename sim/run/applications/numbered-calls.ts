@@ -15,19 +15,22 @@ export interface CallerParts {
 }
 
 const sessionMs = 60_000;
-/** Beyond the time for which a command waits. */
+/** The timeout, in addition to the time for which a command may block. */
 const patienceMs = 2_000;
 const retryMs = 200;
-/** Errors of a command that was carried out, or never will be. After all others the same number is asked again. */
+/**
+ * Errors of a command that was executed or never will be. After any other error, the same sequence number is
+ * retried.
+ */
 const final: ReadonlySet<string> = new Set(
   "ERR WRONGTYPE NOGROUP UNBLOCKED NOSESSION OUTDATED_SEQUENCE REPLY_NOT_KEPT".split(" "),
 );
-/** An earlier copy has arrived late, and waits now instead of this one. */
+/** Matches the error that means that an earlier attempt arrived late and now blocks in place of this one. */
 const isOvertaken = /sent again on another connection/;
 
 /**
- * Writes that may wait, at any member, on connections that nothing else uses meanwhile. Each has a number, as those of KvClient
- * have, so it is sent again until it is answered.
+ * Sends blocking writes to any member, on dedicated connections. Like KvClient's writes, each has a sequence
+ * number, so it is retried until it gets a reply.
  */
 export class NumberedCalls {
   readonly #parts: CallerParts;
@@ -38,7 +41,7 @@ export class NumberedCalls {
     this.#parts = parts;
   }
 
-  /** `waitMs`: for how long the command may wait. */
+  /** Sends a numbered write until it gets a reply. `waitMs` is how long the command may block. */
   async ask(words: readonly RequestArgument[], waitMs: number): Promise<Reply> {
     this.#session ??= await this.#parts
       .client()
@@ -60,7 +63,7 @@ export class NumberedCalls {
     }
   }
 
-  /** Sends a command once, without a number. */
+  /** Sends a command once, without a sequence number. */
   async once(words: readonly RequestArgument[], waitMs: number): Promise<Reply> {
     const { client, random, hosts } = this.#parts;
     const node = `${random.pick(hosts)}:${clientPort}`;

@@ -4,14 +4,14 @@ import type { ElementChecker } from "../../checkers/applications/elements.ts";
 import type { ProgramParts } from "../programs/program.ts";
 import { Application } from "./application.ts";
 
-/** A list and a sorted set from which elements are taken, and a list to which some of them go. */
+/** A list and a sorted set from which elements are popped, and a list to which some of them are moved. */
 export const jobsKey = "jobs";
 export const rankedKey = "ranked";
 export const takenKey = "taken";
-/** Nothing is ever in it. */
+/** A key that always stays empty. */
 const emptyKey = "never";
 
-/** Adds jobs for others, and waits for those of others. */
+/** Adds jobs for other workers, and blocks for theirs. */
 export class QueueWorker extends Application {
   readonly #elements: ElementChecker;
   #added = 0;
@@ -23,7 +23,7 @@ export class QueueWorker extends Application {
 
   protected async work(): Promise<void> {
     const { random } = this;
-    // More is asked for than is there, so that workers have to wait.
+    // Pops are more frequent than additions, so that workers have to block.
     if (random.chance(0.3)) await this.#add();
     else await this.#take();
     await this.pause(random.below(300));
@@ -69,7 +69,10 @@ export class QueueWorker extends Application {
 
 const pushing = "for _, element in ipairs(ARGV) do redis.call('RPUSH', KEYS[1], element) end return #ARGV";
 
-/** BLMOVE answers the element, others [key, element], [key, element, score], [key, [element]] or [key, [[element, score]]]. */
+/**
+ * Extracts the element from a reply: BLMOVE returns it alone, others as [key, element], [key, element,
+ * score], [key, [element]] or [key, [[element, score]]].
+ */
 function elementOf(reply: Reply): string {
   let element = reply;
   if (Array.isArray(element)) element = element[1]!;

@@ -4,7 +4,7 @@ import type { ScriptChecker } from "../../checkers/applications/scripts.ts";
 import type { ProgramParts } from "../programs/program.ts";
 import { Application } from "./application.ts";
 
-/** Counts the runs of the script. */
+/** The key that counts the runs of the script. */
 export const runsKey = "runs";
 export const accountKeys: readonly string[] = ["account0", "account1", "account2", "account3"];
 const drawnKey = "drawn";
@@ -60,5 +60,5 @@ if math.random() < 0.5 then redis.call('SPOP', KEYS[2]) end
 redis.call('INCRBY', to, ARGV[1])
 return redis.call('INCR', KEYS[1])`;
 
-/** What a member draws for readers must not change what it draws for writers. */
+/** A read-only script that uses random numbers, which must not affect those that writing scripts get. */
 const looking = "return redis.call('GET', KEYS[math.random(1, #KEYS)])";

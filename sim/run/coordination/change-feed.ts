@@ -15,8 +15,8 @@ export interface ChangeFeedParts {
 }
 
 /**
- * Tells the checkers what the log does to keys and leases, from the member that is the first to carry it out. It hears that from the
- * engine itself, and not from the history that watches read.
+ * Reports the log's changes to keys and leases to the checkers, from the first member that applies each
+ * entry. It listens to the engine directly, independently of the history that watches read.
  */
 export class ChangeFeed {
   readonly #parts: ChangeFeedParts;
@@ -37,7 +37,7 @@ export class ChangeFeed {
 
   #lease({ revision, now }: ObservedEngine, name: string, args: Arguments): void {
     const { leases } = this.#parts;
-    // The number of a new lease is the revision that it takes.
+    // The id of a new lease is the revision that creates it.
     if (name === "lease|grant") leases.granted(revision, Number(args.text(2)), now);
     else if (name === "lease|renew") leases.renewed(Number(args.text(2)), now);
   }
@@ -45,10 +45,11 @@ export class ChangeFeed {
   #changed(engine: ObservedEngine, changes: readonly Change[]): void {
     const { log, changed, leases } = this.#parts;
     const { revision } = changes[0]!;
-    // Another member has told it, or a snapshot has taken the place of everything, which other members have carried out.
+    // Skip changes that another member has already reported, and snapshot loads, whose entries other members
+    // have applied.
     if (revision <= log.last || changes[0]!.event === "replaced") return;
     leases.passed(engine.now);
-    // The last thing that happened to each key.
+    // The last event of each key.
     const events = new Map<string, string>();
     for (const { db, key, event } of changes) {
       if (db !== 0) continue;

@@ -4,7 +4,10 @@ import { NumberedCalls } from "../applications/numbered-calls.ts";
 import type { ProgramParts } from "../programs/program.ts";
 import { type Checkers, LockHolder, queueName } from "./lock-holder.ts";
 
-/** Stands in the same queue as the other holders, by the commands that a Redis client sends: LOCK ACQUIRE, TRY and RELEASE. */
+/**
+ * Joins the same queue as the other lock holders, using the commands of a Redis client: LOCK ACQUIRE, TRY and
+ * RELEASE.
+ */
 export class CommandLockHolder extends LockHolder {
   readonly #calls: NumberedCalls;
 
@@ -32,7 +35,10 @@ export class CommandLockHolder extends LockHolder {
     }
   }
 
-  /** After a failure the lease keeps its place, so the program asks another member. */
+  /**
+   * Acquires the lock. After a failure the lease keeps its position in the queue, so the program retries on
+   * another member.
+   */
   async #acquire({ id, signal }: KeyLease): Promise<number | null> {
     const waitMs = this.random.pick([0, 300, 3_000, 3_000]);
     const words = waitMs === 0 ? ["TRY", queueName, id] : ["ACQUIRE", queueName, id, "TIMEOUT", waitMs];

@@ -16,8 +16,8 @@ import { LockHolder, queueName } from "./lock-holder.ts";
 import { SimWatcher } from "./watcher.ts";
 
 /**
- * Programs that agree by the cluster: they hold locks, own keys with leases, and follow changes. What they see is compared with what
- * the log has done.
+ * Programs that coordinate through the cluster: they hold locks, own leased keys and watch changes. What they
+ * observe is compared with the changes in the log.
  */
 export class Coordination implements Team {
   readonly #nodes: readonly SimNode[];

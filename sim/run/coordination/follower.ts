@@ -11,14 +11,15 @@ interface Told {
 }
 
 /**
- * Reads the keys with a prefix, and then follows their changes with the client's own watch, which goes on at other members by itself.
+ * Reads the keys with a prefix and then follows their changes with the client's watch, which resumes on other
+ * members automatically.
  */
 export class Follower extends Program {
   readonly #watches: WatchChecker;
   readonly #prefix: string;
-  /** The next revision of which it has to hear. */
+  /** The next revision that the watch must deliver. */
   #next = 0;
-  /** Changes of the last revision that was told: more of them may follow. */
+  /** The changes delivered for the latest revision, of which more may follow. */
   #told: Told[] = [];
 
   constructor(parts: ProgramParts, watches: WatchChecker) {
@@ -27,7 +28,7 @@ export class Follower extends Program {
     this.#prefix = this.random.pick(["", "owned/", "turns/", "a"]);
   }
 
-  /** Ends its watch as soon as it has heard of all changes. */
+  /** Ends the watch as soon as it has delivered all changes. */
   override leave(): void {
     this.isLeaving = true;
     this.process.resume();
@@ -70,7 +71,7 @@ export class Follower extends Program {
       .map(({ key, state, previous }) => textOf(key, state?.value, previous?.value));
   }
 
-  /** All of a revision was told. */
+  /** Checks the changes of a revision once all of them have been delivered. */
   #judge(): void {
     const { name } = this;
     const told = this.#told.splice(0);

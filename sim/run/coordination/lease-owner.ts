@@ -2,7 +2,9 @@ import { grantLease } from "../../../src/client/coordination/key-lease.ts";
 import type { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import { Program, type ProgramParts } from "../programs/program.ts";
 
-/** Owns keys, as a service does that has registered itself; and at times it dies, and its keys have to go without it. */
+/**
+ * Owns leased keys, like a service that registers itself. It sometimes dies, and its keys must then expire.
+ */
 export class LeaseOwner extends Program {
   readonly #leases: LeaseChecker;
   #values = 0;
@@ -29,7 +31,7 @@ export class LeaseOwner extends Program {
     }
   }
 
-  /** What others may do with a key that ends with a lease. */
+  /** Modifies a leased key as another client might. */
   async #change(): Promise<void> {
     const words = this.random.pick([
       ["RENAME", this.#key(), this.#key()],
@@ -40,7 +42,7 @@ export class LeaseOwner extends Program {
     await this.client.run({ kind: "write", words, convert: () => {} }, undefined);
   }
 
-  /** One of a few, so that owners take them from each other. */
+  /** Picks one of a few keys, so that owners take them over from each other. */
   #key(): string {
     return `owned/${this.random.below(5)}`;
   }

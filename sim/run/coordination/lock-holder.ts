@@ -4,7 +4,7 @@ import type { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import type { TurnChecker } from "../../checkers/coordination/turns.ts";
 import { Program, type ProgramParts } from "../programs/program.ts";
 
-/** The queue in which all wait. */
+/** The name of the lock that all holders compete for. */
 export const queueName = "turns";
 
 export interface Checkers {
@@ -13,8 +13,8 @@ export interface Checkers {
 }
 
 /**
- * Waits for its turn, as those do that want a lock or want to lead, and writes to something outside of the cluster then. What it
- * writes may come late there, also when it has lost its turn meanwhile.
+ * Waits for a lock or a leadership, and then writes to a resource outside the cluster. Its writes may arrive
+ * late, even after it has lost the lock.
  */
 export class LockHolder extends Program {
   readonly #turns: TurnChecker;
@@ -40,7 +40,9 @@ export class LockHolder extends Program {
     return this.random.pick([500, 1_000, 3_000]);
   }
 
-  /** Writes a few times in the name of the lock. `who` is the name by which the checkers know the place in the queue. */
+  /**
+   * Makes a few writes with the fencing token. `who` is the name by which the checkers know the queue entry.
+   */
   protected async hold(who: string, token: number, signal: AbortSignal): Promise<void> {
     this.#turns.begins(who, token);
     this.#leases.owns(who, () => this.isAwake && !signal.aborted);

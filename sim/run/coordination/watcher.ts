@@ -13,7 +13,7 @@ export interface WatcherParts {
   readonly checker: WatchChecker;
 }
 
-/** What a member tells a client, on its way. */
+/** A message in flight from a member to the client. */
 type Message =
   | { readonly type: "begun"; readonly revision: number }
   | { readonly type: "changes"; readonly batch: ChangeBatch }
@@ -21,12 +21,12 @@ type Message =
   | { readonly type: "end"; readonly end: WatchEnd };
 
 const delay: Delay = { minMs: 0.05, meanMs: 0.5 };
-/** Between two things that the client does. */
+/** The mean interval between two actions of the client. */
 const stepMs = 300;
 
 /**
- * Watches a range of keys as streams of etcd's API do: at one member after the other, from where it was, while it takes changes
- * slowly at times. It begins with what comes now, with a revision of the past, or with one that has not come yet.
+ * Watches a key range as etcd's watch streams do. It moves between members, resumes where it left off, and
+ * sometimes consumes changes slowly. It starts at the current revision, a past one or a future one.
  */
 export class SimWatcher {
   readonly name: string;
@@ -34,11 +34,11 @@ export class SimWatcher {
   readonly #random: Prng;
   readonly #range: KeyRange;
   readonly #isWanted: (key: string) => boolean;
-  /** Undefined until the client knows with which revision it begins. */
+  /** Undefined until the client knows its start revision. */
   #stream: WatchStream | undefined;
   #session: Session | undefined;
   #isLeaving = false;
-  /** A member runs an older release, so there are no watches. */
+  /** Whether watches are refused because a member runs an older release. */
   #isRefused = false;
 
   constructor(parts: WatcherParts) {
@@ -60,7 +60,7 @@ export class SimWatcher {
     this.#parts.scheduler.after(this.#random.below(5_000), () => this.#step());
   }
 
-  /** Goes on until it knows all changes. */
+  /** Tells the watcher to finish once it has received all changes. */
   leave(): void {
     this.#isLeaving = true;
   }
@@ -119,7 +119,7 @@ export class SimWatcher {
   }
 }
 
-/** A watch at one member. Both ends see it close, or the member's process is gone. */
+/** A watch on one member. It ends with a close that both sides see, or when the member's process dies. */
 class Session implements Watcher {
   readonly #life: NodeLife;
   readonly #scheduler: Scheduler;
@@ -128,7 +128,7 @@ class Session implements Watcher {
   #watch: Watch | undefined;
   #hasEnded = false;
   #isClosed = false;
-  /** Nothing overtakes what was sent before. */
+  /** The arrival time of the last message, which keeps deliveries in order. */
   #arrivesMs = 0;
 
   constructor(life: NodeLife, scheduler: Scheduler, random: Prng, tell: (message: Message) => void) {
@@ -148,7 +148,7 @@ class Session implements Watcher {
     });
   }
 
-  /** Asks up to where the client knows all changes. */
+  /** Requests a progress notification. */
   ask(): void {
     this.#reach(() => {
       if (this.#watch !== undefined) this.#send({ type: "upTo", revision: this.#watch.upTo });

@@ -1,6 +1,9 @@
 import type { Knobs } from "../../world/knobs.ts";
 
-/** Clocks go as fast as time does, and no node takes its time from a wall clock that differs from the others'. */
+/**
+ * Whether no clock drifts or jumps, and no node takes its time from a wall clock that differs from the
+ * others'.
+ */
 export function areClocksRight({ voters, driftMax, skewMsMax, faults }: Knobs): boolean {
   const isAlone = voters === 1 || faults.includes("members");
   const isSet = faults.some((fault) => fault === "clock jump" || fault === "clock rate");

@@ -16,18 +16,18 @@ export interface ProgramParts {
   readonly scheduler: Scheduler;
   readonly random: Prng;
   readonly sockets: SimSockets;
-  /** Hosts of all nodes. */
+  /** The hosts of all nodes. */
   readonly hosts: readonly string[];
-  /** Something is wrong with the client itself. */
+  /** Reports an unexpected error in the client library itself. */
   readonly failed: (text: string) => void;
 }
 
-/** How long a program waits before it tries again what has failed. */
+/** How long a program waits before it retries after a failure. */
 const retryMs = 100;
 
 /**
- * A program with the production client, on a process of its own. It does its work again and again until it is to leave. Its process
- * stands still now and then, for longer than its locks and leases last.
+ * A program that uses the production client in its own simulated process. It repeats its work until it is
+ * told to leave. Its process is occasionally paused for longer than the TTLs of its locks and leases.
  */
 export abstract class Program {
   readonly name: string;
@@ -52,7 +52,7 @@ export abstract class Program {
     this.clock = new SimClock(this.process, time, new Prng(random.uint32()), options);
   }
 
-  /** What it does again and again. */
+  /** Performs one round of the program's work. */
   protected abstract work(): Promise<void>;
 
   begin(): void {
@@ -63,19 +63,19 @@ export abstract class Program {
     this.#standStillLater();
   }
 
-  /** Begins nothing new. */
+  /** Tells the program to start no new work. */
   leave(): void {
     this.isLeaving = true;
     this.process.resume();
     this.end.abort();
   }
 
-  /** Ends the client, whatever it still does. */
+  /** Destroys the client, aborting anything in flight. */
   close(): void {
     this.client?.destroy("the run is over");
   }
 
-  /** A new client, as that of a program that was started anew. */
+  /** Creates a new client, as a restarted program would. */
   protected connect(): void {
     const chance = this.random;
     const settings = settingsOf(
@@ -89,7 +89,7 @@ export abstract class Program {
     this.client = new ClientCore(settings, outside, () => chance.uint32() / 2 ** 32);
   }
 
-  /** By the simulator's time. */
+  /** The current simulator time. */
   protected get nowMs(): number {
     return this.#parts.scheduler.nowMs;
   }
@@ -98,7 +98,7 @@ export abstract class Program {
     return pause(this.clock, ms);
   }
 
-  /** Whether its code runs now. */
+  /** Whether the program's process is not paused. */
   protected get isAwake(): boolean {
     return !this.process.isPaused;
   }
@@ -108,7 +108,7 @@ export abstract class Program {
       try {
         await this.work();
       } catch (error) {
-        // That an operation fails is not wrong; what became of it is judged by the checkers.
+        // Operations may fail. The checkers verify their outcome.
         if (!(error instanceof KvClientError))
           this.#parts.failed(`${this.name}: ${(error as Error).stack ?? error}`);
         await this.pause(retryMs);

@@ -11,22 +11,24 @@ import type { NodeLife, SimNode } from "../node.ts";
 import { serverOf } from "../node-server.ts";
 import type { Program, ProgramParts } from "./program.ts";
 
-/** How many programs a run has, by what they use the cluster for. */
+/** The number of programs in a run, by kind. */
 export interface ProgramCounts {
-  /** Locks, leases and watches: ../coordination. */
+  /** Programs that use locks, leases and watches: see ../coordination. */
   readonly programs: number;
-  /** Elements for which they wait, streams and scripts: ../applications. */
+  /** Programs that use blocking pops, streams and scripts: see ../applications. */
   readonly applications: number;
 }
 
-/** Programs that use the cluster for the same things, and who judges what they see. */
+/** A group of programs that use the same features, together with their checkers. */
 export interface Team {
   programOf(i: number, parts: ProgramParts): Program | SimWatcher;
-  /** A process of a node has its engine, and has carried out nothing yet. */
+  /** Called when a node's process has created its engine and has not executed anything yet. */
   follow(life: NodeLife): void;
-  /** Why the run cannot end yet, though all programs have; undefined: it can. */
+  /** Why the run cannot end yet although all programs have ended, or undefined if it can. */
   readonly waitsFor: string | undefined;
-  /** All members have this state when the run is over. `isWhole`: nothing has removed keys to make room, or all of them. */
+  /**
+   * Checks the final state, which all members share. `isWhole` means that no keys were evicted or flushed.
+   */
   judge(engine: Engine, isWhole: boolean): void;
   finish(): readonly Violation[];
 }
@@ -39,8 +41,8 @@ export interface ProgramsParts {
 }
 
 /**
- * A quarter of the runs has programs, of one team or the other. They have draws of their own, so all else in such a run begins as it
- * would without them.
+ * Draws the number of programs. A quarter of the runs have programs, all of one team. They use a separate
+ * generator, so the rest of such a run starts as it would without them.
  */
 export function drawPrograms(seed: number): ProgramCounts {
   const random = new Prng(seed ^ 0x636f6f72);
@@ -48,7 +50,10 @@ export function drawPrograms(seed: number): ProgramCounts {
   return random.chance(0.5) ? { programs: count, applications: 0 } : { programs: 0, applications: count };
 }
 
-/** The programs of a run, with the production client and the production server of each node between them and the cluster. */
+/**
+ * The programs of a run. They reach the cluster through the production client and each node's production
+ * server.
+ */
 export class Programs {
   readonly #parts: ProgramsParts;
   readonly #random: Prng;
@@ -64,7 +69,7 @@ export class Programs {
     this.#parts = parts;
     this.#random = random;
     this.#sockets = new SimSockets(world.scheduler, new Prng(random.uint32()));
-    // What programs use is not there before the last node of an old release is replaced.
+    // The features that programs use are unavailable until the last node with an old release is upgraded.
     world.network.oldReleases = random.pick([0, 0, 0, 0.2]);
     this.#historyBytesMax = random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
@@ -77,7 +82,7 @@ export class Programs {
     return this.#parts.counts;
   }
 
-  /** A process of a node has its engine, and gets its server. */
+  /** Creates the server of a node's process that has just created its engine. */
   opened(life: NodeLife): Server {
     for (const [team, count] of this.#teams) if (count > 0 && !life.isStray) team.follow(life);
     return serverOf(life, this.#sockets, { historyBytesMax: this.#historyBytesMax });
@@ -87,20 +92,20 @@ export class Programs {
     this.#sockets.left(life.process);
   }
 
-  /** When the nodes are there. */
+  /** Starts the programs. Must be called after the nodes were added. */
   begin(): void {
     for (const [team, count] of this.#teams)
       for (let i = 0; i < count; i++) this.#programs.push(team.programOf(i, this.#partsOfNext()));
     for (const program of this.#programs) program.begin();
   }
 
-  /** Nothing more goes wrong. */
+  /** Ends the socket faults and tells all programs to finish. */
   leave(): void {
     this.#sockets.isCalm = true;
     for (const program of this.#programs) program.leave();
   }
 
-  /** What keeps the run from its end; undefined: all programs have ended and know all that has happened. */
+  /** Why the run cannot end yet, or undefined if all programs have ended and have seen all changes. */
   get waitsFor(): string | undefined {
     const busy = this.#programs.filter(({ isDone }) => !isDone).map(({ name }) => name);
     if (busy.length > 0) return `${busy} have not ended`;

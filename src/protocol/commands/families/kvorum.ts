@@ -164,7 +164,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         arity: -6,
         flags: ["write", ...flags],
         reaches: "nothing",
-        summary: "Stores cluster-wide settings; a member sends this to itself for CONFIG SET",
+        summary: "Stores cluster-wide settings; internal, sent by members for CONFIG SET",
         complexity: "O(N) where N is the number of settings",
         syntax: "<ALWAYS | IFNEWER> unix-time-milliseconds name value [name value ...]",
       },
