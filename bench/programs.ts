@@ -31,7 +31,8 @@ process.once("exit", () => {
 /** Returns why the benchmark cannot run on this machine, or undefined if it can. */
 export function whyImpossible(): string | undefined {
   if (process.platform !== "linux") return "the benchmark reads /proc: it needs Linux";
-  if (availableParallelism() < 2) return "the benchmark needs two cores: one for the server and one for the load generator";
+  if (availableParallelism() < 2)
+    return "the benchmark needs two cores: one for the server and one for the load generator";
   const missing = Object.entries(debianPackages).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return undefined;
   const names = missing.map(([program]) => program).join(", ");

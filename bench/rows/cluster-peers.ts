@@ -41,8 +41,7 @@ export async function startEtcd(bench: Bench): Promise<Cluster | undefined> {
   return noted(bench, await Cluster.start(etcdVoters, members, bench.dataFolder));
 }
 
-const etcdMissing =
-  "etcd is not installed (Debian: apt-get install etcd-server): kvorum was measured alone.";
+const etcdMissing = "etcd is not installed (Debian: apt-get install etcd-server): kvorum was measured alone.";
 
 /** Returns the report's remark about a missing peer, if any. */
 export function missingRemarks(peer: Cluster | undefined): string[] {

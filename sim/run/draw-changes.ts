@@ -5,8 +5,7 @@ import type { SimNode } from "./node.ts";
 
 /**
  * Draws a sequence of membership changes that an operator might request: usually a single change, sometimes
- * the replacement of a member or the removal of all members in turn. Some of the changes are invalid on
- * purpose.
+ * the replacement of a member or the removal of all members in turn. Some of the changes may be invalid.
  */
 export function drawChanges(
   { members }: Configuration,

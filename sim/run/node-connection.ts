@@ -6,7 +6,15 @@ import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { DONE, FULL, type Origin, type ReadMode, type Replica, type Request, type Unavailability } from "../../src/replica/contract.ts";
+import {
+  DONE,
+  FULL,
+  type Origin,
+  type ReadMode,
+  type Replica,
+  type Request,
+  type Unavailability,
+} from "../../src/replica/contract.ts";
 import type { Settlement } from "../checkers/settlement.ts";
 import type { NodeLife } from "./node.ts";
 import { outOfMemory } from "./node-cache.ts";

@@ -52,8 +52,7 @@ export const bitmapRows: readonly CommandRow[] = family("bitmap", [
     keys: [2, -1, 1],
     keyUse: ["OW update", "RO access"],
     since: "2.6.0",
-    summary:
-      "Combines values with bitwise AND, OR or XOR, or inverts one with NOT, and stores the result",
+    summary: "Combines values with bitwise AND, OR or XOR, or inverts one with NOT, and stores the result",
     complexity: "O(N) where N is the total length of the values",
     syntax: "<AND | OR | XOR | NOT> destkey key [key ...]",
     route: "write",

@@ -125,7 +125,8 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         name: "await",
         arity: 4,
         flags: ["stale", "blocking"],
-        summary: "Waits until this node has applied a revision of the store, and returns its current revision",
+        summary:
+          "Waits until this node has applied a revision of the store, and returns its current revision",
         syntax: "revision timeout-milliseconds",
       },
       {

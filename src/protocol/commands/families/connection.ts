@@ -27,7 +27,8 @@ export const connectionRows: readonly CommandRow[] = family("connection", [
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "6.0.0",
     changesConnection: true,
-    summary: "Selects the protocol version and describes the server; can also authenticate and name the connection",
+    summary:
+      "Selects the protocol version and describes the server; can also authenticate and name the connection",
     complexity: "O(1)",
     syntax: "[protover [AUTH username password] [SETNAME clientname]]",
     secret: { behind: "auth", count: 2 },

@@ -66,11 +66,7 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
         "Copies a lease from another store with its remaining time to live",
         "O(log(N)) where N is the number of leases",
       ),
-      upkeep(
-        "leaserevoke",
-        "Executes a LeaseRevokeRequest",
-        "O(M*log(N)) where M is the number of its keys",
-      ),
+      upkeep("leaserevoke", "Executes a LeaseRevokeRequest", "O(M*log(N)) where M is the number of its keys"),
       {
         ...upkeep(
           "leasekeepalive",

@@ -169,7 +169,8 @@ export const genericRows: readonly CommandRow[] = family("generic", [
     since: "2.8.0",
     reaches: "nothing",
     summary: "Lists keys incrementally with a cursor",
-    complexity: "O(1) for each call, O(N) for a full iteration, where N is the number of keys in the database",
+    complexity:
+      "O(1) for each call, O(N) for a full iteration, where N is the number of keys in the database",
     syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
   },
   {
@@ -329,7 +330,8 @@ export const genericRows: readonly CommandRow[] = family("generic", [
     flags: ["noscript"],
     since: "7.2.0",
     blocksConnection: true,
-    summary: "Waits until this node and the given number of others have the last write of this connection on disk",
+    summary:
+      "Waits until this node and the given number of others have the last write of this connection on disk",
     complexity: "O(1)",
     syntax: "numlocal numreplicas milliseconds",
     categories: ["connection"],

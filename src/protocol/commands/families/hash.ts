@@ -169,8 +169,7 @@ export const hashRows: readonly CommandRow[] = family("hash", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "2.8.0",
-    summary:
-      "Lists the fields of a hash incrementally with a cursor",
+    summary: "Lists the fields of a hash incrementally with a cursor",
     complexity: "O(1) for each field",
     syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
   },

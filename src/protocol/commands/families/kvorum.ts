@@ -39,8 +39,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         name: "add",
         arity: -4,
         flags,
-        summary:
-          "Registers a member that will start with --join (or --replica-of), and its client address",
+        summary: "Registers a member that will start with --join (or --replica-of), and its client address",
         complexity: "O(N) where N is the number of members",
         syntax: "id host:port [LEARNER]",
       },
@@ -49,7 +48,8 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         name: "remove",
         arity: 3,
         flags,
-        summary: "Removes a member; a leader that is being removed first transfers leadership and names its successor",
+        summary:
+          "Removes a member; a leader that is being removed first transfers leadership and names its successor",
         complexity: "O(N) where N is the number of members",
         syntax: "id",
       },
@@ -153,8 +153,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         flags: ["write", "admin", "noscript", "no_mandatory_keys", "movablekeys"],
         keyCount: 5,
         keyUse: ["RW access update"],
-        summary:
-          "Runs a user's script while memory is full; internal, sent by members for their clients",
+        summary: "Runs a user's script while memory is full; internal, sent by members for their clients",
         complexity: "Depends on the script",
         syntax: "username command script numkeys [key [key ...]] [arg [arg ...]]",
       },
@@ -224,8 +223,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         arity: -3,
         flags: ["write", ...flags],
         reaches: "nothing",
-        summary:
-          "Unblocks the clients of all members that are not listed; internal, sent by the leader only",
+        summary: "Unblocks the clients of all members that are not listed; internal, sent by the leader only",
         complexity: "O(N) where N is the number of blocked commands",
         syntax: "member [member ...]",
       },

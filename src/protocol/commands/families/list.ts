@@ -221,7 +221,8 @@ export const listRows: readonly CommandRow[] = family("list", [
     keys: [1, 2, 1],
     keyUse: ["RW access delete", "RW insert"],
     since: "6.2.0",
-    summary: "Moves an element from one end of a list to an end of another list, blocking while the source is empty",
+    summary:
+      "Moves an element from one end of a list to an end of another list, blocking while the source is empty",
     complexity: "O(1)",
     syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
   },
@@ -232,7 +233,8 @@ export const listRows: readonly CommandRow[] = family("list", [
     keys: [1, 2, 1],
     keyUse: ["RW access delete", "RW insert"],
     since: "2.2.0",
-    summary: "Moves the last element of a list to the front of another list, blocking while the source is empty",
+    summary:
+      "Moves the last element of a list to the front of another list, blocking while the source is empty",
     complexity: "O(1)",
     syntax: "source destination timeout",
   },

@@ -51,7 +51,8 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         name: "try",
         flags: ["write", "denyoom"],
         reaches: "joinsLockQueue",
-        summary: "Acquires a lock for a lease and returns the fencing token, or null if another lease holds it",
+        summary:
+          "Acquires a lock for a lease and returns the fencing token, or null if another lease holds it",
       },
       {
         ...write,

@@ -128,7 +128,8 @@ export const orderedRows: readonly CommandRow[] = family("generic", [
         arity: 3,
         flags: ["readonly", "fast"],
         reaches: "nothing",
-        summary: "Returns the remaining time to live of a lease in milliseconds, or -2 if the lease has ended",
+        summary:
+          "Returns the remaining time to live of a lease in milliseconds, or -2 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
         route: "read",

@@ -137,8 +137,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         arity: 2,
         flags: [known, "allow_busy"],
         since: "7.0.0",
-        summary:
-          "Finds no running function to stop, because functions are stopped at busy-reply-threshold",
+        summary: "Finds no running function to stop, because functions are stopped at busy-reply-threshold",
         complexity: "O(1)",
         syntax: "",
         route: "local",

@@ -86,8 +86,7 @@ export const setRows: readonly CommandRow[] = family("set", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "1.0.0",
-    summary:
-      "Gets random members, which are distinct unless the count is negative",
+    summary: "Gets random members, which are distinct unless the count is negative",
     complexity: "O(N) where N is the number of members in the reply",
     syntax: "key [count]",
   },
@@ -188,8 +187,7 @@ export const setRows: readonly CommandRow[] = family("set", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "2.8.0",
-    summary:
-      "Lists the members of a set incrementally with a cursor",
+    summary: "Lists the members of a set incrementally with a cursor",
     complexity: "O(1) for each member",
     syntax: "key cursor [MATCH pattern] [COUNT count]",
   },

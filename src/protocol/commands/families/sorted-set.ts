@@ -176,9 +176,9 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keys: [1, 2, 1],
     keyUse: ["OW update", "RO access"],
     since: "6.2.0",
-    summary: "Stores the members in a range of ranks or scores, or in a lexicographic range, as a new sorted set",
-    complexity:
-      "O(log N + M log M) where N is the size of the sorted set and M the number of members stored",
+    summary:
+      "Stores the members in a range of ranks or scores, or in a lexicographic range, as a new sorted set",
+    complexity: "O(log N + M log M) where N is the size of the sorted set and M the number of members stored",
     syntax: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
   },
   {
@@ -189,8 +189,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keyUse: ["RW delete"],
     since: "2.0.0",
     summary: "Removes the members in a range of ranks",
-    complexity:
-      "O(log N + M) where N is the size of the sorted set and M the number of members removed",
+    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key start stop",
   },
   {
@@ -201,8 +200,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keyUse: ["RW delete"],
     since: "1.2.0",
     summary: "Removes the members in a range of scores",
-    complexity:
-      "O(log N + M) where N is the size of the sorted set and M the number of members removed",
+    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key min max",
   },
   {
@@ -213,8 +211,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keyUse: ["RW delete"],
     since: "2.8.9",
     summary: "Removes the members in a lexicographic range, assuming equal scores",
-    complexity:
-      "O(log N + M) where N is the size of the sorted set and M the number of members removed",
+    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key min max",
   },
   {
@@ -258,8 +255,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     flags: ["readonly"],
     keys: [1, 1, 1],
     since: "6.2.0",
-    summary:
-      "Gets random members, which are distinct unless the count is negative",
+    summary: "Gets random members, which are distinct unless the count is negative",
     complexity: "O(N log N) where N is the number of members in the reply",
     syntax: "key [count [WITHSCORES]]",
   },
@@ -304,8 +300,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keyCount: 2,
     keyUse: ["OW update", "RO access"],
     since: "2.0.0",
-    summary:
-      "Stores the union of sorted sets as a new sorted set, summing the scores by default",
+    summary: "Stores the union of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N log N) where N is the number of members in all the sets",
     syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
     route: "write",
@@ -318,8 +313,7 @@ export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
     keyCount: 2,
     keyUse: ["OW update", "RO access"],
     since: "2.0.0",
-    summary:
-      "Stores the intersection of sorted sets as a new sorted set, summing the scores by default",
+    summary: "Stores the intersection of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
     syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
     route: "write",

@@ -64,7 +64,8 @@ export const streamRows: readonly CommandRow[] = family("stream", [
     keys: [1, 1, 1],
     keyUse: ["RW delete"],
     since: "8.2.0",
-    summary: "Deletes entries of a stream, with options for entries that consumer groups have not acknowledged",
+    summary:
+      "Deletes entries of a stream, with options for entries that consumer groups have not acknowledged",
     complexity: "O(N) where N is the number of ids, times the number of groups with DELREF and ACKED",
     syntax: "key [KEEPREF | DELREF | ACKED] <IDS numids id [id ...]>",
     route: "write",
@@ -99,7 +100,8 @@ export const streamRows: readonly CommandRow[] = family("stream", [
     keysBehind: { word: "STREAMS", from: 1 },
     waitsWith: "block",
     since: "5.0.0",
-    summary: "Gets the entries after the given ids from one or more streams, and can block until there are some",
+    summary:
+      "Gets the entries after the given ids from one or more streams, and can block until there are some",
     complexity: "O(N) where N is the number of entries in the reply",
     syntax: "[COUNT count] [BLOCK milliseconds] <STREAMS key [key ...] id [id ...]>",
     route: "read",
