@@ -40,7 +40,7 @@ class Writing {
     const slice = engine.executor.execute(commandNamed(String(words[0]).toLowerCase())!, args, 0, this.#out);
     assert.ok(slice !== undefined, `${words[0]} goes on in slices`);
     this.#slice = slice;
-    // The request's bytes belong to the caller again.
+    // The caller may reuse the request's bytes now, so overwrite them to expose any reference to them.
     args.bytes.fill(0);
   }
 
@@ -77,7 +77,7 @@ for (const [key, ...words] of writes) {
     const writing = new Writing(one, words);
     let slices = 0;
     for (; !writing.isDone; slices++) {
-      // Reads in between see the state before the write, whatever they do to memory.
+      // Reads between slices see the state before the write, even if they allocate or defragment memory.
       assert.deepEqual([stateHash(one.engine), one.engine.revision, one.run("DUMP", key)], before);
       one.run("SUNION", "small", "b");
       one.engine.maintain();

@@ -6,7 +6,10 @@ import { broughtBy } from "../version.ts";
 import { commandEvents, commandsById } from "./index.ts";
 import { sinceOf } from "./versions.ts";
 
-/** The commands of the first release, 07cc468. Its members stop at any other one. */
+/**
+ * The commands of the first release, 07cc468. A member on that release halts if any other command appears in
+ * the log.
+ */
 const first = new Set(
   `
   get set setnx setex psetex getset getdel delex delifeq getrev getex mget mset msetnx append strlen

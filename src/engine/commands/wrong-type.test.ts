@@ -12,7 +12,7 @@ beforeEach(() => {
 const wrongType = "-WRONGTYPE Operation against a key holding the wrong kind of value";
 const notAnInteger = "-ERR value is not an integer or out of range";
 
-/** Each command with the first error that Redis finds in it. */
+/** Invalid commands, each with the error that Redis reports for it first. */
 const refused: readonly (readonly [command: string, answer: string])[] = [
   ["GET other", wrongType],
   ["STRLEN other", wrongType],

@@ -101,7 +101,7 @@ test("a snapshot contains the parts received so far, and the rest may follow", (
     copy.beginLoading(engine.revision, engine.now, [1], engine.version);
   });
   assert.equal(reply, "OK");
-  // The image still reads the parts, so the value is changed elsewhere.
+  // The snapshot is still reading the argument's buffer, so SETRANGE must change a copy of the value.
   client.run("SETRANGE", "k", 0, "changed");
   while (image!.next(1000));
   for (let chunk = image!.take(); chunk !== undefined; chunk = image!.take())

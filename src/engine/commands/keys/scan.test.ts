@@ -82,7 +82,7 @@ test("a scan allocates no buffer of its own", (t) => {
   const buffers = t.mock.method(Buffer, "allocUnsafeSlow");
   const out = new ReplyWriter();
   c.engine.executor.execute(commandNamed("scan")!, args, 0, out);
-  // The buffer of the reply.
+  // The only allocation is the reply buffer.
   assert.equal(buffers.mock.callCount(), 1);
   assert.ok(out.length > 0);
 });

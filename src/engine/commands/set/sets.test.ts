@@ -173,7 +173,7 @@ test("SPOP removes random members, the same ones on every cluster member", () =>
   const replies = [0, 1].map((reads) => {
     const client = new EngineClient();
     client.run("SADD", "s", ...members("m", 1000));
-    // Earlier reads differ between cluster members.
+    // Cluster members serve different reads, which must not affect the random choices of a later write.
     for (let i = 0; i < reads; i++) client.run("SRANDMEMBER", "s");
     return [
       client.run("SPOP", "s"),

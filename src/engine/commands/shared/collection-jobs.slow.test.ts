@@ -35,7 +35,7 @@ const fillers: Readonly<Record<string, readonly string[]>> = {
   lex: ["ZADD", "lex", ...names.flatMap((name) => ["0", name])],
 };
 
-/** An engine with the keys that a command names. */
+/** Returns a client of a new engine that holds the keys that the command `words` names. */
 function filledFor(words: readonly string[]): EngineClient {
   const client = newestClient();
   for (const key of words.filter((word) => word in fillers)) {

@@ -69,7 +69,7 @@ for (const words of commands)
         c.run("LSET", "l", -i, "changed");
         c.run("ZADD", "z", 50, `m${i}`, -1, `new${i}`);
         c.run("ZREMRANGEBYRANK", "z", -7, -1);
-        // Reads of the same kind use the same objects.
+        // Run similar reads between the slices, since they reuse the same module-level objects.
         c.run("SMEMBERS", "s");
         c.run("HGETALL", "h");
         if (i === 5) c.run("DEL", "s", "h", "l", "z");

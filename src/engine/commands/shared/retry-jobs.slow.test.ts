@@ -36,7 +36,7 @@ class Reading {
       0,
       this.#out,
     );
-    // The request's bytes belong to the caller again.
+    // The caller may reuse the request's bytes now, so overwrite them to expose any reference to them.
     args.bytes.fill(0);
     this.isDone = this.#slice === undefined;
   }

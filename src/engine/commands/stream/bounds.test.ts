@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../../test/support/with-limits.ts";
 
-/** A stream with the entries 1 to 250, and the group "g". Each function runs one line. */
+/**
+ * Creates a stream with the entries 1 to 250 and the group "g". The returned `run` executes one command line.
+ */
 function withEntries(value = "v"): { readonly client: EngineClient; run(line: string): string } {
   const client = newestClient();
   for (let id = 1; id <= 250; id++) client.run("XADD", "s", id, "field", value);

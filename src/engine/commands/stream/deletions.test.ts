@@ -14,7 +14,10 @@ function withTwoGroups(): EngineClient {
   return client;
 }
 
-/** The entries, those pending in "a", and those pending in "b": a digit for each. */
+/**
+ * Lists the stream's entries, those pending in group "a", and those pending in group "b", with one digit per
+ * entry.
+ */
 function stateOf(client: EngineClient): string {
   const replies = ["XRANGE s - +", "XPENDING s a - + 9", "XPENDING s b - + 9"].map((line) =>
     client.run(...line.split(" ")),
