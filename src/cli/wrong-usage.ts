@@ -1,5 +1,5 @@
 import { commandNamed } from "../protocol/commands/table.ts";
-import { settingOfHabit } from "../settings/suggestions.ts";
+import { settingForForeignName } from "../settings/suggestions.ts";
 
 /**
  * Rewrites a Commander error, such as "error: unknown option '--lisen'\n(Did you mean --listen?)", as one
@@ -25,7 +25,7 @@ export function wrongUsage(text: string, args: readonly string[], topic: string)
 /** Returns kvorum's equivalent of an option that users know from other servers, if there is one. */
 function optionMeant(typed: string, topic: string): string | undefined {
   if (topic === "start" || topic === "config") {
-    const name = settingOfHabit(typed);
+    const name = settingForForeignName(typed);
     return name === "listen" ? "--listen HOST:PORT" : name && `--${name}`;
   }
   if (/^(?:host|server|url)$/.test(typed)) return "--connect HOST:PORT";

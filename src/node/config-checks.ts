@@ -26,7 +26,7 @@ export function refusalsOf(config: NodeConfig): string[] {
   }
   if (config.backups !== undefined && isS3(config.backups.directory) && config.backups.access === undefined)
     refusals.push(`backup-dir (${sources["backup-dir"]}): ${s3KeysMissing}`);
-  if (!memory) refusals.push(...placeRefusalsOf(config));
+  if (!memory) refusals.push(...clusterRefusalsOf(config));
   refusals.push(...tlsRefusalsOf(config));
   refusals.push(...quorumRefusalsOf(config));
   return refusals;
@@ -62,7 +62,7 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
 }
 
 /** Checks the settings for bootstrapping or joining a cluster. */
-function placeRefusalsOf({
+function clusterRefusalsOf({
   id,
   fsync,
   insecure,
@@ -91,8 +91,8 @@ function placeRefusalsOf({
     refusals.push(
       `peer-listen (${sources["peer-listen"]}): ${peerListen.host} can be reached from other machines; set KVORUM_CLUSTER_SECRET, or add --insecure`,
     );
-  const isFound = peerAnnounce === undefined ? !isWildcardHost(peerListen.host) : !isWildcardHost(host);
-  if ((listed.size > 1 || join !== undefined) && announce === undefined && !isFound)
+  const isReachable = peerAnnounce === undefined ? !isWildcardHost(peerListen.host) : !isWildcardHost(host);
+  if ((listed.size > 1 || join !== undefined) && announce === undefined && !isReachable)
     refusals.push(
       `announce (${sources.announce}): others cannot connect to ${peerListen.host}; give the address of this node`,
     );

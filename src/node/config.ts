@@ -48,7 +48,7 @@ function toConfig(
     port: values.listen.port,
     ...peerPortsOf(values),
     announce: values.announce || undefined,
-    peerAnnounce: values.peerAnnounce || ownPublished(values),
+    peerAnnounce: values.peerAnnounce || publishedPeerAddress(values),
     etcdListen: values.etcdListen || undefined,
     etcdAnnounce: announcedOf(values, "etcd"),
     httpListen: values.httpListen || undefined,
@@ -122,7 +122,7 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
  * if --announce has a different port than --listen and the same host as --cluster. Otherwise the list is not
  * used, because the node may have moved.
  */
-function ownPublished({ id, listen, announce, cluster }: SettingValues): Address | undefined {
+function publishedPeerAddress({ id, listen, announce, cluster }: SettingValues): Address | undefined {
   const listed = parseNodeList(cluster)!.get(id);
   const isMapped = announce !== "" && announce.port !== listen.port && announce.host === listed?.host;
   return isMapped ? listed : undefined;

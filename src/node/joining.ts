@@ -26,9 +26,10 @@ export interface Joined {
   readonly leader?: string;
 }
 
-const askEveryMs = 500;
+const retryIntervalMs = 500;
 /** A hint for the log: a joining node cannot discover a peer port that is not the default. */
-const whichAddress = " (where that member has set peer-listen or peer-announce, --join needs that address)";
+const peerAddressHint =
+  " (where that member has set peer-listen or peer-announce, --join needs that address)";
 
 /**
  * Asks a running cluster to add this node, and retries until it does. The node is then a learner and receives
@@ -36,20 +37,20 @@ const whichAddress = " (where that member has set peer-listen or peer-announce, 
  */
 export async function join(parts: JoiningParts): Promise<Binding> {
   const { clock, logger, isWanted } = parts;
-  let told = "";
-  let addresses = placesOf(parts.address);
+  let lastLogged = "";
+  let addresses = candidateAddresses(parts.address);
   while (isWanted()) {
     const problems: string[] = [];
     for (const address of addresses) {
       const outcome = await tryAt(parts, address);
       if (typeof outcome !== "string" && "clusterId" in outcome) return outcome;
-      if (typeof outcome !== "string") addresses = [outcome, ...placesOf(parts.address)];
+      if (typeof outcome !== "string") addresses = [outcome, ...candidateAddresses(parts.address)];
       else problems.push(outcome);
     }
     const text = problems.join("; ");
-    if (text !== told && text !== "") logger.info(`not a member yet: ${text}${whichAddress}`);
-    told = text;
-    await pause(clock, askEveryMs);
+    if (text !== lastLogged && text !== "") logger.info(`not a member yet: ${text}${peerAddressHint}`);
+    lastLogged = text;
+    await pause(clock, retryIntervalMs);
   }
   throw new Error("the node was stopped while it waited to join a cluster");
 }
@@ -58,7 +59,7 @@ export async function join(parts: JoiningParts): Promise<Binding> {
  * Returns the given address and, because users usually give a client port, the default peer ports that belong
  * to it.
  */
-function placesOf(address: Address): Address[] {
+function candidateAddresses(address: Address): Address[] {
   const ports = [address.port, peerPortFor(address.port), formerPeerPortFor(address.port)];
   return ports.filter((port) => port !== undefined).map((port) => ({ ...address, port }));
 }

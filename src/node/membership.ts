@@ -10,8 +10,8 @@ import type { Logger } from "../platform/logger.ts";
 import type { Change, Member as Configured } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { Member } from "../replica/member.ts";
-import { AtLeader } from "./at-leader.ts";
-import type { Who } from "./founding.ts";
+import type { Who } from "./bootstrap.ts";
+import { LeaderForwarder } from "./leader-forwarder.ts";
 
 export interface MembershipParts {
   /** Whether this node was started with `fsync interval`, and therefore announces it to other members. */
@@ -25,7 +25,7 @@ export interface MembershipParts {
   readonly removed: (reason: string) => void;
 }
 
-const lookMs = 500;
+const checkIntervalMs = 500;
 /**
  * The delay before retrying a change that was rejected as BUSY: another one is in progress, or the leader has
  * not committed its first entry.
@@ -37,21 +37,21 @@ const retriesMax = 100;
  * Maintains the membership. The leader adds nodes that ask to join, promotes learners that want to vote once
  * they have caught up, and records changed addresses. Other members check whether they have been removed.
  */
-export class OwnMembership {
+export class MembershipManager {
   /** Executes the changes that operators request at any member. */
-  readonly changes: AtLeader;
+  readonly changes: LeaderForwarder;
   readonly #parts: MembershipParts;
-  readonly #looks: Timer;
+  readonly #timer: Timer;
   #isBusy = false;
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
-    this.changes = new AtLeader({ ...parts, id: parts.directory.identity.nodeId });
-    this.#looks = parts.clock.every(lookMs, () => void this.#look());
+    this.changes = new LeaderForwarder({ ...parts, id: parts.directory.identity.nodeId });
+    this.#timer = parts.clock.every(checkIntervalMs, () => void this.#check());
   }
 
   close(): void {
-    this.#looks.cancel();
+    this.#timer.cancel();
   }
 
   /** Handles a request from another node. */
@@ -79,15 +79,15 @@ export class OwnMembership {
     const leader = this.#leader;
     if (leader !== directory.identity.nodeId)
       return { leader: leader === undefined ? undefined : network.addressOf(leader) };
-    this.#refuseOlder(from);
-    await this.#describeSelf();
-    await this.#takeIn(from, about);
+    this.#rejectOlderRelease(from);
+    await this.#recordOwnAddresses();
+    await this.#admit(from, about);
     const joinedAt = this.#parts.member.status.configurationIndex ?? 0;
     return { hashKey: directory.identity.hashKey, joinedAt };
   }
 
   /** Rejects a node of an older release, which would stop at the first entry that it does not know. */
-  #refuseOlder(from: Hello): void {
+  #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;
     const known = versionKnownBy(from);
     if (known >= engineVersion) return;
@@ -98,7 +98,7 @@ export class OwnMembership {
   }
 
   /** Adds a node as a learner. A member that returns with a new data directory is replaced by a learner. */
-  async #takeIn(from: Hello, about: MemberMetadata): Promise<void> {
+  async #admit(from: Hello, about: MemberMetadata): Promise<void> {
     const { id } = from;
     const { network, logger, directory } = this.#parts;
     const known = this.#find(id);
@@ -147,7 +147,7 @@ export class OwnMembership {
   /**
    * Records this node's addresses if they have changed, or were never recorded because the node was alone.
    */
-  async #describeSelf(): Promise<void> {
+  async #recordOwnAddresses(): Promise<void> {
     const { directory, network } = this.#parts;
     const { nodeId, incarnation } = directory.identity;
     const own = this.#find(nodeId);
@@ -162,7 +162,7 @@ export class OwnMembership {
   async #change(change: Change, joining?: Hello): Promise<void> {
     for (let tries = 0; ; tries++) {
       try {
-        if (joining !== undefined) this.#refuseOlder(joining);
+        if (joining !== undefined) this.#rejectOlderRelease(joining);
         await this.#parts.member.changeMembers(change);
         return;
       } catch (error) {
@@ -172,7 +172,7 @@ export class OwnMembership {
     }
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
     try {
@@ -187,7 +187,7 @@ export class OwnMembership {
   async #lead(): Promise<void> {
     const { network, directory } = this.#parts;
     const others = this.#members.filter(({ id }) => id !== directory.identity.nodeId);
-    if (others.length > 0) await this.#describeSelf();
+    if (others.length > 0) await this.#recordOwnAddresses();
     for (const { id, isVoter, about } of others) {
       const known = decodeAbout(about);
       const moved = network.movedTo(id);
@@ -216,14 +216,14 @@ export class OwnMembership {
     const { index, configuration } = member.placed;
     // A node that has joined also applies older entries, whose memberships do not include it.
     const from = Math.max(index, joinedAt);
-    if (this.#isOut({ members: configuration.members, membersIndex: index }, joinedAt)) return;
+    if (this.#isRemoved({ members: configuration.members, membersIndex: index }, joinedAt)) return;
     for (const { id } of this.#members) {
       const address = parseAddress(network.addressOf(id) ?? "");
       if (id === nodeId || address === undefined) continue;
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       if (answered === undefined) continue;
       const who = answered.answer as Who;
-      if (this.#isOut(who, from) || this.#isForgotten(who, answered.from)) return;
+      if (this.#isRemoved(who, from) || this.#isForgotten(who, answered.from)) return;
     }
   }
 
@@ -231,7 +231,7 @@ export class OwnMembership {
    * Returns whether a membership newer than log index `from` lacks this data directory. If so, reports the
    * removal.
    */
-  #isOut({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
+  #isRemoved({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
     const { nodeId, incarnation } = this.#parts.directory.identity;
     if (members === undefined || membersIndex <= from) return false;
     const own = members.find((one) => one.id === nodeId);

@@ -1,7 +1,7 @@
 import type { Address } from "../base/address.ts";
 import type { LogLevel } from "../platform/logger.ts";
 import type { ServerSettings } from "../settings/settings.ts";
-import type { PlaceConfig } from "./place.ts";
+import type { ClusterLinkConfig } from "./cluster-link.ts";
 import type { BackupPlan } from "./scheduled-backups.ts";
 import type { TlsConfig } from "./tls.ts";
 
@@ -34,7 +34,7 @@ export interface NodeConfig {
   readonly sentinelAnnounce: Address | undefined;
   /** The master name by which Sentinel clients ask for the leader. */
   readonly sentinelName: string;
-  readonly place: PlaceConfig;
+  readonly place: ClusterLinkConfig;
   /** Undefined if the node has no certificate. */
   readonly tls: TlsConfig | undefined;
   /** The number of voters that must store a write before the reply; 0 means a majority. */

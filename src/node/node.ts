@@ -16,10 +16,10 @@ import { DurableMember } from "../replica/durable-member.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
+import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
-import { type OpenPorts, Place } from "./place.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
@@ -259,7 +259,7 @@ async function durable(
   }
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
-  const place = new Place(config.place, { ...platform, directory, boots, logger, health, removed });
+  const place = new ClusterLink(config.place, { ...platform, directory, boots, logger, health, removed });
   const engine = new Engine(directory.identity.hashKey);
   const traces =
     config.otlpEndpoint === ""
@@ -301,11 +301,11 @@ async function durable(
       await new Promise<void>((resolve) => {
         const timer = clock.after(limits.handOverMsMax, resolve);
         // If no member takes over, the others hold an election.
-        const goOn = (): void => {
+        const finish = (): void => {
           timer.cancel();
           resolve();
         };
-        durable.member.transferLeadership().then(goOn, goOn);
+        durable.member.transferLeadership().then(finish, finish);
       });
     },
     async close(saves) {
@@ -316,19 +316,24 @@ async function durable(
   };
 }
 
-async function listen(place: Place, config: NodeConfig, port: number, others: OtherPorts): Promise<void> {
+async function listen(
+  place: ClusterLink,
+  config: NodeConfig,
+  port: number,
+  others: OtherPorts,
+): Promise<void> {
   const { host, peerListen, announce, peerAnnounce } = config;
   const ports = await openPeerPorts(place, config);
   const client = announce ?? { host, port };
   const peers = ports.map((peerPort) => ({ host: announce?.host ?? peerListen.host, port: peerPort }));
-  place.reachedAt({ client, ...others, peers: peerAnnounce === undefined ? peers : [peerAnnounce] });
+  place.setAddresses({ client, ...others, peers: peerAnnounce === undefined ? peers : [peerAnnounce] });
 }
 
 /**
  * Opens the peer port, and that of earlier releases if it is free. Either is enough, because the open one is
  * advertised.
  */
-async function openPeerPorts({ network }: Place, config: NodeConfig): Promise<number[]> {
+async function openPeerPorts({ network }: ClusterLink, config: NodeConfig): Promise<number[]> {
   const { peerListen, formerPeerPort } = config;
   if (formerPeerPort === undefined) return [await network.open(peerListen)];
   const former = { host: peerListen.host, port: formerPeerPort };

@@ -7,7 +7,7 @@ import type { Replica } from "../replica/contract.ts";
 import { loading } from "../replica/errors.ts";
 import type { BackupState } from "../server/context.ts";
 import { isNotCurrent, refuseDivergent, takeBackup } from "../server/take-backup.ts";
-import { type BackupPlace, backupPlaceOf } from "./backup-place.ts";
+import { type BackupDestination, backupDestinationOf } from "./backup-destination.ts";
 
 export interface BackupPlan {
   /** A directory, or a location in a bucket: "s3://bucket/folder". */
@@ -40,7 +40,7 @@ export class ScheduledBackups implements BackupState {
   readonly #startedMs: number;
   readonly #plan: BackupPlan;
   readonly #parts: BackupParts;
-  readonly #place: BackupPlace;
+  readonly #destination: BackupDestination;
   #timer: Timer;
   #work: Promise<void> | undefined;
   /** The new backup whose predecessors still have to be deleted. */
@@ -56,7 +56,7 @@ export class ScheduledBackups implements BackupState {
   constructor(plan: BackupPlan, parts: BackupParts) {
     this.#plan = plan;
     this.#parts = parts;
-    this.#place = backupPlaceOf(plan.directory, plan.access, parts);
+    this.#destination = backupDestinationOf(plan.directory, plan.access, parts);
     this.#startedMs = parts.clock.wallMs();
     this.#timer = this.#checkWhenServing(Math.min(checkMs, plan.everyMs));
   }
@@ -72,7 +72,7 @@ export class ScheduledBackups implements BackupState {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
-    this.#place.close();
+    this.#destination.close();
     await this.#work;
   }
 
@@ -144,7 +144,7 @@ export class ScheduledBackups implements BackupState {
     const snapshot = await takeBackup(this.#parts.replica);
     const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
     try {
-      const { keys } = await this.#place.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
+      const { keys } = await this.#destination.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
       return keys;
     } finally {
       await snapshot.release();
@@ -173,7 +173,7 @@ export class ScheduledBackups implements BackupState {
     const old = names.slice(0, names.indexOf(this.#unpruned) + 1).slice(0, -this.#plan.keep);
     for (const name of old) {
       this.#throwIfSuspect();
-      await this.#place.remove(name).catch((error: unknown) => {
+      await this.#destination.remove(name).catch((error: unknown) => {
         throw new Error(`${this.#unpruned} was written, but ${name} cannot be deleted: ${textOf(error)}`);
       });
     }
@@ -182,7 +182,7 @@ export class ScheduledBackups implements BackupState {
 
   /** Returns this node's backups, oldest first. */
   async #backups(): Promise<{ readonly name: string; readonly atMs: number }[]> {
-    const found = (await this.#place.names()).flatMap((name) => {
+    const found = (await this.#destination.names()).flatMap((name) => {
       const atMs = timeIn(name, this.#parts.nodeId);
       return atMs === undefined ? [] : [{ name, atMs }];
     });
@@ -198,12 +198,12 @@ function retryMsFor(storeBytes: number): number {
 
 /** Returns a name such as "n1-2026-12-23T03-15-00.123Z.kvorum". Not every file system allows colons. */
 function nameOf(nodeId: string, ms: number): string {
-  return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${ending}`;
+  return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${extension}`;
 }
 
 function timeIn(name: string, nodeId: string): number | undefined {
-  if (!name.startsWith(`${nodeId}-`) || !name.endsWith(ending)) return undefined;
-  const time = name.slice(nodeId.length + 1, -ending.length);
+  if (!name.startsWith(`${nodeId}-`) || !name.endsWith(extension)) return undefined;
+  const time = name.slice(nodeId.length + 1, -extension.length);
   const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(time) ?? [];
   const ms = Date.parse(`${day}T${hour}:${minute}:${second}`);
   return Number.isNaN(ms) ? undefined : ms;
@@ -213,7 +213,7 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-const ending = ".kvorum";
+const extension = ".kvorum";
 /** How often the node checks the destination, and logs a failure that persists. */
 const checkMs = 60_000;
 /** How often a starting node tests whether it can run the first check. */

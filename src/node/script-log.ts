@@ -4,7 +4,7 @@ import type { Logger } from "../platform/logger.ts";
 /** The maximum length of a line in bytes, as in Redis. */
 const lineBytesMax = 1_024;
 /** LOG_NOTICE, the lowest level of `redis.log` that is logged at the level info. */
-const noticed = 2;
+const noticeLevel = 2;
 
 /**
  * Writes the messages of `redis.log` to this node's log. Every member executes a script that writes, so every
@@ -15,7 +15,7 @@ export function logScripts(engine: Engine, logger: Logger): void {
   engine.onScriptLog = (level, message) => {
     // Lua strings have one character per byte.
     const text = `script: ${Buffer.from(message.slice(0, lineBytesMax), "latin1").toString()}`;
-    if (level >= noticed) logger.info(text);
+    if (level >= noticeLevel) logger.info(text);
     else logger.debug(text);
   };
 }

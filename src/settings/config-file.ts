@@ -1,5 +1,5 @@
 import { isAlias, isMap, isScalar, LineCounter, type Pair, parseDocument, type YAMLError } from "yaml";
-import { isSecretName, isWithinSecret, secretDoubt } from "./config-secrets.ts";
+import { isSecretName, isWithinSecret, secretWarning } from "./config-secrets.ts";
 
 export interface ConfigFile {
   readonly path: string;
@@ -29,11 +29,11 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
   const isSecret = ({ pos }: YAMLError): boolean => isWithinSecret(text, pos[0]);
   const problems = document.errors.map((error) => {
     const isHidden = isSecret(error) && !ownMessages.has(error.code);
-    return `${at(error.pos[0])}: ${isHidden ? "this is not valid YAML; put the secret in single quotes" : inWords(error)}`;
+    return `${at(error.pos[0])}: ${isHidden ? "this is not valid YAML; put the secret in single quotes" : describeError(error)}`;
   });
   const warnings = document.warnings
     .filter((warning) => !isSecret(warning))
-    .map((warning) => `${at(warning.pos[0])}: ${inWords(warning)}`);
+    .map((warning) => `${at(warning.pos[0])}: ${describeError(warning)}`);
   if (problems.length > 0) return { entries: [], problems, warnings };
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null))
@@ -52,7 +52,7 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
       value: plainValue(pair, document),
       source: at(key.range?.[0] ?? 0),
     };
-    const doubt = isSecretName(entry.name) ? secretDoubt(pair.value, document) : undefined;
+    const doubt = isSecretName(entry.name) ? secretWarning(pair.value, document) : undefined;
     if (doubt === undefined) return entry;
     // An empty secret would turn the protection off. Null is an error for every setting.
     if (entry.value === "" || entry.value === null) return { ...entry, value: null };
@@ -102,7 +102,7 @@ export class Nested {
   }
 }
 
-function inWords({ code, message }: { code: string; message: string }): string {
+function describeError({ code, message }: { code: string; message: string }): string {
   // The library uses the text after an unknown tag as the value: "!secret name" becomes "name".
   if (code === "TAG_RESOLVE_FAILED") return `${message}: the text behind it is taken as it is`;
   return ownMessages.get(code) ?? message;

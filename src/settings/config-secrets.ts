@@ -13,7 +13,7 @@ export function isWithinSecret(text: string, offset: number): boolean {
 }
 
 /** Explains how YAML's reading of a secret differs from the characters in the file; undefined if it does not. Never quotes the secret. */
-export function secretDoubt(value: unknown, document: Document): string | undefined {
+export function secretWarning(value: unknown, document: Document): string | undefined {
   const node = isAlias(value) ? value.resolve(document) : value;
   if (!isScalar(node)) return undefined;
   if (node.tag !== undefined && (node.tag !== "tag:yaml.org,2002:str" || node.source === ""))

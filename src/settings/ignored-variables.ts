@@ -1,4 +1,4 @@
-import { settingMeant } from "./suggestions.ts";
+import { suggestSetting } from "./suggestions.ts";
 
 const prefix = "KVORUM_";
 /**
@@ -24,7 +24,7 @@ export function ignoredVariables(
   const ignored = Object.entries(environment).flatMap(([variable, value = ""]) => {
     if (!variable.startsWith(prefix) || value === "" || isMadeByPlatform(variable, value)) return [];
     if (known.includes(variable) || clientVariables.includes(variable)) return [];
-    const meant = settingMeant(variable.slice(prefix.length), names);
+    const meant = suggestSetting(variable.slice(prefix.length), names);
     if (meant === undefined) return [variable];
     const right = `${prefix}${meant.toUpperCase().replaceAll("-", "_")}`;
     // If the right variable is set too, this one is meant for another program, as KVORUM_PASSWORD is for clients.

@@ -2,7 +2,7 @@ import { ConfigError } from "./config-error.ts";
 import { type ConfigFile, type FileEntry, Nested, readConfigFile, Unquoted } from "./config-file.ts";
 import { Invalid } from "./definition.ts";
 import { ignoredVariables } from "./ignored-variables.ts";
-import { settingMeant } from "./suggestions.ts";
+import { suggestSetting } from "./suggestions.ts";
 import { defaults, type Setting, type SettingValues, settings } from "./table.ts";
 
 export interface ConfigInput {
@@ -88,7 +88,7 @@ function clearedSecrets({ flags, environment }: ConfigInput, entries: readonly F
 }
 
 function unknownName(name: string, source: string): string {
-  const meant = settingMeant(
+  const meant = suggestSetting(
     name,
     settings.map((setting) => setting.name),
   );

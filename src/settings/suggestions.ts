@@ -1,18 +1,18 @@
 import { nearestName } from "../base/nearest-name.ts";
 
 /** Option names of other servers, each with the equivalent setting. */
-const habits: ReadonlyMap<string, string> = new Map([
+const foreignNames: ReadonlyMap<string, string> = new Map([
   ...["port", "p", "host", "bind", "addr", "address"].map((word) => [word, "listen"] as const),
   ...["password", "pass", "a"].map((word) => [word, "requirepass"] as const),
   ...["dir", "data-dir", "datadir", "data-path"].map((word) => [word, "data"] as const),
   ["appendfsync", "fsync"],
 ]);
 
-export function settingOfHabit(word: string): string | undefined {
-  return habits.get(word.toLowerCase().replaceAll("_", "-"));
+export function settingForForeignName(word: string): string | undefined {
+  return foreignNames.get(word.toLowerCase().replaceAll("_", "-"));
 }
 
 /** Returns the setting that an unknown name in a flag, a variable or the file most likely refers to. */
-export function settingMeant(word: string, names: readonly string[]): string | undefined {
-  return settingOfHabit(word) ?? nearestName(word.replaceAll("_", "-"), names);
+export function suggestSetting(word: string, names: readonly string[]): string | undefined {
+  return settingForForeignName(word) ?? nearestName(word.replaceAll("_", "-"), names);
 }

@@ -40,7 +40,7 @@ function bitcount(x: Execution): void {
   const size = valueLength(x.keyspace.arena, handle);
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
-  x.out.integer(first > last ? 0 : look(x, countBits, handle, first, last, 1));
+  x.out.integer(first > last ? 0 : scanBits(x, countBits, handle, first, last, 1));
 }
 
 function bitpos(x: Execution): void {
@@ -71,11 +71,11 @@ function bitpos(x: Execution): void {
   const size = valueLength(x.keyspace.arena, handle);
   const first = firstBit(start, size, unit);
   const last = lastBit(end, size, unit);
-  const found = first > last ? -1 : look(x, findBit, handle, first, last, Number(bit));
+  const found = first > last ? -1 : scanBits(x, findBit, handle, first, last, Number(bit));
   // When searching for 0 without an end argument, the value counts as padded with zeros, so the result is the
   // first bit after it.
-  const isBehind = found < 0 && bit === 0 && count < 5 && first <= last;
-  x.out.integer(isBehind ? size * 8 : found);
+  const isPastEnd = found < 0 && bit === 0 && count < 5 && first <= last;
+  x.out.integer(isPastEnd ? size * 8 : found);
 }
 
 /**
@@ -110,7 +110,7 @@ function lastBit(end: Int64, size: number, unit: number): number {
 /**
  * Calls `over` (`countBits` or `findBit`) on bits `first` to `last` of a record's value, and counts the work.
  */
-function look(
+function scanBits(
   x: Execution,
   over: typeof countBits | typeof findBit,
   handle: number,

@@ -44,7 +44,7 @@ function bitfield(x: Execution, mayWrite: boolean): void {
   if (end > value.size) value.edit(end);
   x.work += operations.length * stepsPerBitfieldOperation;
   x.out.array(operations.length);
-  for (const operation of operations) carryOut(x, operation, value);
+  for (const operation of operations) executeOperation(x, operation, value);
 }
 
 /** The length in bytes that a value needs to contain the operation's field. */
@@ -94,7 +94,7 @@ class EditedValue {
  * Executes one operation. SET replies with the old number, the others with the current one, and an overflow
  * under FAIL with null.
  */
-function carryOut(x: Execution, operation: Operation, value: EditedValue): void {
+function executeOperation(x: Execution, operation: Operation, value: EditedValue): void {
   const old = value.read(operation);
   if (operation.kind === "get") {
     replyInteger(x, old);

@@ -10,7 +10,7 @@ import { findKey } from "../shared/lookup.ts";
 /** IF and ELSE, which decide which commands of a transaction are executed. */
 export const conditionCommands: EngineCommands = {
   if: { run: decide, since: 7, allocates: "none", event: "none" },
-  else: { run: turn, since: 7, allocates: "none", event: "none" },
+  else: { run: switchBranch, since: 7, allocates: "none", event: "none" },
 };
 
 /** IF key property comparison operand [AND …]: replies with 1 if all conditions hold, else 0. */
@@ -32,7 +32,7 @@ function decide(x: Execution): void {
 }
 
 /** ELSE: replies with 1 if the commands after it are executed, else 0. */
-function turn({ state, executor, out }: Execution): void {
+function switchBranch({ state, executor, out }: Execution): void {
   if (!state.isInTransaction) {
     out.error("ERR ELSE without MULTI");
     return;

@@ -8,7 +8,7 @@ import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 
 /** A lease in the queue of a lock. */
-export interface Place {
+export interface QueueEntry {
   readonly key: Buffer;
   readonly lease: bigint;
   /** The fencing token: the revision that created the key. */
@@ -19,7 +19,7 @@ export interface Place {
  * The key of a lease in a lock's queue: NAME/LEASE, with the id in hexadecimal. KvClient and etcd clients
  * build the same key.
  */
-export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
+export function queueKeyOf(name: Buffer, lease: bigint): Buffer {
   return Buffer.concat([name, Buffer.from(`/${BigInt.asUintN(64, lease).toString(16)}`)]);
 }
 
@@ -28,10 +28,10 @@ export function keyOfPlace(name: Buffer, lease: bigint): Buffer {
  * queue is too long. It reads the table of leased keys, which is already sorted, so the database needs no
  * ordered key index.
  */
-export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
+export function readQueue(x: Execution, name: Buffer): QueueEntry[] | undefined {
   const prefix = Buffer.concat([Buffer.from([x.db]), name, Buffer.from("/")]);
   const rows = new Rows(x.state.tables);
-  const leased: Omit<Place, "token">[] = [];
+  const leased: Omit<QueueEntry, "token">[] = [];
   rows.seek(tables.owners, first.clear().rest(prefix, 0, prefix.length));
   for (; rows.isAt(tables.owners); rows.next()) {
     const row = rows.readKey(found).copy();
@@ -47,7 +47,7 @@ export function readQueue(x: Execution, name: Buffer): Place[] | undefined {
   // lookup.
   return leased
     .flatMap(({ key, lease }) => {
-      const handle = key.equals(keyOfPlace(name, lease)) ? x.keyspace.find(key, 0, key.length) : 0;
+      const handle = key.equals(queueKeyOf(name, lease)) ? x.keyspace.find(key, 0, key.length) : 0;
       return handle === 0 ? [] : [{ key, lease, token: createdOf(x.keyspace.arena, handle) }];
     })
     .sort((a, b) => a.token - b.token);

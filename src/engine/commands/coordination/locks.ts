@@ -6,7 +6,7 @@ import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { keyOfPlace, type Place, queueIsFull, readQueue } from "./lock-queue.ts";
+import { type QueueEntry, queueIsFull, queueKeyOf, readQueue } from "./lock-queue.ts";
 
 /**
  * The LOCK commands. Each lease that holds or waits for a lock has a key in the lock's queue, and the oldest
@@ -25,7 +25,7 @@ interface Claim {
   readonly id: LeaseId;
   readonly isAlive: boolean;
   readonly key: Buffer;
-  readonly queue: readonly Place[];
+  readonly queue: readonly QueueEntry[];
   /** Position of the lease in the queue: 0 if it holds the lock, -1 if it is not queued. */
   readonly position: number;
 }
@@ -48,7 +48,7 @@ function tryLock(x: Execution, claim: Claim): void {
 function join(x: Execution, claim: Claim): void {
   const { out } = x;
   const { queue, position, key } = claim;
-  const token = claim.isAlive ? (queue[position]?.token ?? addPlace(x, claim)) : noLease;
+  const token = claim.isAlive ? (queue[position]?.token ?? enqueue(x, claim)) : noLease;
   const inFront = queue[(position < 0 ? queue.length : position) - 1];
   if (typeof token === "string") out.error(token);
   else if (inFront === undefined) out.integer(token);
@@ -68,14 +68,14 @@ function join(x: Execution, claim: Claim): void {
 function leave(x: Execution, claim: Claim): void {
   if (claim.position === 0 && claim.isAlive) x.out.integer(claim.queue[0]!.token);
   else {
-    removePlace(x, claim);
+    dequeue(x, claim);
     x.out.null();
   }
 }
 
 /** LOCK RELEASE name lease: removes the lease from the queue. Replies with 1 if it held the lock. */
 function release(x: Execution, claim: Claim): void {
-  removePlace(x, claim);
+  dequeue(x, claim);
   x.out.integer(claim.position === 0 ? 1 : 0);
 }
 
@@ -105,7 +105,7 @@ function holder(x: Execution): void {
 }
 
 /** Adds the lease to the queue. Returns its token, or an error message. */
-function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
+function enqueue(x: Execution, { id, key, queue }: Claim): number | string {
   const { keyspace } = x;
   if (queue.length === limits.lockQueueLengthMax) return queueIsFull;
   if (keyspace.find(key, 0, key.length) !== 0)
@@ -116,7 +116,7 @@ function addPlace(x: Execution, { id, key, queue }: Claim): number | string {
   return token;
 }
 
-function removePlace(x: Execution, { key, position }: Claim): void {
+function dequeue(x: Execution, { key, position }: Claim): void {
   if (position < 0) return;
   x.changed = true;
   x.keyspace.remove(x.keyspace.find(key, 0, key.length));
@@ -134,7 +134,7 @@ function withClaim(run: (x: Execution, claim: Claim) => void): Handler {
     viewOf(id).setBigInt64(0, lease);
     const isAlive = x.state.leases.read(id) !== undefined;
     const position = queue.findIndex((place) => place.lease === lease);
-    run(x, { id, isAlive, key: keyOfPlace(name, lease), queue, position });
+    run(x, { id, isAlive, key: queueKeyOf(name, lease), queue, position });
   };
 }
 

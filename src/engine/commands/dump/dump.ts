@@ -63,7 +63,7 @@ function dump(x: Execution): void {
     });
     x.out.bulk(payload, 0, payload.length);
   } catch (error) {
-    answer(x, error);
+    replyError(x, error);
   }
 }
 
@@ -73,7 +73,7 @@ function dumpStream(x: Execution): void {
   try {
     writeStream(x, out, size);
   } catch (error) {
-    answer(x, error);
+    replyError(x, error);
     return;
   }
   const payload = finishDump(out, versionOfStreams);
@@ -108,7 +108,7 @@ function restore(x: Execution): void {
     }
     decodeDump(args.bytes, from, to, check, dumpBytesMaxOf(x), roundsIntegers(x));
   } catch (error) {
-    answer(x, error);
+    replyError(x, error);
     return;
   } finally {
     check.forget();
@@ -123,7 +123,7 @@ function xrestore(x: Execution): void {
     if (isStreamDump(args.bytes, args.start[2]!, args.end[2]!)) continueStream(x, streamAt(x, 2));
     else x.out.error("ERR the payload is no DUMP of a stream, or its version or checksum are wrong");
   } catch (error) {
-    answer(x, error);
+    replyError(x, error);
   }
 }
 
@@ -256,7 +256,7 @@ function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = opti
  * Replies with the reason why a value cannot be encoded or decoded. Like Redis, it gives no details for a
  * corrupt payload.
  */
-function answer(x: Execution, error: unknown): void {
+function replyError(x: Execution, error: unknown): void {
   if (!(error instanceof KvorumError)) throw error;
   x.out.error(error.message.startsWith(badFormat) ? `ERR ${badFormat}` : `${error.code} ${error.message}`);
 }

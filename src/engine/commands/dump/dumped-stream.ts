@@ -139,7 +139,7 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);
   else if (!stream.exists) x.out.error("ERR no such key");
-  else if (!isBehind(from, stream.facts.lastId))
+  else if (!startsAfter(from, stream.facts.lastId))
     x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
   else {
     addTo(x, from);
@@ -147,7 +147,7 @@ export function continueStream(x: Execution, from: StreamValue): void {
   }
 }
 
-function isBehind({ entries: [first], lastId }: StreamValue, id: StreamId): boolean {
+function startsAfter({ entries: [first], lastId }: StreamValue, id: StreamId): boolean {
   return first === undefined ? lastId.compare(id) >= 0 : first.id.compare(id) > 0;
 }
 

@@ -6,13 +6,13 @@ import {
   firstScore,
   latitudeMax,
   longitudeMax,
-  type Place,
+  type Point,
   stepsMax,
 } from "./geohash.ts";
 
 /** A circle or a box around a point, with sizes in meters. */
 export interface Area {
-  readonly center: Place;
+  readonly center: Point;
   /** Undefined for a box. */
   readonly radius: number | undefined;
   readonly width: number;
@@ -26,7 +26,7 @@ const radians: number = Math.PI / 180;
  * The great-circle distance between two points in meters (haversine formula). Stored values may depend on its
  * last digit, so it must be identical on all members: see trigonometry.ts.
  */
-export function distanceOf(from: Place, to: Place): number {
+export function distanceOf(from: Point, to: Point): number {
   const byLongitude = sin((to.longitude * radians - from.longitude * radians) / 2);
   if (byLongitude === 0) return distanceOfLatitudes(from.latitude, to.latitude);
   const [south, north] = [from.latitude * radians, to.latitude * radians];
@@ -40,7 +40,7 @@ function distanceOfLatitudes(from: number, to: number): number {
 }
 
 /** The distance of a point from the center, or -1 if the point is outside the area. */
-export function distanceWithin({ center, radius, width, height }: Area, place: Place): number {
+export function distanceWithin({ center, radius, width, height }: Area, place: Point): number {
   if (radius === undefined) {
     if (distanceOfLatitudes(place.latitude, center.latitude) > height / 2) return -1;
     const beside = { longitude: center.longitude, latitude: place.latitude };

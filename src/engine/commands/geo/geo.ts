@@ -7,8 +7,8 @@ import { syntaxError } from "../shared/errors.ts";
 import { openToRead } from "../shared/lookup.ts";
 import { addMembers, addOptionAt, addOptions, scoresFor } from "../sorted-set/sorted-sets.ts";
 import { distanceOf } from "./area.ts";
-import { cellAt, lowerBits, placeOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
-import { readPlace, readUnit, replyDistance, replyPlace } from "./text.ts";
+import { cellAt, lowerBits, pointOf, scoreOf, stepsMax, upperBits } from "./geohash.ts";
+import { readPoint, readUnit, replyDistance, replyPoint } from "./text.ts";
 
 /**
  * Commands on individual members of a geospatial index, which is a sorted set whose scores encode
@@ -42,7 +42,7 @@ function geoadd(x: Execution): void {
   }
   const scores = scoresFor(count);
   for (let i = 0; i < count; i++) {
-    const place = readPlace(x, first + i * 3);
+    const place = readPoint(x, first + i * 3);
     if (place === undefined) return;
     scores[i] = scoreOf(place);
   }
@@ -62,9 +62,9 @@ function geodist(x: Execution): void {
     out.null();
     return;
   }
-  const from = placeOf(zset.score);
+  const from = pointOf(zset.score);
   if (zset.find(readArgument(x, 3, member)))
-    replyDistance(out, distanceOf(from, placeOf(zset.score)) / meters);
+    replyDistance(out, distanceOf(from, pointOf(zset.score)) / meters);
   else out.null();
 }
 
@@ -74,7 +74,7 @@ function geopos(x: Execution): void {
   if (!openToRead(x, zset)) return;
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
-    if (zset.find(readArgument(x, i, member))) replyPlace(out, placeOf(zset.score));
+    if (zset.find(readArgument(x, i, member))) replyPoint(out, pointOf(zset.score));
     else out.nullArray();
   }
 }
@@ -97,7 +97,7 @@ const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
  * to about ±85°, so the point is encoded again.
  */
 function standardHashOf(score: number): string {
-  const { west, south } = cellAt(placeOf(score), stepsMax, 90);
+  const { west, south } = cellAt(pointOf(score), stepsMax, 90);
   // Mask to 52 bits: a point at exactly 180° east would overflow by one bit.
   const bits = (upperBits(west, south) & 0xfffff) * 2 ** 32 + lowerBits(west, south);
   let text = "";

@@ -5,7 +5,7 @@
  *
  * Numbers of more than 32 bits are represented as two halves, or as doubles.
  */
-export interface Place {
+export interface Point {
   readonly longitude: number;
   readonly latitude: number;
 }
@@ -27,7 +27,7 @@ export interface Cell {
 }
 
 /** Returns the cell that contains a point, in a grid that covers the latitudes from -`limit` to `limit`. */
-export function cellAt({ longitude, latitude }: Place, steps: number, limit: number = latitudeMax): Cell {
+export function cellAt({ longitude, latitude }: Point, steps: number, limit: number = latitudeMax): Cell {
   const cells = 2 ** steps;
   return {
     west: Math.floor(((longitude + longitudeMax) / (2 * longitudeMax)) * cells),
@@ -37,7 +37,7 @@ export function cellAt({ longitude, latitude }: Place, steps: number, limit: num
 }
 
 /** Encodes a point as a sorted set score. */
-export function scoreOf(place: Place): number {
+export function scoreOf(place: Point): number {
   return firstScore(cellAt(place, stepsMax));
 }
 
@@ -77,7 +77,7 @@ function gather(number: number): number {
  * Decodes a score to the center of its cell. Any score is accepted, even one that GEOADD did not produce:
  * like Redis, this decodes it as a 64-bit integer.
  */
-export function placeOf(score: number): Place {
+export function pointOf(score: number): Point {
   const lower = score >>> 0;
   const upper = upperHalf(score);
   const south = (gather(lower) | (gather(upper) << 16)) >>> 0;

@@ -6,8 +6,8 @@ import { readArgument, readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import type { Area } from "./area.ts";
-import { type Place, placeOf } from "./geohash.ts";
-import { readPlace, readUnit } from "./text.ts";
+import { type Point, pointOf } from "./geohash.ts";
+import { readPoint, readUnit } from "./text.ts";
 
 /**
  * How a command specifies its area: GEOSEARCH and GEOSEARCHSTORE by options, GEORADIUS by leading
@@ -17,7 +17,7 @@ export type SearchForm = "search" | "place" | "member";
 
 /** The parsed arguments of a geospatial search. */
 export class Search {
-  center: Place | undefined;
+  center: Point | undefined;
   /** The radius of a circle, or undefined for a box with `width` and `height`. All are in `unit`. */
   radius: number | undefined;
   width = 0;
@@ -26,7 +26,7 @@ export class Search {
   unit = 1;
   hasDistance = false;
   hasHash = false;
-  hasPlace = false;
+  hasCoordinates = false;
   /** The sort order: 1 for nearest first, -1 for farthest first, 0 for unsorted. */
   direction: 0 | 1 | -1 = 0;
   count: number = Number.POSITIVE_INFINITY;
@@ -70,7 +70,7 @@ export class Search {
     if (this.#isSearch && command.isWrite) this.storeKey = 1;
     let next = this.#isSearch ? 2 + this.storeKey : this.#readCircle(form);
     while (next > 0 && next < args.count) next = this.#readOption(next);
-    return next > 0 && this.#isWhole();
+    return next > 0 && this.#isConsistent();
   }
 
   /**
@@ -94,7 +94,7 @@ export class Search {
     const { args } = this.#x;
     if (args.is(at, "withdist")) this.hasDistance = true;
     else if (args.is(at, "withhash")) this.hasHash = true;
-    else if (args.is(at, "withcoord")) this.hasPlace = true;
+    else if (args.is(at, "withcoord")) this.hasCoordinates = true;
     else if (args.is(at, "any")) this.isAny = true;
     else if (args.is(at, "asc")) this.direction = 1;
     else if (args.is(at, "desc")) this.direction = -1;
@@ -158,12 +158,12 @@ export class Search {
   #readMember(at: number): boolean {
     const isFound = this.#zset.find(readArgument(this.#x, at, member));
     if (!isFound) return this.#refuse("ERR could not decode requested zset member");
-    this.center = placeOf(this.#zset.score);
+    this.center = pointOf(this.#zset.score);
     return true;
   }
 
   #readPlace(at: number): boolean {
-    this.center = readPlace(this.#x, at);
+    this.center = readPoint(this.#x, at);
     return this.center !== undefined;
   }
 
@@ -193,8 +193,8 @@ export class Search {
   }
 
   /** Validates the combination of options. */
-  #isWhole(): boolean {
-    const { storeKey, hasDistance, hasHash, hasPlace } = this;
+  #isConsistent(): boolean {
+    const { storeKey, hasDistance, hasHash, hasCoordinates: hasPlace } = this;
     const name = this.#x.args.quoted(0);
     if (storeKey > 0 && (hasDistance || hasHash || hasPlace)) {
       const what = this.#isSearch ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS";

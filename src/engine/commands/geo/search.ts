@@ -16,9 +16,9 @@ import { storeSortedSet } from "../shared/stored-members.ts";
 import type { Part } from "../sorted-set/bounds.ts";
 import { orderedHalf, ScoredMembers } from "../sorted-set/scored-members.ts";
 import { type Area, distanceWithin, scoresWithin } from "./area.ts";
-import { placeOf } from "./geohash.ts";
+import { pointOf } from "./geohash.ts";
 import { Search, type SearchForm } from "./options.ts";
-import { replyDistance, replyPlace } from "./text.ts";
+import { replyDistance, replyPoint } from "./text.ts";
 
 /** Commands that find the members of a geospatial index within an area. */
 export const geoSearchCommands: EngineCommands = {
@@ -75,7 +75,7 @@ class SearchTask implements RetryJob {
   readonly #asked: Search;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
-  readonly #found = new FoundPlaces();
+  readonly #found = new Matches();
 
   constructor(x: Execution, handler: Handler, key: number, asked: Search) {
     this.handler = handler;
@@ -116,7 +116,7 @@ class SearchTask implements RetryJob {
       let rank = from;
       const compare = (place: Span, score: number): boolean => {
         rank++;
-        const distance = distanceWithin(area, placeOf(score));
+        const distance = distanceWithin(area, pointOf(score));
         if (distance >= 0) found.addPlace(place, score, distance);
         return found.count < wanted && !budget.spend(stepsPerGeoMember + (distance >= 0 ? place.length : 0));
       };
@@ -147,7 +147,7 @@ class SearchTask implements RetryJob {
 
   *#answer(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { out, command } = x;
-    const { hasDistance, hasHash, hasPlace, unit } = this.#asked;
+    const { hasDistance, hasHash, hasCoordinates: hasPlace, unit } = this.#asked;
     const found = this.#found;
     const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasPlace);
     if (found.bytes + order.length * bytesPerPlace > limits.listingBytesMax) {
@@ -161,7 +161,7 @@ class SearchTask implements RetryJob {
       replySpan(x, found.read(index, member));
       if (hasDistance) replyDistance(out, found.distances[index]! / unit);
       if (hasHash) out.integer(found.scores[index]!);
-      if (hasPlace) replyPlace(out, placeOf(found.scores[index]!));
+      if (hasPlace) replyPoint(out, pointOf(found.scores[index]!));
       return stepsPerElement + member.length + (parts - 1) * stepsPerGeoNumber;
     });
   }
@@ -175,7 +175,7 @@ function partsWithin(zset: SortedSet, area: Area): Part[] {
 }
 
 /** The matching members, with the distance of each from the center in meters. */
-class FoundPlaces extends ScoredMembers {
+class Matches extends ScoredMembers {
   distances = new Float64Array(64);
 
   addPlace(place: Span, score: number, distance: number): void {
@@ -193,7 +193,7 @@ class FoundPlaces extends ScoredMembers {
     const halves = new Uint32Array(this.distances.buffer);
     const wordAt = (index: number, place: number): number =>
       place > 1 ? 0 : orderedHalf(halves[index * 2 + 1]!, halves[index * 2]!, place);
-    const things = direction === 0 ? unordered : { leastWords: 2, wordAt };
+    const things = direction === 0 ? unordered : { minWords: 2, wordAt };
     return sortByWords(this.count, things, budget, direction < 0);
   }
 }

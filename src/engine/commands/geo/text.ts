@@ -1,13 +1,13 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
-import { latitudeMax, longitudeMax, type Place } from "./geohash.ts";
+import { latitudeMax, longitudeMax, type Point } from "./geohash.ts";
 
 /**
  * Reads a longitude and a latitude, starting at argument `first`. Replies with an error and returns undefined
  * if they are invalid.
  */
-export function readPlace(x: Execution, first: number): Place | undefined {
+export function readPoint(x: Execution, first: number): Point | undefined {
   const longitude = readDouble(x, first);
   if (longitude === undefined) return undefined;
   const latitude = readDouble(x, first + 1);
@@ -53,7 +53,7 @@ export function replyDistance(out: ReplyWriter, distance: number): void {
   out.bulkText(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
 }
 
-export function replyPlace(out: ReplyWriter, { longitude, latitude }: Place): void {
+export function replyPoint(out: ReplyWriter, { longitude, latitude }: Point): void {
   out.array(2);
   out.double(degreesOf(longitude));
   out.double(degreesOf(latitude));

@@ -62,7 +62,7 @@ function expire(x: Execution, unit: TimeUnit): void {
   if (options === undefined) return;
   const { first, end, condition } = options;
   const isOver = hasPassed(x, deadline);
-  if (isOver) namesDeletion(x);
+  if (isOver) reportDeletion(x);
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;
   hash.hold();
@@ -74,7 +74,7 @@ function expire(x: Execution, unit: TimeUnit): void {
  * Changes the command's keyspace event to "hdel", as Redis does when an expiry time in the past deletes
  * fields.
  */
-export function namesDeletion(x: Execution): void {
+export function reportDeletion(x: Execution): void {
   setEvent(x, "hdel");
 }
 

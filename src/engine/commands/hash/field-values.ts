@@ -11,7 +11,7 @@ import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { readFields } from "./field-arguments.ts";
-import { namesDeletion } from "./field-expiry.ts";
+import { reportDeletion } from "./field-expiry.ts";
 import { type FieldOptions, getSyntax, readFieldOptions, setSyntax } from "./field-options.ts";
 
 /** HGETDEL, HGETEX and HSETEX, which read or write hash fields and also delete them or change their TTLs. */
@@ -39,7 +39,7 @@ function hgetex(x: Execution): void {
   const { first, end, deadline, hasDeadlineWord: persists } = options;
   if (areTooLong(x, first, end)) return;
   const isOver = deadline !== 0 && hasPassed(x, deadline);
-  if (isOver) namesDeletion(x);
+  if (isOver) reportDeletion(x);
   else if (persists) setEvent(x, "hpersist");
   replyAndChange(x, first, end, () => {
     if (isOver) hash.remove(field);

@@ -98,7 +98,7 @@ function answer(x: Execution, session: Session, sequence: number): void {
   const waiter = waiters.findNumbered(session.id, sequence);
   if (waiter !== undefined) takeOver(x.state, waiter);
   const refusal = sessions.writeRefusal(session);
-  if (refusal === "") carryOut(x, session, sequence);
+  if (refusal === "") applyOnce(x, session, sequence);
   else x.out.error(refusal);
 }
 
@@ -106,7 +106,7 @@ function answer(x: Execution, session: Session, sequence: number): void {
  * Applies a session's write for the first time. The reply is stored even if it is an error, because a
  * duplicate request may still be in flight.
  */
-function carryOut(x: Execution, session: Session, sequence: number): void {
+function applyOnce(x: Execution, session: Session, sequence: number): void {
   const { state, out } = x;
   inner.takeRest(x.args, numberArguments);
   const command = commandOf(inner);

@@ -46,7 +46,7 @@ function keys(x: Execution): void {
  */
 function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
   for (;;) {
-    const isOver = walk.go(limits.keysPerSlice);
+    const isOver = walk.advance(limits.keysPerSlice);
     if (glob.gaveUp || walk.bytes + headerBytes > limits.outputBytesMax) {
       out.error(glob.gaveUp ? patternTooCostly : tooLarge);
       return;

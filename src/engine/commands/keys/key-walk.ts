@@ -41,7 +41,7 @@ export class KeyWalk {
    * Visits about `keys` keys. Stops earlier after limits.globStepsMax steps on the pattern, or once it has
    * collected limits.outputHighWaterBytes. Returns true when the walk is complete.
    */
-  go(keys: number): boolean {
+  advance(keys: number): boolean {
     const stepsMax = this.#steps + limits.globStepsMax;
     const bytesMax = this.bytes + limits.outputHighWaterBytes;
     const visit = (handle: number): void => this.#visit(handle);

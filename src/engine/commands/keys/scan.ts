@@ -14,7 +14,7 @@ function scan(x: Execution): void {
   if (wanted === undefined) return;
   const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, x.scratch);
   walk.kind = wanted.kind;
-  walk.go(wanted.count);
+  walk.advance(wanted.count);
   x.work += walk.work;
   if (wanted.glob?.gaveUp) {
     x.out.error(patternTooCostly);

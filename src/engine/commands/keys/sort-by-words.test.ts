@@ -59,7 +59,7 @@ test("sorting by score and bytes is stable, wherever it pauses", () => {
 test("sorting in reverse is stable too", () => {
   const numbers = Array.from({ length: 3_000 }, (_, i) => (i * 7919) % 100);
   const things = {
-    leastWords: 1,
+    minWords: 1,
     wordAt: (index: number, place: number) => (place === 0 ? numbers[index]! : 0),
   };
   const { result } = finish(sortByWords(numbers.length, things, new Budget({ work: 0 }, 5), true));

@@ -4,29 +4,29 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 /**
  * Items, identified by index, whose sort keys are sequences of 32-bit words that compare lexicographically.
  */
-export interface Worded {
+export interface SortKeys {
   /** The minimum number of words in a sort key. After these, a word of 0 marks the end of the key. */
-  readonly leastWords: number;
+  readonly minWords: number;
   wordAt(index: number, place: number): number;
 }
 
 /** Sort keys that are all equal, so that the items stay in index order. */
-export const unordered: Worded = { leastWords: 0, wordAt: () => 0 };
+export const unordered: SortKeys = { minWords: 0, wordAt: () => 0 };
 
 /** Returns the indexes below `count`, sorted by the keys of their items. It is a stable radix sort. */
 export function* sortByWords(
   count: number,
-  things: Worded,
+  items: SortKeys,
   budget: Budget,
   isDescending: boolean = false,
 ): Steps<Uint32Array> {
   const order = new Uint32Array(count);
   for (let i = 0; i < count; i++) order[i] = isDescending ? count - 1 - i : i;
-  yield* sort(order, things, budget);
+  yield* sort(order, items, budget);
   return isDescending ? order.reverse() : order;
 }
 
-function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
+function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
   const sorting: Sorting = { order, words, order2: new Uint32Array(0), words2: new Uint32Array(0) };
   // A stack of ranges whose keys are equal so far. Each takes three numbers: start, end, and the position of
@@ -42,7 +42,7 @@ function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
         const moving = order[i]!;
         let at = i;
         for (; at > from; at--) {
-          const compared = compare(things, order[at - 1]!, moving, place);
+          const compared = compare(items, order[at - 1]!, moving, place);
           if (budget.spend(Math.abs(compared) * 2 * stepsPerRadixWord)) yield;
           if (compared < 0) break;
           order[at] = order[at - 1]!;
@@ -50,11 +50,11 @@ function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
         order[at] = moving;
       }
     } else {
-      const first = things.wordAt(order[from]!, place);
+      const first = items.wordAt(order[from]!, place);
       let differing = 0;
       let isSorted = true;
       for (let i = from; i < to; i++) {
-        const word = things.wordAt(order[i]!, place);
+        const word = items.wordAt(order[i]!, place);
         words[i] = word;
         differing |= word ^ first;
         if (i > from && words[i - 1]! > word) isSorted = false;
@@ -65,7 +65,7 @@ function* sort(order: Uint32Array, things: Worded, budget: Budget): Steps {
         const word = words[start]!;
         let end = start + 1;
         while (end < to && words[end] === word) end++;
-        if (end - start > 1 && (word !== 0 || place < things.leastWords)) runs.push(start, end, place + 1);
+        if (end - start > 1 && (word !== 0 || place < items.minWords)) runs.push(start, end, place + 1);
         start = end;
       }
     }
@@ -123,12 +123,12 @@ function* sortRun(sorting: Sorting, from: number, to: number, differing: number,
  * Compares two items from word `from` on. Returns the number of words compared, negated unless `one` sorts
  * after `other`.
  */
-function compare(things: Worded, one: number, other: number, from: number): number {
+function compare(items: SortKeys, one: number, other: number, from: number): number {
   for (let place = from; ; place++) {
-    const word = things.wordAt(one, place);
-    const otherWord = things.wordAt(other, place);
+    const word = items.wordAt(one, place);
+    const otherWord = items.wordAt(other, place);
     if (word > otherWord) return place - from + 1;
-    if (word < otherWord || (word === 0 && place >= things.leastWords)) return from - place - 1;
+    if (word < otherWord || (word === 0 && place >= items.minWords)) return from - place - 1;
   }
 }
 

@@ -19,7 +19,7 @@ import { findKey, readKey } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { storeList } from "../shared/stored-members.ts";
 import { orderedHalf } from "../sorted-set/scored-members.ts";
-import { sortByWords, unordered, type Worded } from "./sort-by-words.ts";
+import { type SortKeys, sortByWords, unordered } from "./sort-by-words.ts";
 import { Pattern } from "./sort-pattern.ts";
 
 export const sortCommands: EngineCommands = {
@@ -198,7 +198,7 @@ class SortTask implements RetryJob {
     return true;
   }
 
-  #order(): Worded {
+  #order(): SortKeys {
     const { isUnsorted, isAlpha } = this.#options;
     if (isUnsorted) return unordered;
     const weights = this.#weights;
@@ -206,12 +206,12 @@ class SortTask implements RetryJob {
     // Elements for which BY names an absent key come first.
     if (isAlpha)
       return {
-        leastWords: 1,
+        minWords: 1,
         wordAt: (i, place) => (place === 0 ? weights.hashes[i]! : weights.wordAt(i, place - 1)),
       };
     const halves = new Uint32Array(this.#scores.buffer);
     return {
-      leastWords: 2,
+      minWords: 2,
       wordAt: (i, place) =>
         place > 1 ? found.wordAt(i, place - 2) : orderedHalf(halves[i * 2 + 1]!, halves[i * 2]!, place),
     };

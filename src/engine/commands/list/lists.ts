@@ -37,7 +37,7 @@ function lindex(x: Execution): void {
   // Redis validates the index only if the key exists.
   const index = list.count === 0 ? 0 : readInteger(x, 2);
   if (index === undefined) return;
-  const rank = placeOf(index);
+  const rank = rankOf(index);
   if (rank < 0 || rank >= list.count) {
     x.out.null();
     return;
@@ -50,13 +50,13 @@ function lindex(x: Execution): void {
 /**
  * Converts an index, which counts from the end if it is negative, to a zero-based position in the open list.
  */
-function placeOf(index: Int64): number {
+function rankOf(index: Int64): number {
   return Number(index) + (index < 0 ? list.count : 0);
 }
 
 function lrange(x: Execution): void {
   if (!readRange(x) || !openToRead(x, list)) return;
-  cutRange();
+  clampRange();
   const { from, to } = range;
   if (runsRangeInSlices(x, list.elements, from, to - from)) {
     const begin = (out: ReplyWriter): void => out.array(to - from);
@@ -72,7 +72,7 @@ function lrange(x: Execution): void {
 
 function ltrim(x: Execution): void {
   if (!readRange(x) || !openToWrite(x, list)) return;
-  cutRange();
+  clampRange();
   const { from, to } = range;
   if (from < to) {
     runJob(x, {
@@ -116,9 +116,9 @@ function readRange(x: Execution): boolean {
 }
 
 /** Clamps the range to the list. It is empty if `from` equals `to`. */
-function cutRange(): void {
-  range.from = Math.max(0, placeOf(range.first));
-  range.to = Math.min(list.count, placeOf(range.last) + 1);
+function clampRange(): void {
+  range.from = Math.max(0, rankOf(range.first));
+  range.to = Math.min(list.count, rankOf(range.last) + 1);
   if (range.from >= range.to) range.from = range.to = 0;
 }
 
@@ -130,7 +130,7 @@ function lset(x: Execution): void {
   }
   const index = readInteger(x, 2);
   if (index === undefined) return;
-  const rank = placeOf(index);
+  const rank = rankOf(index);
   if (rank < 0 || rank >= list.count) {
     x.out.error("ERR index out of range");
     return;

@@ -2,7 +2,7 @@ import { copyRange, viewOf } from "../../../base/words.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import type { Span } from "../../storage/trees/item.ts";
-import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
+import { type SortKeys, sortByWords } from "../keys/sort-by-words.ts";
 
 /**
  * Members that are copied out of collections for a reply or a new collection. They are packed into a few
@@ -125,8 +125,8 @@ export function stepsToGather({ length }: Span): number {
 }
 
 /** Orders members by their hashes, and by their bytes where those are equal. */
-class ByHash implements Worded {
-  readonly leastWords = 1;
+class ByHash implements SortKeys {
+  readonly minWords = 1;
   readonly #members: GatheredMembers;
 
   constructor(members: GatheredMembers) {

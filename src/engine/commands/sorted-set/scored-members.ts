@@ -1,6 +1,6 @@
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import type { Span } from "../../storage/trees/item.ts";
-import { sortByWords, type Worded } from "../keys/sort-by-words.ts";
+import { type SortKeys, sortByWords } from "../keys/sort-by-words.ts";
 import { MemberTable } from "../set/member-table.ts";
 
 /** A temporary collection of members with their scores, from which a reply or a new sorted set is built. */
@@ -47,8 +47,8 @@ export class ScoredMembers extends MemberTable {
 }
 
 /** Orders members by scores, and by their bytes where scores are equal. */
-class ByScore implements Worded {
-  readonly leastWords = 2;
+class ByScore implements SortKeys {
+  readonly minWords = 2;
   readonly #members: ScoredMembers;
   /**
    * The scores viewed as pairs of 32-bit words. The low word comes first, since Node.js is assumed to run

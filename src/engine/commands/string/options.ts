@@ -49,7 +49,7 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     const takesNext = (option & (times | comparisons)) !== 0;
     if (
       (option & allowed) === 0 ||
-      (options.flags & rivalsOf(option)) !== 0 ||
+      (options.flags & conflictsOf(option)) !== 0 ||
       (takesNext && i + 1 === args.count)
     ) {
       x.out.error(syntaxError);
@@ -107,7 +107,7 @@ export function refuseTime(x: Execution): void {
  * The options that conflict with `option`. EX, PX, EXAT or PXAT may be repeated, and then the last one
  * counts.
  */
-function rivalsOf(option: number): number {
+function conflictsOf(option: number): number {
   switch (option) {
     case NX:
     case XX:

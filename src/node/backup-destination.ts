@@ -13,7 +13,7 @@ import type { HeldSnapshot } from "../replica/contract.ts";
 import { readBackup, verifyBackup } from "../server/take-backup.ts";
 
 /** The directory or bucket where a node stores its backups. Other files there are left alone. */
-export interface BackupPlace {
+export interface BackupDestination {
   names(): Promise<string[]>;
   /**
    * Writes and verifies a backup atomically. Calls `throwIfClosed` periodically, which throws if the node is
@@ -31,11 +31,11 @@ export interface BackupPlace {
 }
 
 /** Returns the destination that the setting `backup-dir` names. */
-export function backupPlaceOf(
+export function backupDestinationOf(
   directory: string,
   access: S3Access | undefined,
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
-): BackupPlace {
+): BackupDestination {
   const place = parseS3Location(directory);
   if (place === undefined) return new BackupDirectory(directory, disk);
   if (access === undefined) throw new KvorumError("ERR", s3KeysMissing);
@@ -43,7 +43,7 @@ export function backupPlaceOf(
   return new BackupBucket(new S3Bucket(place.bucket, access, clock), folder);
 }
 
-class BackupDirectory implements BackupPlace {
+class BackupDirectory implements BackupDestination {
   readonly #path: string;
   readonly #disk: Disk;
 
@@ -83,7 +83,7 @@ class BackupDirectory implements BackupPlace {
   close(): void {}
 }
 
-class BackupBucket implements BackupPlace {
+class BackupBucket implements BackupDestination {
   readonly #bucket: S3Bucket;
   /** The key prefix of all backups: empty, or ending with "/". */
   readonly #folder: string;

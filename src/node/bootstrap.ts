@@ -9,7 +9,7 @@ import type { Random } from "../platform/random.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 
-export interface FoundingParts {
+export interface BootstrapParts {
   readonly id: NodeId;
   readonly incarnation: string;
   /** Returns the addresses at which members and clients reach this node. */
@@ -39,7 +39,7 @@ export interface Who {
 }
 
 /** Thrown when the cluster was bootstrapped without this data directory, so the node has to join it. */
-export class AlreadyThere extends Error {
+export class ClusterExistsError extends Error {
   readonly address: Address;
 
   constructor(address: Address) {
@@ -49,7 +49,7 @@ export class AlreadyThere extends Error {
 }
 
 /** The interval at which missing members are polled. */
-const askEveryMs = 200;
+const pollIntervalMs = 200;
 
 /**
  * Bootstraps a cluster: on the first start, the members agree on the list of initial members. Each member
@@ -62,22 +62,22 @@ const askEveryMs = 200;
  * There can be only one list, because only the member with the lowest id creates it, and writes it to disk
  * before others see it.
  */
-export async function found(parts: FoundingParts): Promise<Binding> {
+export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   const { listed, clock, logger, isWanted } = parts;
-  let told = "";
+  let lastLogged = "";
   while (isWanted()) {
     const others = [...listed].filter(([id]) => id !== parts.id);
-    const heard = await Promise.all(others.map(([id, address]) => hear(parts, id, address)));
+    const heard = await Promise.all(others.map(([id, address]) => poll(parts, id, address)));
     for (const one of heard) {
       const binding = bindingOf(parts, one);
       if (binding !== undefined) return binding;
     }
     const missing = heard.flatMap(({ problem }) => problem ?? []);
-    if (missing.length === 0 && isLowest(parts)) return compose(parts, heard);
+    if (missing.length === 0 && isLowest(parts)) return createBinding(parts, heard);
     const text = missing.join("; ");
-    if (text !== told && text !== "") logger.info(`waiting for the first members: ${text}`);
-    told = text;
-    await pause(clock, askEveryMs);
+    if (text !== lastLogged && text !== "") logger.info(`waiting for the first members: ${text}`);
+    lastLogged = text;
+    await pause(clock, pollIntervalMs);
   }
   throw new Error("the node was stopped while it waited for the first members");
 }
@@ -90,7 +90,7 @@ export function listText(listed: ReadonlyMap<NodeId, Address>): string {
     .join(",");
 }
 
-interface Heard {
+interface PollResult {
   readonly id: NodeId;
   readonly address: Address;
   readonly hello?: Hello;
@@ -99,7 +99,7 @@ interface Heard {
   readonly problem?: string;
 }
 
-async function hear(parts: FoundingParts, id: NodeId, address: Address): Promise<Heard> {
+async function poll(parts: BootstrapParts, id: NodeId, address: Address): Promise<PollResult> {
   try {
     const { from, answer } = await parts.ask(address, { type: "who" });
     const who = answer as Who;
@@ -118,19 +118,22 @@ async function hear(parts: FoundingParts, id: NodeId, address: Address): Promise
   }
 }
 
-function bindingOf(parts: FoundingParts, { address, hello, who }: Heard): Binding | undefined {
+function bindingOf(parts: BootstrapParts, { address, hello, who }: PollResult): Binding | undefined {
   if (hello === undefined || who?.founders === undefined || hello.cluster === "") return undefined;
   const own = who.founders.find(({ id }) => id === parts.id);
   if (own === undefined || decodeAbout(own.about)?.incarnation !== parts.incarnation)
-    throw new AlreadyThere(address);
+    throw new ClusterExistsError(address);
   return { clusterId: hello.cluster, hashKey: who.hashKey!, founders: who.founders };
 }
 
-function isLowest({ id, listed }: FoundingParts): boolean {
+function isLowest({ id, listed }: BootstrapParts): boolean {
   return [...listed.keys()].every((other) => id <= other);
 }
 
-function compose({ id, incarnation, addresses, random }: FoundingParts, heard: readonly Heard[]): Binding {
+function createBinding(
+  { id, incarnation, addresses, random }: BootstrapParts,
+  heard: readonly PollResult[],
+): Binding {
   const abouts = heard.map(({ hello }) => ({ ...hello! }));
   const founders = [{ id, incarnation, ...addresses() }, ...abouts]
     .sort((a, b) => (a.id < b.id ? -1 : 1))

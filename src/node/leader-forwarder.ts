@@ -16,7 +16,7 @@ interface Administer extends PeerRequest {
   readonly leader?: NodeId | "";
 }
 
-export interface AtLeaderParts {
+export interface LeaderForwarderParts {
   readonly id: NodeId;
   readonly member: Member;
   readonly network: PeerNetwork;
@@ -25,13 +25,13 @@ export interface AtLeaderParts {
 
 const retryMs = 50;
 /** How long a request is retried: enough for an election and the new leader's first entry. */
-const triesMsMax = 5_000;
+const retryTimeoutMs = 5_000;
 
 /** Changes the membership or the leader from any member, by forwarding the request to the leader. */
-export class AtLeader implements MemberChanges {
-  readonly #parts: AtLeaderParts;
+export class LeaderForwarder implements MemberChanges {
+  readonly #parts: LeaderForwarderParts;
 
-  constructor(parts: AtLeaderParts) {
+  constructor(parts: LeaderForwarderParts) {
     this.#parts = parts;
   }
 
@@ -69,15 +69,15 @@ export class AtLeader implements MemberChanges {
   /** Runs `work` with the current leader, and retries it after transient errors. */
   async #try(work: (leader: NodeId) => Promise<void>): Promise<void> {
     const { member, clock } = this.#parts;
-    for (const endMs = clock.monotonicMs() + triesMsMax; ; await pause(clock, retryMs)) {
+    for (const endMs = clock.monotonicMs() + retryTimeoutMs; ; await pause(clock, retryMs)) {
       const leader = member.status.leaderId;
       try {
         if (leader === undefined) throw new KvorumError("CLUSTERDOWN", "no leader is known, try again");
         await work(leader);
         return;
       } catch (error) {
-        const isSoonOver = error instanceof KvorumError && soonOver.has(error.code);
-        if (!isSoonOver || clock.monotonicMs() > endMs) throw error;
+        const isTransient = error instanceof KvorumError && transientErrors.has(error.code);
+        if (!isTransient || clock.monotonicMs() > endMs) throw error;
       }
     }
   }
@@ -94,4 +94,4 @@ export class AtLeader implements MemberChanges {
 }
 
 /** Errors after which nothing has changed: another member leads, or another change is in progress. */
-const soonOver: ReadonlySet<ErrorCode> = new Set(["CLUSTERDOWN", "NOT_LEADER", "BUSY"]);
+const transientErrors: ReadonlySet<ErrorCode> = new Set(["CLUSTERDOWN", "NOT_LEADER", "BUSY"]);

@@ -12,13 +12,13 @@ import { SummedLogger } from "../platform/summed-logger.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import type { Member } from "../replica/member.ts";
-import { AlreadyThere, found, listText, type Who } from "./founding.ts";
+import { bootstrap, ClusterExistsError, listText, type Who } from "./bootstrap.ts";
 import type { HealthMonitor } from "./health-monitor.ts";
 import { join } from "./joining.ts";
-import { OwnMembership } from "./membership.ts";
+import { MembershipManager } from "./membership.ts";
 
 /** The settings for bootstrapping or joining a cluster. */
-export interface PlaceConfig {
+export interface ClusterLinkConfig {
   /**
    * The initial members from --cluster, including this node. On later starts only their addresses are used.
    */
@@ -48,7 +48,7 @@ export interface OpenPorts {
   readonly http: Address | undefined;
 }
 
-export interface PlaceParts extends Omit<NetworkParts, "secret" | "boots" | "hints"> {
+export interface ClusterLinkParts extends Omit<NetworkParts, "secret" | "boots" | "hints"> {
   readonly health: HealthMonitor;
   readonly directory: DataDirectory;
   readonly boots: PeerBoots;
@@ -63,16 +63,16 @@ export interface PlaceParts extends Omit<NetworkParts, "secret" | "boots" | "hin
  * Connects a node to its cluster: runs the peer network, bootstraps or joins the cluster, and handles
  * requests from other nodes.
  */
-export class Place {
+export class ClusterLink {
   readonly network: PeerNetwork;
-  readonly #config: PlaceConfig;
-  readonly #parts: PlaceParts;
+  readonly #config: ClusterLinkConfig;
+  readonly #parts: ClusterLinkParts;
   /**
    * Summarizes repeated lines of the network, because probes, rejected nodes and broken connections would
    * flood the log.
    */
   readonly #networkLogger: SummedLogger;
-  #membership: OwnMembership | undefined;
+  #membership: MembershipManager | undefined;
   /** The advertised addresses as HOST:PORT: one for clients, and one or more for members. */
   #reached: Omit<AdvertisedAddresses, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
@@ -80,7 +80,7 @@ export class Place {
   };
   #isWanted = true;
 
-  constructor(config: PlaceConfig, parts: PlaceParts) {
+  constructor(config: ClusterLinkConfig, parts: ClusterLinkParts) {
     this.#config = config;
     this.#parts = parts;
     this.#networkLogger = new SummedLogger(parts.logger, parts.clock);
@@ -123,7 +123,7 @@ export class Place {
   }
 
   /** Sets the addresses of this node, once its ports are open. */
-  reachedAt({ client, peers, etcd, sentinel, http }: OpenPorts): void {
+  setAddresses({ client, peers, etcd, sentinel, http }: OpenPorts): void {
     this.#reached = {
       client: formatAddress(client),
       peers: peers.map(formatAddress),
@@ -150,7 +150,7 @@ export class Place {
     if (address !== undefined) return this.#join(address);
     try {
       const { nodeId, incarnation } = this.#parts.directory.identity;
-      return await found({
+      return await bootstrap({
         ...this.#parts,
         id: nodeId,
         incarnation,
@@ -160,14 +160,14 @@ export class Place {
         isWanted: () => this.#isWanted,
       });
     } catch (error) {
-      if (error instanceof AlreadyThere) return this.#join(error.address);
+      if (error instanceof ClusterExistsError) return this.#join(error.address);
       throw error;
     }
   }
 
   /** Starts handling join requests. Call this once the node has loaded its data. */
   serve(member: Member): void {
-    this.#membership = new OwnMembership({
+    this.#membership = new MembershipManager({
       ...this.#parts,
       member,
       network: this.network,
