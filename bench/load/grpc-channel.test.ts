@@ -14,7 +14,9 @@ function frame(kind: number, flags: number, stream: number, payload: Buffer = Bu
 
 const [data, headers, reset, endStream] = [0, 1, 3, 1];
 
-/** Calls made one after the other, each answered with frames for its stream: what became of them. */
+/**
+ * Makes one call per answer, replies with that answer's frames, and returns each call's error or undefined.
+ */
 function outcomes(answers: readonly ((stream: number) => Buffer)[]): (string | undefined)[] {
   const done: (string | undefined)[] = [];
   const socket = new Duplex({ read() {}, write: (_bytes, _encoding, callback) => callback() });

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { checkHistory } from "./history.ts";
 import { historyOf } from "./history-text.ts";
 
-/** What each checker finds, as "name: text". Linearizability has tests of its own. */
+/**
+ * Returns the violations of all checkers as "name: text", except linearizability, which has its own tests.
+ */
 function found(text: string): string[] {
   const tolerance = { drift: 0, lateMs: 100 };
   return [...checkHistory(historyOf(text), { tolerance })]
@@ -15,7 +17,7 @@ function isRight(text: string): void {
   assert.deepEqual(found(text), []);
 }
 
-/** The first thing that is found is what was to be found. */
+/** Asserts that the first violation matches `pattern`. */
 function finds(text: string, pattern: RegExp): void {
   const [first = "nothing"] = found(text);
   assert.match(first, pattern);

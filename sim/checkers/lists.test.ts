@@ -21,7 +21,7 @@ function read(reply: string[], start: number, mode: ReadMode = "linearizable"): 
   return { ...sent("LRANGE l 0 -1", [start, start + 5], "known", reply), mode };
 }
 
-/** What is wrong, without the words that all have in common. */
+/** Returns the violations without their common prefix. */
 function wrong(all: readonly Sent[], left: string, isWhole = true): string[] {
   const entries = left === "" ? [] : left.split(" ");
   return checkList("l", all, entries, isWhole).map(({ text }) => text.slice("In the list l, ".length, -1));

@@ -13,7 +13,7 @@ function textsOf(history: readonly Operation[]): string[] {
   );
 }
 
-/** One of the operations that this holds for, changed; undefined where there is none. */
+/** Changes one random operation that satisfies `holds`. Returns undefined if there is none. */
 function changed(
   history: readonly Operation[],
   random: Prng,

@@ -26,14 +26,14 @@ function fill(letter: string, sectors = 1): Buffer {
   return Buffer.alloc(512 * sectors, letter);
 }
 
-/** What crashes of this kind leave, over many seeds, each outcome once. */
+/** Returns the distinct results of crashes of this kind over many seeds. */
 function outcomes(disk: SimDisk, kind: CrashKind, look: (after: SimDisk) => string): string[] {
   const seen = new Set<string>();
   for (let seed = 0; seed < 300; seed++) seen.add(look(disk.afterCrash(kind, { seed })));
   return [...seen].sort();
 }
 
-/** Turns of the event loop, and time, that go on when they are told to. */
+/** A scheduler whose event loop iterations and timers the test advances manually. */
 class HandTurns implements Turns {
   readonly #tasks: (() => void)[] = [];
   readonly #timers: { delayMs: number; task: () => void }[] = [];
@@ -51,7 +51,7 @@ class HandTurns implements Turns {
     for (const task of this.#tasks.splice(0)) task();
   }
 
-  /** The delays asked for; their time is over. */
+  /** Fires all pending timers and returns their delays. */
   elapse(): number[] {
     return this.#timers.splice(0).map(({ delayMs, task }) => {
       task();
@@ -114,7 +114,7 @@ test("a synchronous write takes along what was un-synced in its sectors, and not
   await written(file, fill("a"), 1536);
   await written(synchronous, fill("b"), 2048);
   assert.equal(sectorsOf(disk.afterCrash("all-lost")), "a..\0b");
-  // An older content never comes back over it.
+  // Older content never overwrites it.
   assert.deepEqual(
     outcomes(disk, "subset", (left) => textOf(left, "/d/file")!.slice(0, 3)),
     ["ab."],
@@ -537,7 +537,9 @@ test("files go in and out, and a fork goes a way of its own", async () => {
   assert.equal(textOf(fork.afterCrash("all-lost"), "/a"), "one");
 });
 
-/** A plain model of one file: every content that a sector, and every size that the file had since the last sync. */
+/**
+ * A simple model of one file: all contents of each sector, and all sizes of the file, since the last sync.
+ */
 class Model {
   bytes: Buffer = Buffer.alloc(0);
   #contents: Buffer[][] = [];

@@ -9,7 +9,7 @@ import type { Platform, SimMachine } from "./machine.ts";
 
 const disk = { call: { minMs: 0.1, meanMs: 0.2 }, sync: { minMs: 1, meanMs: 2 } };
 
-/** A machine whose program hands out what it is given. */
+/** Starts a machine whose program exposes the platform of each process. */
 async function running(
   seed = 1,
 ): Promise<{ world: SimWorld; machine: SimMachine; lives: Platform[]; deaths: number[] }> {
@@ -25,7 +25,7 @@ async function running(
   return { world, machine, lives, deaths };
 }
 
-/** Writes a text, synced or not, and says so. */
+/** Writes a text, optionally syncs it, and reports each step to `done`. */
 async function write(
   platform: Platform,
   text: string,

@@ -9,8 +9,9 @@ import { mutants, mutantsFoundBy, notPlanted } from "./index.ts";
 import { Planted } from "./plant.ts";
 
 /**
- * All bugs of the catalogue can be planted, and the simulator's hunt works. `npm run sim -- --mutants` hunts all that the
- * simulator has to find, which takes a while; test/raft and test/paper hunt theirs.
+ * Checks that every bug in the catalogue can be planted and that the simulator's search works. `npm run sim
+ * -- --mutants` searches for all the simulator's bugs, which takes a while; test/raft and test/paper search
+ * for theirs.
  */
 const points = 25;
 
@@ -18,7 +19,7 @@ test("there is one place for each bug, and what comes out is a module", async (c
   using copy = new Planted(undefined, ["src"]);
   for (const mutant of mutants) {
     await context.test(mutant.name, async () => {
-      // Beside the right file, so that its imports lead to the same neighbours.
+      // Write it next to the original file, so that its imports resolve to the same modules.
       const path = copy.pathOf(mutant.file).replace(/\.js$/, `.${mutant.name}.js`);
       writeFileSync(path, copy.patched(mutant));
       await import(pathToFileURL(path).href);
@@ -34,7 +35,10 @@ test("there are bugs for all points of the checklist, but for those that have a 
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
 });
 
-/** The first seed that finds each bug: to begin there spares the others. Where a change moves it, one of the next finds the bug. */
+/**
+ * The first seed that finds each bug, so that earlier seeds can be skipped. If a change shifts it, one of the
+ * next finds the bug.
+ */
 const foundBy: Readonly<Record<string, number>> = {
   "vote-forgotten-by-loser": 4,
   "linearizable-reads-stale": 1,

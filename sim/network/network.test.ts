@@ -9,7 +9,10 @@ import { Scheduler } from "../world/scheduler.ts";
 import { Trace } from "../world/trace.ts";
 import { calmNetwork, type NetworkWeather, SimNetwork } from "./network.ts";
 
-/** One life of a node that notes what it hears: "7" for a message with this number, or what it is told of others. */
+/**
+ * A node process that records what it receives: "7" for the message with that number, or notifications about
+ * its peers.
+ */
 class Node implements PeerListener {
   readonly process: SimProcess;
   readonly peers: Peers;
@@ -34,13 +37,13 @@ class Node implements PeerListener {
     this.heard.push(`${id} refused`);
   }
 
-  /** Numbered messages to another. */
+  /** Sends `count` numbered messages to another node. */
   say(to: string, from: number, count = 1): void {
     for (let round = from; round < from + count; round++)
       this.peers.send({ type: "logEndRequest", from: this.process.id, to, boot: 1, round });
   }
 
-  /** A message of so many bytes that may wait. */
+  /** Sends a bulk message with a payload of `bytes` bytes. */
   sayBulk(to: string, bytes: number): void {
     const payload = Buffer.alloc(bytes);
     this.peers.send({
@@ -75,7 +78,7 @@ class Net {
     return new Node(process, this.network.join(process));
   }
 
-  /** Two that have spoken to each other, so that all connections are open. */
+  /** Returns two nodes that have exchanged messages, so that all their connections are open. */
   async pair(): Promise<[Node, Node]> {
     const pair: [Node, Node] = [this.node("a"), this.node("b")];
     pair[0].say("b", 0);

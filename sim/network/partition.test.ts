@@ -5,13 +5,13 @@ import { cutsOf, type PartitionShape, partitionShapes } from "./partition.ts";
 
 const ids = ["a", "b", "c", "d", "e"];
 
-/** For each node, whom it reaches; nodes with the same reach more often. */
+/** Returns, for each node, the nodes that it can reach. */
 function reaches(shape: PartitionShape, seed: number, nodes = ids): string[] {
   const cuts = new Set(cutsOf(shape, nodes, new Prng(seed)).map(([from, to]) => from + to));
   return nodes.map((from) => nodes.filter((to) => to !== from && !cuts.has(from + to)).join(""));
 }
 
-/** How many each reaches, sorted; what all seeds agree on. */
+/** For each shape, the sorted numbers of nodes that each node reaches. They are the same for all seeds. */
 const counts: readonly (readonly [PartitionShape, readonly number[]])[] = [
   ["oneWay", [3, 4, 4, 4, 4]],
   ["link", [3, 3, 4, 4, 4]],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type End, mayHear } from "./admission.ts";
 
-/** An end whose configuration of this entry names these members and their incarnations. */
+/** Builds an end whose configuration, at log index `index`, has these members and incarnations. */
 function end(id: string, incarnation: string, index: number, abouts: Record<string, string>): End {
   const members = Object.entries(abouts).map(([name, about]) => ({ id: name, isVoter: true, about }));
   return { id, incarnation, placed: { index, configuration: { members } } };

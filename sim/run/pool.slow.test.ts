@@ -5,7 +5,7 @@ import { SeedPool } from "./pool.ts";
 import { Progress } from "./progress.ts";
 import type { RunResult } from "./run.ts";
 
-/** A pool in which each node does this at its first tick. */
+/** Calls `run` with a pool in which each node executes the code `deed` at its first tick. */
 async function poolAt(
   deed: string,
   patienceMs: number,
@@ -49,7 +49,7 @@ test("a seed in a circle of promises fails too", async () => {
 });
 
 test("a thread that ends takes its seed with it, and no other one", async () => {
-  // A thread has the environment as it was when it began.
+  // A worker thread copies the environment when it starts.
   process.env.KVORUM_ENDS = "1";
   await poolAt("if (process.env.KVORUM_ENDS) process.exit(7);", 60_000, async (pool) => {
     delete process.env.KVORUM_ENDS;

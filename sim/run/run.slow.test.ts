@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { SimRun } from "./run.ts";
 import { soundRun } from "./sound-run.ts";
 
-/** KVORUM_SEED and KVORUM_SEEDS choose others; `npm run sim` runs as many as one has time for, as .ci/run does. */
+/** KVORUM_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs, as .ci/run does. */
 const first = Number(process.env.KVORUM_SEED ?? 1);
 const count = Number(process.env.KVORUM_SEEDS ?? 6);
 
 test("a seed is a run: the same one twice has one trace, another one has another", async () => {
-  // On a network that repeats, cuts and damages, with crashes; and a quiet one.
+  // The seeds cover a network that duplicates, partitions and corrupts, crashes, and a quiet run.
   for (const seed of [8, 11, 24]) {
     const [one, again, other] = [
       await new SimRun(seed, { seconds: 5 }).run(),
@@ -29,7 +29,7 @@ test(`clusters keep every promise under all faults (seeds ${first} to ${first + 
   for (let seed = first; seed < first + count; seed++) {
     known.push((await soundRun(seed)).operations.known);
   }
-  // Runs in which clients get no answers find nothing.
+  // A run in which clients get no replies cannot find bugs.
   const median = known.sort((a, b) => a - b)[known.length >> 1]!;
   assert.ok(median >= 300, `${median} acknowledged operations in the run in the middle`);
 });

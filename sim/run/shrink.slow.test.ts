@@ -26,7 +26,7 @@ test("a failure becomes smaller, and what is left fails in the same way each tim
     assert.deepEqual(options.faults, []);
     assert.ok(smallest.events < failure.events, `${smallest.events} events of ${failure.events}`);
     assert.ok(smallest.violations.some((violation) => violation.checker === checker));
-    // What is repeated by hand is this run.
+    // Rerunning with the reported options reproduces this run.
     const { traceHash, violations } = await pool.run(failure.seed, options);
     assert.equal(traceHash, smallest.traceHash);
     assert.deepEqual(violations, smallest.violations);

@@ -22,7 +22,7 @@ test("who waits for a key is served in turn, and gets what is there", () => {
     waits.began(id, [key]);
   waits.served(6);
   waits.served(5);
-  // Another member tells the same.
+  // Another member reports the same event.
   waits.began(5, ["a"]);
   waits.served(5);
   assert.deepEqual(textsOf(waits), []);
@@ -64,7 +64,7 @@ test("an entry has one owner until another consumer may claim it, or it is done 
   right.finishes("1");
   right.done("1", "b", 1_020);
   right.delivered("2", of("a", 0));
-  // The members have heard the acknowledgement, and the consumer does not know.
+  // The acknowledgement was applied, but the consumer got no reply.
   right.finishes("2");
   right.judge({ left: ["4"], pending: ["3"] });
   assert.deepEqual(textsOf(right), []);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeNode } from "./fake-node.ts";
 import { ClusterCheckers } from "./index.ts";
 
-/** Three nodes and all checkers; `look` shows every node, `found` tells what they say at the end. */
+/** Three nodes and all checkers. `look` observes every node, and `found` returns the final violations. */
 class Scene {
   readonly checkers: ClusterCheckers = new ClusterCheckers({ convergeWithinUs: 1_000 });
   readonly nodes: readonly [FakeNode, FakeNode, FakeNode] = [
@@ -12,7 +12,7 @@ class Scene {
     new FakeNode("n3"),
   ];
 
-  /** n1 leads term 1, and all have and committed what is given. */
+  /** Makes n1 the leader of term 1, with the given entries committed on all nodes. */
   begin(text: string): this {
     this.nodes[0].lead(1);
     for (const node of this.nodes) node.append(text);
@@ -328,7 +328,8 @@ test("what a leader counts on is on that disk, unless a later leader has it repl
   const counted = { node: "n1", term: 2, peer: "n2", incarnation: "i1", matchTerm: 1, peerTerm: 2 };
   checkers.held.counted({ ...counted, match: 2 });
   checkers.held.counted({ ...counted, match: 0, matchTerm: 0 });
-  // Of another disk, compacted by the leader, or cut by a later one.
+  // Not violations: another incarnation's disk, an entry that the leader compacted, and one that a later
+  // leader truncated.
   assert.equal(checkers.held.counted({ ...counted, match: 9, incarnation: "i2" }), false);
   checkers.held.counted({ ...counted, match: 9, matchTerm: undefined });
   checkers.held.counted({ ...counted, match: 9, peerTerm: 3 });

@@ -13,7 +13,7 @@ const tickMs = 10;
 const last = { term: 3, index: 7 };
 const n1: Standing = { node: "n1", role: "follower", term: 3, leaderId: "n3", last, knowsMembers: true };
 
-/** n2 asks n1 in n1's term, and is answered: what the checker says. */
+/** Returns the violations after n2 requests a pre-vote from n1 in n1's term and gets this response. */
 function answered(
   isGranted: boolean,
   {
@@ -44,7 +44,7 @@ test("who leads, or has just heard a leader with a majority, grants none", () =>
   assert.deepEqual(answered(false, { heardMs: 100 }), []);
   assert.match(answered(true, { heardMs: 100 })[0]!, /has just heard its leader/);
   assert.match(answered(true, { standing: { ...n1, role: "leader", leaderId: "n1" } })[0]!, /just heard/);
-  // Long ago, or too near to the limit to be judged.
+  // The leader was heard long ago, or too close to the timeout to decide.
   assert.deepEqual(answered(true, { heardMs: 600 }), []);
   assert.match(answered(false, { heardMs: 600 })[0]!, /has no leader/);
   for (const isGranted of [true, false]) assert.deepEqual(answered(isGranted, { heardMs: 505 }), []);
@@ -98,9 +98,9 @@ test("a leader that hears no majority leads no more", () => {
   checker.heard(process, "n2", 2, 300);
   leadUntil(300, 600);
   assert.deepEqual(checker.finish(), []);
-  // An answer of another term is none.
+  // A response from another term does not count.
   checker.heard(process, "n3", 1, 600);
-  // The clock was not looked at yet, after a pause.
+  // After a pause, the leader has not checked its clock yet.
   leadUntil(2_000, 2_050);
   checker.heard(process, "n2", 2, 2_050);
   leadUntil(2_060, 2_300);
@@ -112,7 +112,8 @@ test("a leader that hears no majority leads no more", () => {
 test("a leader commits by entries of its own term", () => {
   const checker = new Leadership(300);
   const process = {};
-  // Known before, and committed by its first entry.
+  // The first commit index is inherited from an earlier term, and the next is that of the leader's first
+  // entry.
   checker.commits(process, "n1", 3, 5, 2);
   checker.commits(process, "n1", 3, 8, 3);
   checker.commits(process, "n1", 3, 8, 3);
@@ -131,14 +132,14 @@ test("a leader's time goes with its monotonic clock, and never back", () => {
   told(0, 1_000);
   told(100, 1_110);
   told(200, 1_200);
-  // What happened while another one led is not known here.
+  // Time that passed under another leader is not checked.
   told(300, 90_000, 5);
   assert.deepEqual(checker.finish(), []);
   told(400, 90_150, 5);
   assert.match(checker.finish()[0]!.text, /^n1, which leads term 5, lets 150 ms pass in 100.0 ms/);
   told(400, 90_149, 5);
   assert.match(checker.finish()[1]!.text, /lets -1 ms pass in 0.0 ms/);
-  // The machine sleeps, and the node notices that: at once, or when it has run for a moment. Then it does not.
+  // The machine sleeps. The node detects it immediately, then after a moment, and finally not at all.
   told(10_400, 100_149, 5, 10_000);
   told(20_400, 100_150, 5, 20_000);
   told(20_401, 110_150, 5, 20_000);
@@ -158,7 +159,7 @@ test("a wall clock is followed when it has stood for a while, and not before", (
   told(11_000, 0, -60_000);
   told(13_100, 60_000);
   assert.deepEqual(checker.finish(), []);
-  // What was to be followed is another time than that of now.
+  // The offset follows an earlier reading of the clock, not its current one.
   told(10_500, 90_000, 30_000);
   assert.deepEqual(checker.finish(), []);
   told(10_500, 60_000);
@@ -186,7 +187,7 @@ test("who hands over takes nothing new, and gives up in time", () => {
   checker.leadsOn(process);
   handsOver(3_100, { lastIndex: 12 });
   handsOver(6_200, { lastIndex: 12, to: "n3" });
-  // After a pause, and then it is noticed.
+  // The leader is late after a pause, and then notices.
   handsOver(9_999, { lastIndex: 12, to: "n3" });
   handsOver(10_000, { lastIndex: 12, to: "n3" });
   checker.leadsOn(process);

@@ -17,11 +17,11 @@ import { ClusterCheckers } from "./index.ts";
 import type { Observation } from "./observation.ts";
 
 /**
- * The checkers beside the random runs of the core's own tests: they find nothing in a right core, and planted bugs in
- * wrong ones.
+ * Runs the checkers on the Raft core's randomized tests. They must find nothing in the correct core, and find
+ * planted bugs.
  */
 
-/** A member as the checkers want it: what its disk has, and over it the writes that are under way. */
+/** Builds an Observation of a member from its disk, overlaid with the writes in flight. */
 function observationOf(node: RawNode, disk: MemoryDisk, boot: number, given?: Write): Observation {
   const status = node.status();
   const entries = new Map<number, Entry>(disk.all.map((entry) => [entry.index, entry]));
@@ -46,7 +46,7 @@ function observationOf(node: RawNode, disk: MemoryDisk, boot: number, given?: Wr
   };
 }
 
-/** A core that shows itself to the checkers whenever its host asks what there is to do. */
+/** Wraps a core so that the checkers observe it whenever its host polls it for work. */
 function watched(core: Core, checkers: ClusterCheckers): Core {
   class Watched extends core.RawNode {
     readonly #disk: MemoryDisk;
@@ -70,7 +70,7 @@ function watched(core: Core, checkers: ClusterCheckers): Core {
       return ready;
     }
 
-    /** As if a client had waited for everything that is committed. */
+    /** Reports an acknowledgement as if a client had waited for everything that is committed. */
     #acknowledge(): void {
       const voters = this.configuration.members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
       const quorum = Math.floor(voters.length / 2) + 1;
@@ -86,7 +86,7 @@ function run(core: Core, seed: number): string[] {
   try {
     new RaftStorm(watched(core, checkers), seed).run(3_000);
   } catch (error) {
-    // What the core's own tests say; here it counts what the checkers say.
+    // Ignore the core's own test failures for planted bugs, since only the checkers' findings count here.
     if (core.RawNode === RawNode) throw error;
   }
   return checkers.finish().map(({ checker, text }) => `${checker}: ${text}`);
@@ -96,7 +96,7 @@ test("a right core is found to be right", () => {
   for (let seed = 1; seed <= 60; seed++) assert.deepEqual(run({ RawNode }, seed), [], `seed ${seed}`);
 });
 
-/** Who has to find what. */
+/** Planted bugs, each with the checker that must find it. */
 const planted: readonly [name: string, checker: RegExp][] = [
   ["vote-twice", /^votes: /m],
   ["vote-before-durable", /^votes: .*before it was durable/m],

@@ -19,7 +19,7 @@ test("who leads has the votes of a majority of the voters by whom it goes", () =
   checker.leads(process, "n1", 2, ["n1", "n2", "n3"]);
   assert.deepEqual(textsOf(checker), []);
   checker.leads(process, "n1", 2, ["n1", "n2", "n3", "n4"]);
-  // What was given in another term, or by one that has no vote, is none.
+  // Votes from another term or from a non-voter do not count.
   checker.given(process, "n2", 3);
   checker.given(process, "n3", 2);
   checker.given(process, "n5", 3);
@@ -36,7 +36,7 @@ test("a leader tells where to read by a round that began after the question, and
   const question = { from: "n2", boot: 1, request: 1 };
   const answer = { ...question, node: "n1", term: 3, index: 7, commitTerm: 3 };
   checker.asked(process, 3, question, 7);
-  // Repeated, also in a message of an earlier term.
+  // The request is retransmitted, also in a message of an earlier term.
   checker.asked(process, 2, question, 8);
   checker.asked(process, 3, question, 9);
   checker.answers(process, answer);
@@ -79,7 +79,7 @@ test("a leader that waits until a member has a snapshot sends it", () => {
   led(0);
   checker.sent(process, "n2", 4_000);
   for (const atMs of [5_000, 9_000]) led(atMs);
-  // After a pause it is given up.
+  // After a pause, the leader abandons the transfer.
   for (const atMs of [20_000, 20_001, 20_100]) led(atMs);
   led(20_200, false);
   led(30_000);
@@ -99,12 +99,12 @@ test("a node goes by the members of the last configuration in its log, or of its
   checker.goesBy(n1, "a");
   checker.goesBy(n1.append("1c 1w 1d"), "abc");
   checker.goesBy(n1.append("2d", 5).commit(4), "b");
-  // Where another one has compacted all of it, what is committed counts.
+  // If a node has compacted all configuration entries, the committed one applies.
   checker.goesBy(new FakeNode("n2").append("1w 1w 1c 1w 2d 2w").compact(6).commit(6), "ab");
   checker.goesBy(n1.commit(5), "b");
   checker.goesBy(n1.append("2w").compact(6), "b");
   checker.goesBy(new FakeNode("n3"), "");
-  // So does what has been applied and compacted since it was seen last.
+  // So does one that was applied and compacted since the node was last observed.
   checker.stored(7, 2, "xy");
   checker.applied(7, "xy");
   checker.goesBy(new FakeNode("n4").append("1w 1w 1c 1w 2d 2w 2y 2w").compact(8).commit(8), "xy");

@@ -20,7 +20,7 @@ function stateOf(value: string, revision: number, lease?: number): KeyState {
   };
 }
 
-/** a and b are set at 2, a at 3, b is deleted at 5. */
+/** Returns a log in which a and b are set at revision 2, a again at 3, and b is deleted at 5. */
 function logged(): ChangeLog {
   const log = new ChangeLog();
   log.add(2, [
@@ -32,7 +32,7 @@ function logged(): ChangeLog {
   return log;
 }
 
-/** What is wrong with a client that knows all before revision 2, and is then told this. */
+/** Returns the violations of a watch that starts at revision 2 and receives what `told` delivers. */
 function wrongWith(told: (stream: WatchStream, changes: readonly ToldChange[]) => void): string[] {
   const log = logged();
   const checker = new WatchChecker(log);
@@ -118,7 +118,7 @@ test("keys are read as they were at one revision", () => {
   assert.equal(textsOf(checker).length, 2);
 });
 
-/** A key of lease 7, which lives for 1000 ms from 100 on. */
+/** Sets up a key attached to lease 7, which is granted at time 100 with a TTL of 1000 ms. */
 function leased(): { log: ChangeLog; leases: LeaseChecker; ends: (timeMs: number) => string[] } {
   const log = new ChangeLog();
   const leases = new LeaseChecker(log, true);
@@ -139,7 +139,7 @@ test("a key goes when its lease ends, and not before", () => {
   assert.deepEqual(leased().ends(1_099), ["a of lease 7 went at revision 9, 1 ms before the end."]);
   const renewed = leased();
   renewed.leases.renewed(7, 600);
-  // Another member comes to it later.
+  // Another member applies the same renewal later.
   renewed.leases.renewed(7, 600);
   assert.deepEqual(renewed.ends(1_500), ["a of lease 7 went at revision 9, 100 ms before the end."]);
   const late = leased();
@@ -158,7 +158,7 @@ test("an owner knows in time that its lease ends", () => {
   assert.deepEqual(owned.ends(1_100), ["a of lease 7 went at revision 9, and its owner did not know."]);
 });
 
-/** b stands behind a in a queue. */
+/** Sets up a queue in which b waits after a. */
 function queue(): { log: ChangeLog; turns: TurnChecker; goes: (who: string) => void } {
   const log = new ChangeLog();
   const turns = new TurnChecker(log, "q/");
@@ -176,7 +176,7 @@ test("the first one of a queue has its turn, and later ones have higher tokens",
   goes("a");
   turns.begins("b", 2);
   turns.writes("b", 2);
-  // It comes late, and is refused.
+  // The write arrives late and is rejected.
   turns.writes("a", 1);
   goes("b");
   assert.deepEqual(textsOf(turns), []);

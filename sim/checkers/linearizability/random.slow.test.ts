@@ -4,7 +4,7 @@ import type { KeyAction, Operation, PartReply } from "../../history/history.ts";
 import { Prng } from "../../prng.ts";
 import { checkLinearizability } from "./index.ts";
 
-/** The plainest model of one key, for the plainest judge: it shares nothing with the checker. */
+/** A minimal model of one key for the brute-force reference, which shares no code with the checker. */
 type Value = string | null;
 
 function run(value: Value, action: KeyAction): { value: Value; reply: PartReply } {
@@ -60,7 +60,10 @@ function drawAction(random: Prng): KeyAction {
   }
 }
 
-/** What a right store answers: each operation happens at one moment between its start and its end, or never. */
+/**
+ * Generates a valid history: each operation takes effect at one instant between its start and its end, or
+ * never.
+ */
 function rightHistory(random: Prng, count: number, overlap: number, unknowns: number): Operation[] {
   let value: Value = null;
   return Array.from({ length: count }, (_, position) => {
@@ -78,7 +81,7 @@ function rightHistory(random: Prng, count: number, overlap: number, unknowns: nu
   });
 }
 
-/** One thing changed that may make it wrong. */
+/** Makes one random change to a history, which may make it invalid. */
 function mutated(random: Prng, history: readonly Operation[]): Operation[] {
   const at = random.below(history.length);
   const operation = history[at]!;

@@ -150,7 +150,7 @@ test("RENAME leaves both of its keys to the replay", () => {
 });
 
 test("a key may be seen until its deadline, and may be gone from then on", () => {
-  // 1,000 ms; clocks may be ten percent wrong, and elections may take two seconds.
+  // The TTL is 1,000 ms. Clocks may be off by ten percent, and elections may take two seconds.
   const set = "a 0 1000 set x 1 1000 = OK\n";
   isRight(`${set} b 500000 500001 get x = 1\n b 4000000 4000001 get x = nil`);
   isWrong(`${set} b 500000 500001 get x = nil`, /✗ b get x → nothing/);
@@ -168,7 +168,7 @@ test("with the leader's clock, deadlines are exact", () => {
 });
 
 test("what cannot be decided is not called right", () => {
-  // Sums of even numbers, and nobody sees that an odd one is none of them.
+  // All increments are even, but the search cannot see that no subset has an odd sum.
   const sums = Array.from({ length: 20 }, (_, i) => `p${i} 0 100 incr x ${2 ** (i + 1)} = unknown`);
   const history = historyOf(`${sums.join("\n")}\n r 200 201 get x = 77777`);
   const { violations } = checkLinearizability(history, { configurationsMax: 1_000 });

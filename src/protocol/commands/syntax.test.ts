@@ -104,7 +104,7 @@ function arityOf(fullName: string, syntax: readonly SyntaxArgument[]): number {
 
 type Range = readonly [least: number, most: number];
 
-/** How many words a sequence of arguments takes. */
+/** Returns the minimum and maximum number of request arguments that a syntax accepts. */
 function words(list: readonly SyntaxArgument[]): Range {
   const ranges = list.map(wordsOf);
   return [ranges.reduce((sum, [least]) => sum + least, 0), ranges.reduce((sum, [, most]) => sum + most, 0)];
