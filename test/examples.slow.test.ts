@@ -10,7 +10,7 @@ const names = readdirSync(join(root, "examples"))
   .filter((name) => name.endsWith(".ts"))
   .map((name) => name.replace(".ts", ""));
 
-/** What those print that come to an end. */
+/** The output of the examples that terminate. */
 const printed: Readonly<Record<string, readonly string[]>> = {
   "cache-aside": [
     "first: 40, reads of the database: 1",
@@ -68,7 +68,7 @@ for (const [name, lines] of Object.entries(printed)) {
   });
 }
 
-/** Those that run until they are stopped, and what happens to them. */
+/** The examples that run until they are stopped, and what the test does to them. */
 const lives: Readonly<Record<string, () => Promise<void>>> = {
   configuration: async () => {
     const shop = start("configuration");
@@ -130,7 +130,7 @@ const lives: Readonly<Record<string, () => Promise<void>>> = {
 
 for (const [name, live] of Object.entries(lives)) test(`examples/${name} does what it says`, live);
 
-test("examples are short, import the package as its users do, and stand in the list", () => {
+test("examples are short, import the package as its users do, and are listed", () => {
   const list = readFileSync(join(root, "examples/README.md"), "utf8");
   assert.deepEqual(names.sort(), [...Object.keys(printed), ...Object.keys(lives)].sort());
   for (const name of names) {

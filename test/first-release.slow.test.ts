@@ -9,7 +9,7 @@ import { firstRelease, oldRelease, requireRelease } from "./support/old-release.
 import { SpawnedNode } from "./support/server/spawned-node.ts";
 import { TemporaryFolder } from "./support/temporary-folder.ts";
 
-/** Programs that were written for the first release go on working. */
+/** Programs that were written for the first release keep working. */
 const root = join(import.meta.dirname, "../..");
 const needsRelease = requireRelease(firstRelease, "test/examples.slow.test.ts runs today's examples");
 const oldRoot = (): string => join(dirname(oldRelease(firstRelease)), "..");
@@ -71,7 +71,7 @@ test(
     );
     execFileSync(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", project.path]);
 
-    // The old client and today's talk to a node of today, each with its own data.
+    // The old and the current client talk to a current node, each with its own data.
     await using one = await SpawnedNode.start("--loglevel", "error");
     await using other = await SpawnedNode.start("--loglevel", "error");
     const run = (path: string, { port }: SpawnedNode) =>

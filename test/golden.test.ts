@@ -15,12 +15,12 @@ import { allEntries, clusterId, directory, entry, scanned, TestLog } from "./sup
 import { sparse } from "./support/log/shapes.ts";
 
 /**
- * Data directories as each version of the format wrote them: every later version must read them. A new format gets
- * a folder of its own, made by
+ * Data directories as each format version wrote them. Every later version must read them. A new format gets
+ * its own folder, created by
  *
  *     KVORUM_WRITE_GOLDEN=1 npm test -- golden
  *
- * The folders of formats that no release writes any more are never written again.
+ * The folders of formats that no release writes any more are never regenerated.
  */
 const root = join(import.meta.dirname, "../../test/golden");
 /** Directories with a state of the first engine version, and of a later one. */
@@ -60,7 +60,7 @@ function metaIn(format: string): SnapshotMeta {
 }
 const chunks = ["chunk one", "chunk two"];
 
-/** What is live in the log, which has segments, kinds, masks, truncation and a base. */
+/** The live contents of the log, which covers segments, entry kinds, masks, truncation and a base. */
 function goldenEntries(format: string): Entry[] {
   const entries = [
     entry(21, 3, "", entryKinds.noop),

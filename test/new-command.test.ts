@@ -10,7 +10,7 @@ const { commandsPage } = await import("../scripts/docs.ts");
 const { help } = await import("../src/cli/shell/help.ts");
 const { default: colors } = await import("picocolors");
 
-test("a command that one row and one handler define is carried out alone, in a transaction and under a number", async () => {
+test("a command with one definition and one handler runs alone, in a transaction and in a session", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   await client.call("SET", "k", "loud");
@@ -39,7 +39,7 @@ test("COMMAND, the ACL categories, help and docs know it", async () => {
   assert.ok(help(["shout"], 80, colors.createColors(false)).includes(row.summary));
 });
 
-test("its limits hold: wrong arguments, long keys, a full memory, and work in a transaction", async () => {
+test("its limits apply: wrong arguments, long keys, full memory, and work in a transaction", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   assert.equal(await client.call("SHOUT"), "-ERR wrong number of arguments for 'shout' command");
@@ -52,7 +52,7 @@ test("its limits hold: wrong arguments, long keys, a full memory, and work in a 
   assert.match(String(await client.call("SHOUT", "k")), /^-OOM /);
 });
 
-test("what it changes is told by the name that it was registered with", () => {
+test("its changes are reported under its registered event name", () => {
   const client = new EngineClient();
   const heard: Change[] = [];
   client.run("SET", "k", "v");

@@ -19,8 +19,8 @@ test("every link of the README leads to a file of the package", () => {
   }
 });
 
-test("nothing is run where the package is installed", () => {
-  // npm counts `prepare` too, where a package comes from a file or from git.
+test("installing the package runs no script", () => {
+  // npm also runs `prepare` when a package is installed from a file or from git.
   for (const name of ["preinstall", "install", "postinstall", "prepare"]) assert.ok(!(name in scripts), name);
 });
 

@@ -8,16 +8,16 @@ import { observeReached, reached } from "../src/base/reached.ts";
 
 const source = join(import.meta.dirname, "../../src");
 
-/** The names in all calls of `reached`, where what is called with is written in place. */
+/** The names in all calls of `reached` whose argument is written inline. */
 function namesIn(text: string): string[] {
   const calls = [...text.matchAll(/\breached\(([^;]*?)\);/g)].map(([, inside]) => inside!);
   return calls.flatMap((inside) => [...inside.matchAll(/"([^"]+)"/g)].map(([, name]) => name!));
 }
 
-/** Words in the comparisons of such calls, which are no names of states. */
+/** Strings in the comparisons inside such calls, which are not state names. */
 const otherWords = new Set(["candidate"]);
 
-test("each named state stands in its file, once, and nothing else is said to be reached", () => {
+test("each named state is marked once in its file, and no other state is marked", () => {
   const found = new Map<string, string[]>();
   for (const file of readdirSync(source, { recursive: true, encoding: "utf8" })) {
     if (!file.endsWith(".ts") || file.endsWith(".test.ts")) continue;
@@ -30,7 +30,7 @@ test("each named state stands in its file, once, and nothing else is said to be 
   assert.equal(new Set(all).size, all.length, "a name stands for one state");
 });
 
-test("each point of the checklist, and each kind of fault that a storm has, leads to a state that is named", () => {
+test("each checklist item and each kind of storm fault leads to a named state", () => {
   const causes: readonly (number | string)[] = Object.values(points)
     .flatMap((names) => Object.values(names))
     .flatMap(({ of }) => of);
@@ -42,7 +42,7 @@ test("each point of the checklist, and each kind of fault that a storm has, lead
   );
 });
 
-test("whoever observes is told of each state, and of none afterwards", () => {
+test("an observer is notified of each state, and of none after it is removed", () => {
   const told: string[] = [];
   reached("leader-gone");
   observeReached((point) => told.push(point));

@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 
-/** The repository itself, read as a reviewer would who never tires. */
+/** Automated checks of the repository itself. */
 const root = join(import.meta.dirname, "../..");
 
-/** What is installed, built or measured here, and no part of the repository. */
+/** Installed, built or measured files, which are not part of the repository. */
 const notOurs: ReadonlySet<string> = new Set([
   ".git",
   "node_modules",
@@ -59,16 +59,16 @@ test("no mark of unfinished work is left", () => {
   assert.deepEqual(linesThatMatch(files, /\b(?:TO[D]O|FIX[M]E|X[X]X)\b/), []);
 });
 
-test("no test is singled out or left out", () => {
-  // A missing program is no reason to write a skip: requireProgram in test/support/programs.ts is the one place.
-  // The runner's own test hands it made-up tests of every kind.
+test("no test is focused or skipped", () => {
+  // A missing program does not justify a skip: requireProgram in test/support/programs.ts handles that. The
+  // runner's own test contains fake tests of every kind.
   const tests = code.filter((path) => path.endsWith(".test.ts") && !path.endsWith("/runner.slow.test.ts"));
   const called = /\b(?:test|it|describe|suite|t|context)\.(?:only|skip|todo)\b/;
   const asked = /\b(?:only|skip|todo):\s*(?:true|"|'|`)/;
   assert.deepEqual(linesThatMatch(tests, new RegExp(`${called.source}|${asked.source}`)), []);
 });
 
-test("every relative link in a document leads somewhere", () => {
+test("every relative link in a document resolves", () => {
   const broken = documents.flatMap((path) =>
     linksOf(read(path))
       .filter((link) => !leadsSomewhere(path, link))
@@ -77,7 +77,7 @@ test("every relative link in a document leads somewhere", () => {
   assert.deepEqual(broken, []);
 });
 
-test("the check for links sees a broken one", () => {
+test("the link check detects a broken link", () => {
   const readme = join(root, "README.md");
   const text =
     "[a](LICENSE) [b](no-such.md) `[c](code.md)` [d](https://example.org/x) [e](#no-such-head)\n[f]: gone.md";
@@ -93,7 +93,7 @@ test("the README names the two commands", () => {
   assert.match(readme, /npm test/);
 });
 
-test("the lock file names no registry: everybody installs from their own", () => {
+test("the lock file names no registry, so each user installs from their own", () => {
   assert.doesNotMatch(read(join(root, "package-lock.json")), /"resolved":/);
 });
 
@@ -103,7 +103,7 @@ test("programs that are started by name are executable", () => {
   }
 });
 
-/** Targets of links that lie in this repository; those in code are examples. */
+/** The targets of links into this repository. Links in code are examples. */
 function linksOf(markdown: string): string[] {
   const prose = markdown.replace(/^```[\s\S]*?^```/gm, "").replace(/`[^`\n]*`/g, "");
   const inline = [...prose.matchAll(/\]\(\s*<?([^)\s>]+)/g)];
@@ -132,7 +132,7 @@ function anchorsOf(markdown: string): string[] {
 }
 
 test("no two classes of the node have the same name", () => {
-  // The client names what users know, such as Hash and Stream, as the engine does.
+  // The client uses the names that users know, such as Hash and Stream, as the engine does.
   const sources = code.filter((path) => /^src\/(?!client\/).*(?<!\.test)\.ts$/.test(relative(root, path)));
   const names = sources.flatMap(
     (path) => read(path).match(/(?<=^(?:export )?(?:abstract )?class )\w+/gm) ?? [],

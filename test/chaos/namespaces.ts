@@ -5,12 +5,12 @@ import type { NodeId } from "../../src/raft/types.ts";
 let count = 0;
 
 /**
- * A network namespace for each node, with two cables: one to where clients are, and one to the other members, which can be
- * pulled. Then nothing of the kernel's network is left between a node and the others: no answer, no refusal, no proxy.
+ * A network namespace for each node, with two links: one to the clients, and one to the other members, which
+ * can be taken down. Then the kernel has no path between the node and the others: no reply, refusal or proxy.
  *
  *     this process ── bridge ──┬── clients │ n1 │ peers ──┬── bridge
  *        198.18.K.254          └── clients │ n2 │ peers ──┘
- *                                198.18.K.2       198.19.K.2      (addresses that are nobody's: RFC 2544)
+ *                                198.18.K.2       198.19.K.2      (reserved addresses: RFC 2544)
  */
 export class Namespaces {
   readonly #net: number = 1 + ((process.pid + 97 * ++count) % 250);

@@ -12,7 +12,7 @@ testBesideRedis({
   "READONLY and READWRITE where there is no cluster": ["readonly", "readwrite", "readonly x", "get k"],
 });
 
-test("a connection sets the write and read quorums, within valid limits", async () => {
+test("a connection says how many voters its writes and reads take, as far as that makes sense", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "k", "v");
   using client = await cluster.client("n2");

@@ -58,7 +58,7 @@ test("clients discover the leader and all other members from any member, under s
   assert.equal(await cluster.call("n4", "CLUSTER", "MYID"), names.get(cluster.hostOf("n4")));
 });
 
-test("CLUSTER NODES, SHARDS and INFO report one shard, and so do INFO and HELLO", async () => {
+test("CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   const leader = await cluster.leader("n2");
   const name = await cluster.call(leader, "CLUSTER", "MYID");
@@ -158,7 +158,7 @@ test("a slots request waits for an election to end, and gets an error without a 
   while (!Array.isArray(await client.call("CLUSTER", "SLOTS")));
 });
 
-test("a cluster supports databases and cross-slot commands", async () => {
+test("in a cluster there are databases, and keys of several slots go together", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n2", "MSET", "a", "1", "b", "2", "{c}", "3"), "OK");
   assert.deepEqual(await cluster.call("n3", "MGET", "a", "b", "{c}"), ["1", "2", "3"]);

@@ -220,7 +220,7 @@ test("an in-memory node reports that it has no other members", async () => {
   assert.equal(shown.leader, shown.members[0]!.id);
 });
 
-test("KVORUM rejects invalid arguments", async () => {
+test("KVORUM refuses what it cannot understand", async () => {
   await using cluster = await Cluster.start("n1");
   await cluster.serving("n1");
   const client = await RawClient.connect(6379, cluster.hostOf("n1"));

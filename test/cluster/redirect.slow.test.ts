@@ -139,7 +139,7 @@ test("with redirect: moved, a command that needs a leader waits only until the e
   assert.equal(await cluster.call(next, "GET", "k"), "v");
 });
 
-test("by default every node accepts every command", async () => {
+test("by default every node takes every command", async () => {
   await using cluster = await Cluster.start(...ids);
   for (const id of ids) {
     assert.equal(await cluster.call(id, "SET", id, "v"), "OK");

@@ -14,7 +14,7 @@ async function infoOf(client: RawClient): Promise<Map<string, string>> {
   return new Map(lines.map((line) => [line.split(":")[0]!, line.slice(line.indexOf(":") + 1)]));
 }
 
-test("ROLE and INFO distinguish the leader from followers and learners, and give their addresses", async () => {
+test("ROLE and INFO tell a leader from those who follow it, learners too, and where they are", async () => {
   await using cluster = await Cluster.start(...ids);
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   assert.equal(await cluster.call("n4", "SET", "k", "v"), "OK");
@@ -105,7 +105,7 @@ test("without a leader, the other members report that they have none", async () 
   assert.equal(info.get("master_host"), "");
 });
 
-test("WAIT counts the other members that have a write, on any node, and times out", async () => {
+test("WAIT counts the other members that hold a write, at any node, and gives up in time", async () => {
   await using cluster = await Cluster.start(...ids);
   cluster.start("n4", "--replica-of", cluster.clientsOf("n1"));
   for (const id of [...ids, "n4"]) {

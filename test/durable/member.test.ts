@@ -31,7 +31,7 @@ class JumpClock extends MortalClock {
 
 /** One durable voter without a server: what it replies, when, and what it persists. */
 
-test("a write is acknowledged only once it is on disk", async () => {
+test("a write is answered when the disk has it, and not before", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();
@@ -114,7 +114,7 @@ test("a failed write returns UNKNOWN_OUTCOME to its callers and MISCONF afterwar
   await run.close();
 });
 
-test("nothing is written after a failed write, even if the disk recovers", async () => {
+test("after a failed write nothing is written any more, also where the disk works again", async () => {
   const disk = new SimDisk();
   const run = await DurableRun.start(disk);
   const client = run.client();

@@ -13,10 +13,10 @@ export const allKeys: readonly Buffer[] = ["a", "b", "b/1", "b/2", "c", "c\0", "
   Buffer.from(key, "latin1"),
 );
 
-/** Makes requests that meet each other: few keys, few leases, revisions near the present one. */
+/** Generates requests that interact: few keys, few leases, and revisions near the current one. */
 export class RandomRequests {
   readonly #chance: Chance;
-  /** The revision that the servers have answered last. */
+  /** The last revision that the servers returned. */
   revision = 1;
 
   constructor(chance: Chance) {
@@ -94,7 +94,10 @@ export class RandomRequests {
     return { ...this.#keys(), prev_kv: this.#chance.percent(50) };
   }
 
-  /** etcd overlooks that a delete of all keys from one on meets a put of the same transaction. Kvorum refuses it like others. */
+  /**
+   * etcd misses the conflict between an open-ended range delete and a put in the same transaction. Kvorum
+   * rejects it like any other conflict.
+   */
   #deleteInTransaction(): Draft<"DeleteRangeRequest"> {
     const { key, range_end, ...request } = this.#delete();
     return { key, ...(range_end?.equals(Buffer.from([0])) ? {} : { range_end }), ...request } as never;
@@ -131,7 +134,7 @@ export class RandomRequests {
     };
   }
 
-  /** One key, a range, a prefix, all keys from one on, or all. */
+  /** One key, a range, a prefix, an open-ended range, or all keys. */
   #keys(): { key: Buffer; range_end?: Buffer } {
     const key = this.#key();
     const ends = [undefined, this.#key(), Buffer.from([key.at(-1)! + 1]), Buffer.from([0])];

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 
-test("a client that does not read its answers is told so, and cut off", async () => {
+test("a client that does not read its responses gets an error and is disconnected", async () => {
   await using front = await Front.start();
   await using client = await GrpcClient.connect(front.port);
   const value = Buffer.alloc(1_400_000, "x");
@@ -14,7 +14,7 @@ test("a client that does not read its answers is told so, and cut off", async ()
   const session = http2.connect(`http://127.0.0.1:${front.port}`, { settings: { initialWindowSize: 0 } });
   session.on("error", () => {});
   const goneAway = once(session, "goaway");
-  // Each answer has 14 MB, and none may be sent.
+  // Each response is 14 MB, and none may be sent.
   const range = Buffer.from("\n\x01k\x12\x01l");
   const request = Buffer.concat([Buffer.from([0, 0, 0, 0, range.length]), range]);
   for (let i = 0; i < 25; i++) {

@@ -38,14 +38,17 @@ function filled(version: number, keys: number, value: string = "v"): EngineClien
 const argumentsOf = (request: Txn) =>
   encodeArguments([bytes("ETCD"), bytes("TXN"), encoded("TxnRequest", request)]);
 
-/** Applies a transaction as a member does that has no client waiting for it. */
+/** Applies a transaction like a member that has no client waiting for it. */
 function replay({ engine }: EngineClient, request: Txn): void {
   const out = new ReplyWriter();
   out.muted = true;
   engine.executor.execute(commandOf(["ETCD", "TXN", ""]), argumentsOf(request), 0, out);
 }
 
-/** Runs a function, and fails if it looks up more keys by name, as every key of a range is. */
+/**
+ * Runs a function, and fails if it exceeds the given number of key lookups. Every key of a range counts as a
+ * lookup.
+ */
 function withLookups(c: EngineClient, most: number, run: () => void): void {
   const keyspace = c.engine.keyspaces[0]!;
   const { locate } = keyspace;
@@ -143,7 +146,7 @@ test("an old log entry whose reply was too long stays without effect when it is 
   const ranges = (count: number): Op[] =>
     times(count, (i) => ({ request_range: { ...allKeys, limit: BigInt(100 + i) } }));
   replay(c, { success: [putOp("undone"), ...ranges(14)] });
-  // The bound for these does not fit, but their replies do.
+  // The upper bound on their size exceeds the limit, but their actual replies fit.
   const keysOnly = times(20, (i) => ({
     request_range: { ...allKeys, keys_only: true, limit: BigInt(100 + i) },
   }));
@@ -152,7 +155,7 @@ test("an old log entry whose reply was too long stays without effect when it is 
   assert.equal(c.run("EXISTS", "done"), "1");
 });
 
-test("a transaction that exceeds the work limit is undone, and is not proposed during an upgrade", () => {
+test("a transaction that exceeds the work limit is rolled back, and is not proposed during an upgrade", () => {
   // Sorting long values reaches the limit in little time.
   const fill = (version: number): EngineClient => filled(version, 200, "v".repeat(5_000));
   const ranges = nested(60, 60, (i) => ({ request_range: expensiveRanges.sorted!(i) }));

@@ -8,7 +8,7 @@ import { converse } from "../support/server-harness.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 
-test("users are made and changed as etcd's are, and Redis' clients see the same", async () => {
+test("users are created and changed as in etcd, and Redis clients see the same users", async () => {
   await using front = await Front.start();
   await using client = await GrpcClient.connect(front.port);
   let token = "";
@@ -64,7 +64,7 @@ test("users are made and changed as etcd's are, and Redis' clients see the same"
   await read();
 });
 
-test("deleting the role root leaves the user default and users with some rights alone", async () => {
+test("deleting the root role does not affect the default user or users with limited permissions", async () => {
   await using front = await Front.start();
   await using client = await GrpcClient.connect(front.port);
   await converse(front.redis.port, ["acl setuser ann on ~* &* +@all", "acl setuser bob on ~* +get"]);
@@ -82,7 +82,7 @@ test("deleting the role root leaves the user default and users with some rights 
   deepEqual(rulesOfOthers(), before);
 });
 
-test("who has a copy of the store cannot make a token", async () => {
+test("a copy of the store is not enough to forge a token", async () => {
   const rules = "on >secret ~* &* +@all";
   const start = async (secret: string): Promise<Front> => {
     const front = await Front.start({}, secret);
@@ -118,7 +118,10 @@ function inText(value: unknown): unknown {
   return type === "Buffer" ? Buffer.from(data!).toString() : value;
 }
 
-/** Makes roles and users, then asks as each of them. Returns all answers, with errors as their code and text. */
+/**
+ * Creates roles and users, then sends requests as each user. Returns all responses, with errors as code and
+ * message.
+ */
 async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> {
   await using client = await GrpcClient.connect(port);
   const answers: unknown[][] = [];
@@ -132,7 +135,7 @@ async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> 
     const shown = `${method} ${JSON.stringify(draft, (_, value) => inText(value))}`;
     try {
       const answer = await client.call(method, [request, draft], response, token === "" ? {} : { token });
-      // Revisions differ: here a change of users is one, too.
+      // Revisions differ, because in kvorum a change to users also takes a revision.
       const text = JSON.stringify(answer, (name, value) => (isOfServer(name) ? undefined : inText(value)));
       answers.push([shown, text]);
     } catch (error) {
@@ -183,7 +186,7 @@ async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> 
     await ask("Auth/UserAdd", "AuthUserAddRequest", { name, password: name });
   const give = (user: string, role: string): Promise<void> =>
     ask("Auth/UserGrantRole", "AuthUserGrantRoleRequest", { user, role });
-  // The role "root" can be given before it is added, and leaves its users when it is deleted.
+  // The role "root" can be granted before it is added, and is revoked from its users when it is deleted.
   const listRoles = (): Promise<void> => ask("Auth/RoleList", "Nothing", {}, "AuthRoleListResponse");
   const addRoot = (): Promise<void> => ask("Auth/RoleAdd", "AuthRoleAddRequest", { name: "root" });
   const deleteRoot = (): Promise<void> => ask("Auth/RoleDelete", "AuthRoleDeleteRequest", { role: "root" });
@@ -252,7 +255,7 @@ async function useRoles(port: number): Promise<readonly (readonly unknown[])[]> 
   return answers;
 }
 
-test("roles open the same ranges of keys as etcd's", etcd, async () => {
+test("roles grant the same key ranges as in etcd", etcd, async () => {
   await using real = await startEtcd([], "--bcrypt-cost", "4");
   await using front = await Front.start();
   const isNested = ([request]: readonly unknown[]): boolean => String(request).includes("request_txn");

@@ -19,7 +19,7 @@ async function put(key: string, value: string): Promise<bigint> {
   return header!.revision;
 }
 
-/** A watch call with one watch, which is there when this resolves. */
+/** Opens a watch stream with one watch, and resolves when the watch is created. */
 async function watch(create: Draft<"WatchCreateRequest">) {
   const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
   call.send({ create_request: create });
@@ -34,7 +34,7 @@ function shown({ events }: Message<"WatchResponse">): string[] {
   });
 }
 
-test("a watch tells what changes behind the revision of its creation, in order", async () => {
+test("a watch reports the changes after its creation revision, in order", async () => {
   const { call, created, next } = await watch({ key: bytes("w/"), range_end: bytes("w0"), prev_kv: true });
   ok(created.created && created.watch_id === 0n);
   const first = await put("w/a", "1");
@@ -64,7 +64,7 @@ test("one revision comes in one message, and a watch resumes from any", async ()
   call.cancel();
 });
 
-test("filters leave changes out, and several watches share a call", async () => {
+test("filters omit changes, and several watches share a stream", async () => {
   const { call, next } = await watch({ key: bytes("f"), filters: [0] });
   call.send({ create_request: { key: bytes("f"), filters: [1], watch_id: 7n } });
   equal((await next()).watch_id, 7n);
@@ -87,7 +87,7 @@ test("filters leave changes out, and several watches share a call", async () => 
   call.cancel();
 });
 
-test("a note of progress comes behind the events before it", async () => {
+test("a progress notification comes after the events that precede it", async () => {
   const { call, next } = await watch({ key: bytes("p") });
   const at = await put("p", "1");
   call.send({ progress_request: {} });
@@ -98,7 +98,7 @@ test("a note of progress comes behind the events before it", async () => {
   call.cancel();
 });
 
-test("a watch from a compacted revision ends and says so; the others of its call go on", async () => {
+test("a watch from a compacted revision is cancelled with the reason, and others on its stream continue", async () => {
   const at = await put("c", "1");
   await put("c", "2");
   await client.call("KV/Compact", ["CompactionRequest", { revision: at + 1n }], "HeaderOnly");
@@ -112,7 +112,7 @@ test("a watch from a compacted revision ends and says so; the others of its call
   call.cancel();
 });
 
-test("a watch whose client does not read holds up nobody, and is told from where its changes are gone", async () => {
+test("a watch whose client does not read blocks no one, and is told the compacted revision", async () => {
   const { watches } = front.redis.server;
   await using idle = await GrpcClient.connect(front.port, "127.0.0.1", 0);
   const slow = idle.open("Watch/Watch", "WatchRequest", "WatchResponse");
@@ -128,7 +128,7 @@ test("a watch whose client does not read holds up nobody, and is told from where
   await client.call("KV/Compact", ["CompactionRequest", { revision: last }], "HeaderOnly");
   idle.allow(65_535);
   ok((await slow.next()).value!.created);
-  // One message was on its way to the client, and no more were kept for it.
+  // One message was in flight to the client, and no more were buffered for it.
   deepEqual(shown((await slow.next()).value!), [`PUT s 0@${last - BigInt(changes) + 1n}`]);
   const end = (await slow.next()).value!;
   deepEqual([end.canceled, end.compact_revision], [true, last]);
@@ -137,7 +137,7 @@ test("a watch whose client does not read holds up nobody, and is told from where
   while (watches.size > 0) await new Promise(setImmediate);
 });
 
-test("watches end with their call, however it ends", async () => {
+test("watches end with their stream, however it ends", async () => {
   const { watches } = front.redis.server;
   const { call } = await watch({ key: bytes("e") });
   const broken = await watch({ key: bytes("e") });
@@ -146,14 +146,14 @@ test("watches end with their call, however it ends", async () => {
   });
   while (watches.size < 3) await new Promise(setImmediate);
   call.cancel();
-  // More than a message may have.
+  // More than the maximum message size.
   broken.call.send({ create_request: { key: Buffer.alloc(3_000_000) } });
   await rejects(broken.call.next(), { code: 8 });
   await http.body!.cancel();
   while (watches.size > 0) await new Promise(setImmediate);
 });
 
-test("a long message comes in parts only if the client takes them", async () => {
+test("a long message is fragmented only if the client accepts fragments", async () => {
   const value = "x".repeat(600_000);
   const at = await put("long/1", value);
   for (const n of [2, 3, 4, 5]) await put(`long/${n}`, value);
@@ -174,7 +174,7 @@ test("a long message comes in parts only if the client takes them", async () => 
   call.cancel();
 });
 
-test("the first in a line holds the lock, and the next one follows when it goes", async () => {
+test("the first in the queue holds the lock, and the next one gets it on release", async () => {
   const lock = (): Promise<Message<"LockResponse">> =>
     client.call("v3lockpb.Lock/Lock", ["LockRequest", { name: bytes("door") }], "LockResponse");
   const first = await lock();
@@ -183,7 +183,7 @@ test("the first in a line holds the lock, and the next one follows when it goes"
     isSecondThere = true;
     return response;
   });
-  // The second one has joined the line.
+  // The second one has joined the queue.
   const line = { key: bytes("door/"), range_end: bytes("door0") };
   const inLine = async () => client.call("KV/Range", ["RangeRequest", line], "RangeResponse");
   while ((await inLine()).count < 2n);
@@ -193,7 +193,7 @@ test("the first in a line holds the lock, and the next one follows when it goes"
   ok(!(await second).key.equals(first.key));
 });
 
-test("who waits for a lock and gives up, or is gone, leaves the line", async () => {
+test("a lock waiter that gives up or disconnects leaves the queue", async () => {
   const request = { name: bytes("gate") };
   await client.call("v3lockpb.Lock/Lock", ["LockRequest", request], "LockResponse");
   const wait = (from: GrpcClient) => {
@@ -218,7 +218,7 @@ test("who waits for a lock and gives up, or is gone, leaves the line", async () 
   while ((await count()) > 1n);
 });
 
-test("who gives up and comes back with the same lease at once keeps the lock that it gets", async () => {
+test("a waiter that gives up and immediately retries with the same lease keeps the lock that it gets", async () => {
   const name = bytes("hatch");
   const grant = { TTL: 60n };
   const { ID: lease } = await client.call(
@@ -244,7 +244,7 @@ test("who gives up and comes back with the same lease at once keeps the lock tha
   );
 });
 
-test("an election tells its leader, and all that it proclaims", async () => {
+test("an election reports its leader and every proclamation", async () => {
   const name = bytes("chair");
   const election = "v3electionpb.Election";
   await rejects(client.call(`${election}/Leader`, ["LeaderRequest", { name }], "LeaderResponse"), {

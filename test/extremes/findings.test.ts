@@ -48,7 +48,7 @@ test("set operations reject a large set that is named thousands of times", () =>
 test("SINTER with many keys needs no stack for them", () => {
   const client = newestClient();
   const keys = times(30_000, String);
-  // Goes down until the stack overflows, then back up by less than 30,000 arguments take.
+  // Recurses until the stack overflows, then unwinds by less than 30,000 arguments need.
   const descend = (): number => {
     let height = 0;
     try {

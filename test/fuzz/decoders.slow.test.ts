@@ -3,8 +3,8 @@ import { Prng } from "../../sim/prng.ts";
 import { decoders, spoiled } from "./decoders.ts";
 
 /**
- * Bytes that somebody spoiled, for each decoder of what comes from outside. The same in each run, unless KVORUM_FRESH_SEED of
- * .ci/run or these variables say otherwise:
+ * Feeds corrupted bytes to each decoder of external input. The input is the same in each run, unless
+ * KVORUM_FRESH_SEED from .ci/run or these variables are set:
  *
  *     KVORUM_FUZZ_MINUTES=10 KVORUM_FUZZ_SEED=1000000 npm test -- test/fuzz
  */
@@ -13,7 +13,7 @@ const firstSeed = Number(process.env.KVORUM_FUZZ_SEED ?? process.env.KVORUM_FRES
 const inputs = 20_000;
 
 for (const [name, decoder] of Object.entries(decoders)) {
-  test(`spoiled ${name} are taken or refused, however they are split`, async (context) => {
+  test(`corrupted ${name} are accepted or rejected, however they are split`, async (context) => {
     const endMs = performance.now() + (minutes * 60_000) / Object.keys(decoders).length;
     let seed = firstSeed;
     for (; minutes > 0 ? performance.now() < endMs : seed < firstSeed + inputs / decoder.share; seed++) {

@@ -27,17 +27,20 @@ import { examples } from "../support/rdb/examples.ts";
 import { payload } from "../support/rdb/old-forms.ts";
 import { otherForms } from "../support/rdb/old-values.ts";
 
-/** Something that reads bytes from outside. */
+/** A decoder of external input. */
 export interface Decoder {
-  /** Right bytes, from which wrong ones are made. */
+  /** Valid inputs, from which invalid ones are derived. */
   readonly samples: readonly Buffer[];
   /** How many inputs take about as long as a thousand of the fastest decoder. */
   readonly share: number;
-  /** Reads any bytes. Rejects or throws if the decoder does anything but take them or refuse them in its own way. */
+  /**
+   * Decodes arbitrary bytes. Rejects or throws unless the decoder accepts them or refuses them with its own
+   * error.
+   */
   read(bytes: Buffer, random: Prng): void | Promise<void>;
 }
 
-/** Cuts bytes as a network does. */
+/** Splits bytes into chunks, as a network does. */
 function pieces(bytes: Buffer, random: Prng): Buffer[] {
   const found: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {
@@ -48,7 +51,7 @@ function pieces(bytes: Buffer, random: Prng): Buffer[] {
   return found;
 }
 
-/** Throws again what is no refusal of the decoder's own. */
+/** Rethrows any error other than the decoder's own. */
 function refusal(task: () => void, kind: new (...args: never[]) => Error): string {
   try {
     task();
@@ -107,7 +110,7 @@ function framesIn(chunks: readonly Buffer[]): string[] {
   return found;
 }
 
-/** Gives a frame of a member the checksums that its bytes should have, so that what they say is read. */
+/** Recomputes the checksums of a peer frame, so that its contents are decoded. */
 function withChecksums(frame: Buffer): Buffer {
   const head = headBytesOf(frameFormatMax);
   if (frame.length < head) return frame;
@@ -138,7 +141,7 @@ const dumps = [
 
 const logFile = "/data/00000000000000000001.log";
 
-/** A log of some entries on a simulated disk: its files, and what is in it. */
+/** A log with some entries on a simulated disk: its files and its contents. */
 async function makeLog() {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { segmentBytes: 4096 });
@@ -233,7 +236,7 @@ export const decoders: Readonly<Record<string, Decoder>> = {
     samples: [log.files.get(log.path)!],
     read: async (bytes) => {
       const found = await scanned(SimDisk.fromFiles(new Map([...log.files, [log.path, bytes]])));
-      // What is read is what was written, though the end may be missing as behind a crash.
+      // The entries read must be those written, although the tail may be missing, as after a crash.
       if (found.fault === undefined)
         assertEntries(found.entries, log.entries.slice(0, found.entries.length), "entries that nobody wrote");
     },

@@ -21,7 +21,7 @@ class Served {
     return new Served(node, port);
   }
 
-  /** Status and JSON of an answer. Headers are sent as they are, as no browser would let a page do. */
+  /** The status and JSON body of a response. Headers are sent verbatim, which a browser would not allow. */
   ask<T>(path: string, headers: Record<string, string> = {}, body?: unknown): Promise<[number, T]> {
     return new Promise((resolve, reject) => {
       const options = { port: this.port, path, method: body === undefined ? "GET" : "POST", agent: false };
@@ -48,7 +48,7 @@ class Served {
 
 const basic = (login: string): Record<string, string> => ({ authorization: `Basic ${btoa(login)}` });
 
-test("commands by HTTP do what they do by Redis' protocol, and bytes stay as they are", async () => {
+test("commands over HTTP behave as over the Redis protocol, and bytes are preserved", async () => {
   await using served = await Served.start();
   const replies = await served.call([
     ["SET", "greeting", "Grüße"],
@@ -67,7 +67,7 @@ test("commands by HTTP do what they do by Redis' protocol, and bytes stay as the
   ]);
 });
 
-test("a long request and its long answer arrive whole, and a command that waits is ended with its page", async () => {
+test("a long request and its long response arrive intact, and a blocking command ends with its page", async () => {
   await using served = await Served.start();
   const value = "x".repeat(3_000_000);
   assert.deepEqual(
@@ -89,7 +89,7 @@ test("a long request and its long answer arrive whole, and a command that waits 
   while ((await pages()) > 0);
 });
 
-test("other sites' pages are refused, and so is a name that somebody made to lead to this machine", async () => {
+test("cross-site requests and DNS rebinding are refused", async () => {
   await using served = await Served.start();
   const get = [["GET", "key"]];
   const own = `127.0.0.1:${served.port}`;
@@ -99,7 +99,7 @@ test("other sites' pages are refused, and so is a name that somebody made to lea
     assert.match(String(await served.call(get, { host, origin: `http://${host}` })), /^no password is set/);
   for (const forwarded of [{ "x-forwarded-for": "10.0.0.9" }, { forwarded: "for=10.0.0.9" }])
     assert.match(String(await served.call(get, forwarded)), /^no password is set/);
-  // Any password is right where none is set, so it proves nothing.
+  // Any password is accepted if none is set, so it proves nothing.
   assert.match(
     String(await served.call(get, { host: "evil.example", ...basic("default:x") })),
     /^no password/,
@@ -108,7 +108,7 @@ test("other sites' pages are refused, and so is a name that somebody made to lea
   assert.equal(status, 415);
 });
 
-test("with a password, pages see nothing before the login, and then what the user may", async () => {
+test("with a password, the dashboard sees nothing before login, and then what the user is allowed to see", async () => {
   await using served = await Served.start("--requirepass", "secret");
   const get = [["GET", "key"]];
   assert.equal(await served.call(get), "log in to see and change keys");
@@ -128,7 +128,7 @@ test("with a password, pages see nothing before the login, and then what the use
   assert.equal((await served.ask("/api/overview", basic("reader:word")))[0], 403);
 });
 
-test("what is no list of commands gets an error that says what is expected", async () => {
+test("a body that is not a list of commands gets an error that says what is expected", async () => {
   await using served = await Served.start();
   for (const body of [1, null, {}, { commands: [] }, { commands: [[]] }, { commands: [[1]] }, { db: "0" }]) {
     const [status, { error }] = await served.ask<Refusal>("/api/commands", {}, body);
@@ -145,7 +145,7 @@ test("what is no list of commands gets an error that says what is expected", asy
   assert.match(String(await served.call([["SUBSCRIBE", "news"]])), /api\/follow/);
 });
 
-test("the overview tells what happened, with reasons, and of each thing once", async () => {
+test("the overview reports each event once, with its reason", async () => {
   await using served = await Served.start("--maxclients", "3");
   await using client = await RawClient.connect(served.node.port);
   for (let i = 0; i < 50; i++) await client.call("SET", `key${i}`, "value");

@@ -13,7 +13,10 @@ const program = requireProgram("chromium");
 const httpPort = 8379;
 const patience = { timeout: 20_000 };
 
-/** Debian's Chromium, which speaks with nobody by itself. Playwright switches its sandbox off, which root could not use. */
+/**
+ * Debian's Chromium, which makes no network requests of its own. Playwright disables its sandbox, which root
+ * could not use.
+ */
 function browse(): Promise<Browser> {
   const args =
     "--disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update";
@@ -28,7 +31,7 @@ async function startCluster(...ids: readonly string[]): Promise<Cluster> {
   return cluster;
 }
 
-/** Opens a page, and notes what should not happen: errors, and requests to others than `hosts`. */
+/** Opens a page and records problems: errors, and requests to hosts other than `hosts`. */
 async function open(
   browser: Browser,
   url: string,
@@ -46,7 +49,7 @@ async function open(
   return page;
 }
 
-test("the page goes on when the leader dies that has served it", program, async () => {
+test("the dashboard keeps working when the leader that served it dies", program, async () => {
   await using cluster = await startCluster("n1", "n2", "n3");
   const before = await cluster.leader("n1");
   const [next, other] = ["n1", "n2", "n3"].filter((id) => id !== before) as [string, string];
@@ -69,7 +72,7 @@ test("the page goes on when the leader dies that has served it", program, async 
     await page.getByText(`is the leader: the cluster lost contact with ${next}`).waitFor(patience);
     await cluster.call(other, "SET", "greeting", "still here");
     await changes.getByRole("cell", { name: "still here" }).waitFor(patience);
-    // Without it, the other two cannot spare one more.
+    // Without it, the remaining two cannot tolerate another failure.
     const lost = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: other }) });
     await lost.getByRole("button", { name: "Remove" }).click(patience);
     await page
@@ -131,7 +134,7 @@ test("status and the dashboard report failing backups, a dead voter and an outag
   }
 });
 
-test("a member is added, promoted and removed on the page", program, async () => {
+test("a member is added, promoted and removed in the dashboard", program, async () => {
   await using cluster = await startCluster("n1");
   const hosts = ["n1", "n2"].map((id) => `${cluster.hostOf(id)}:${httpPort}`);
   const faults: string[] = [];
@@ -167,85 +170,89 @@ test("a member is added, promoted and removed on the page", program, async () =>
   }
 });
 
-test("keys are seen and changed after the login, and what they hold stays text", program, async () => {
-  const port = await freePort();
-  const http = ["--http-listen", `127.0.0.1:${port}`];
-  await using node = await SpawnedNode.start(...http, "--requirepass", "secret");
-  await using client = await RawClient.connect(node.port);
-  await client.call("AUTH", "secret");
-  const evil = "<img src=x onerror=alert(1)>";
-  await client.call("SET", evil, evil);
-  await client.call("HSET", "user", "name", evil);
-  await client.call("ACL", "SETUSER", "shop", "on", ">own", "+@all", "-info", "~*");
-  await client.call("MSET", "a:10", "", "a:2", "", "a:1", "");
-  const faults: string[] = [];
-  const browser = await browse();
-  try {
-    const page = await open(browser, `http://127.0.0.1:${port}/#keys`, [`127.0.0.1:${port}`], faults);
-    const button = (name: string) => page.getByRole("button", { name, exact: true });
-    await page.getByLabel("Password").fill("wrong", patience);
-    await button("Log in").click();
-    await page.getByText("Invalid user name or password.").waitFor(patience);
-    await page.getByLabel("User").fill("shop");
-    await page.getByLabel("Password").fill("own");
-    await page.keyboard.press("Enter");
-    await page.getByRole("button", { name: "user hash" }).click(patience);
-    await page.getByRole("cell", { name: evil }).waitFor(patience);
-    assert.deepEqual(await page.locator(".keys strong").allTextContents(), [
-      evil,
-      "a:1",
-      "a:2",
-      "a:10",
-      "user",
-    ]);
+test(
+  "keys can be viewed and edited after login, and their values are rendered as text",
+  program,
+  async () => {
+    const port = await freePort();
+    const http = ["--http-listen", `127.0.0.1:${port}`];
+    await using node = await SpawnedNode.start(...http, "--requirepass", "secret");
+    await using client = await RawClient.connect(node.port);
+    await client.call("AUTH", "secret");
+    const evil = "<img src=x onerror=alert(1)>";
+    await client.call("SET", evil, evil);
+    await client.call("HSET", "user", "name", evil);
+    await client.call("ACL", "SETUSER", "shop", "on", ">own", "+@all", "-info", "~*");
+    await client.call("MSET", "a:10", "", "a:2", "", "a:1", "");
+    const faults: string[] = [];
+    const browser = await browse();
+    try {
+      const page = await open(browser, `http://127.0.0.1:${port}/#keys`, [`127.0.0.1:${port}`], faults);
+      const button = (name: string) => page.getByRole("button", { name, exact: true });
+      await page.getByLabel("Password").fill("wrong", patience);
+      await button("Log in").click();
+      await page.getByText("Invalid user name or password.").waitFor(patience);
+      await page.getByLabel("User").fill("shop");
+      await page.getByLabel("Password").fill("own");
+      await page.keyboard.press("Enter");
+      await page.getByRole("button", { name: "user hash" }).click(patience);
+      await page.getByRole("cell", { name: evil }).waitFor(patience);
+      assert.deepEqual(await page.locator(".keys strong").allTextContents(), [
+        evil,
+        "a:1",
+        "a:2",
+        "a:10",
+        "user",
+      ]);
 
-    await page.getByRole("button", { name: evil }).click();
-    const value = page.getByRole("textbox", { name: "Value" });
-    await value.fill("better");
-    await client.call("SET", evil, "changed by somebody else");
-    await button("Save").click();
-    await button("Overwrite").click();
-    await page.getByText("Another client has changed this key").waitFor(patience);
-    await button("Cancel").click();
-    await button("Reload").click();
-    while ((await value.inputValue()) !== "changed by somebody else");
-    await value.fill("better");
-    await button("Save").click();
-    await button("Overwrite").click();
-    await button("Save").waitFor({ ...patience, state: "detached" });
-    assert.equal(String(await client.call("GET", evil)), "better");
+      await page.getByRole("button", { name: evil }).click();
+      const value = page.getByRole("textbox", { name: "Value" });
+      await value.fill("better");
+      await client.call("SET", evil, "changed by somebody else");
+      await button("Save").click();
+      await button("Overwrite").click();
+      await page.getByText("Another client has changed this key").waitFor(patience);
+      await button("Cancel").click();
+      await button("Reload").click();
+      while ((await value.inputValue()) !== "changed by somebody else");
+      await value.fill("better");
+      await button("Save").click();
+      await button("Overwrite").click();
+      await button("Save").waitFor({ ...patience, state: "detached" });
+      assert.equal(String(await client.call("GET", evil)), "better");
 
-    await button("Delete").click();
-    await page.getByRole("dialog").waitFor(patience);
-    await page.keyboard.press("Escape");
-    await page.getByRole("dialog").waitFor({ ...patience, state: "detached" });
-    assert.equal(await client.call("EXISTS", evil), 1);
-    await button("Delete").click();
-    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
-    await page.getByText("This key no longer exists").waitFor(patience);
-    assert.equal(await client.call("EXISTS", evil), 0);
-    await page.getByRole("link", { name: "Cluster" }).click();
-    await page.getByText("The user shop does not have it.").waitFor(patience);
+      await button("Delete").click();
+      await page.getByRole("dialog").waitFor(patience);
+      await page.keyboard.press("Escape");
+      await page.getByRole("dialog").waitFor({ ...patience, state: "detached" });
+      assert.equal(await client.call("EXISTS", evil), 1);
+      await button("Delete").click();
+      await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+      await page.getByText("This key no longer exists").waitFor(patience);
+      assert.equal(await client.call("EXISTS", evil), 0);
+      await page.getByRole("link", { name: "Cluster" }).click();
+      await page.getByText("The user shop does not have it.").waitFor(patience);
 
-    await client.call("ACL", "SETUSER", "shop", "+info");
-    await page.getByRole("heading", { name: "All is well" }).waitFor(patience);
-    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "0");
-    await client.call("SET", "long", "x".repeat(100));
-    await client.call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
-    const ground = () => page.evaluate("getComputedStyle(document.body).color");
-    const light = await ground();
-    await page.emulateMedia({ colorScheme: "dark" });
-    assert.notEqual(await ground(), light);
-    await page.setViewportSize({ width: 380, height: 800 });
-    for (const name of ["Keys", "Changes", "Cluster", "Slow commands"]) {
-      await page.getByRole("link", { name }).click();
-      await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
-      await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);
+      await client.call("ACL", "SETUSER", "shop", "+info");
+      await page.getByRole("heading", { name: "All is well" }).waitFor(patience);
+      await client.call("CONFIG", "SET", "slowlog-log-slower-than", "0");
+      await client.call("SET", "long", "x".repeat(100));
+      await client.call("CONFIG", "SET", "slowlog-log-slower-than", "-1");
+      const ground = () => page.evaluate("getComputedStyle(document.body).color");
+      const light = await ground();
+      await page.emulateMedia({ colorScheme: "dark" });
+      assert.notEqual(await ground(), light);
+      await page.setViewportSize({ width: 380, height: 800 });
+      for (const name of ["Keys", "Changes", "Cluster", "Slow commands"]) {
+        await page.getByRole("link", { name }).click();
+        await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
+        await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);
+      }
+      const command = await page.getByRole("cell", { name: "SET long" }).boundingBox(patience);
+      assert.ok(command!.width > 300, "a slow command has the width of the phone");
+      assert.deepEqual(faults, []);
+    } finally {
+      await browser.close();
     }
-    const command = await page.getByRole("cell", { name: "SET long" }).boundingBox(patience);
-    assert.ok(command!.width > 300, "a slow command has the width of the phone");
-    assert.deepEqual(faults, []);
-  } finally {
-    await browser.close();
-  }
-});
+  },
+);

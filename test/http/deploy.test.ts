@@ -52,7 +52,7 @@ test("members of the Compose file announce their published ports for etcd and HT
   assert.deepEqual(found(text, /HTTP_ANNOUNCE: "(.*)"/g), found(text, /"([\d.]+:\d+):8379"/g));
 });
 
-test("dashboard and alerts read figures that a leader gives", async () => {
+test("dashboard and alerts use metrics that a leader exports", async () => {
   using folder = new TemporaryFolder();
   const port = await freePort();
   using backups = new TemporaryFolder();
@@ -70,7 +70,7 @@ test("dashboard and alerts read figures that a leader gives", async () => {
   const given = new Set([...text.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name));
   // A node on its own has no other members.
   given.add("kvorum_member_lag_entries");
-  // This one has no certificate: test/security/tls.slow.test.ts reads the figure.
+  // This one has no certificate: test/security/tls.slow.test.ts reads the metric.
   given.add("kvorum_certificate_expiry_time_seconds");
   const read = files
     .filter(([name]) => name === "grafana.json" || name === "alerts.yaml")

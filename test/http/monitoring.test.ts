@@ -82,7 +82,7 @@ test("monitoring reads what a node does, in the text format of Prometheus", asyn
   assert.ok(times('_bucket{command="set",le="0.016384"}') <= counted);
 });
 
-test("a node with a data directory tells how fast its disk is", async () => {
+test("a node with a data directory reports its disk latency", async () => {
   using folder = new TemporaryFolder();
   const port = await freePort();
   await using node = await SpawnedNode.startIn(folder.path, "--http-listen", `127.0.0.1:${port}`);
@@ -97,7 +97,7 @@ test("a node with a data directory tells how fast its disk is", async () => {
   assert.match(text, /^kvorum_disk_full 0$/m);
 });
 
-test("with a password, strangers learn whether the node works, and no more", async () => {
+test("with a password, unauthenticated clients learn only whether the node is healthy", async () => {
   await using monitored = await Monitored.start("--requirepass", "secret");
   assert.deepEqual(await monitored.page("/healthz"), [200, "ok\n"]);
   assert.deepEqual(await monitored.page("/readyz"), [200, "ok\n"]);
@@ -117,7 +117,7 @@ test("with a password, strangers learn whether the node works, and no more", asy
   assert.equal(status, 403);
 });
 
-test("other paths, methods and bytes get a short answer", async () => {
+test("other paths, other methods and invalid bytes get a short response", async () => {
   await using monitored = await Monitored.start();
   assert.equal((await monitored.page("/metric"))[0], 404);
   assert.equal((await monitored.page("/metrics", undefined, "POST"))[0], 405);

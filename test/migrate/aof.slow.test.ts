@@ -110,7 +110,7 @@ test("a single AOF is imported with or without preamble, and does not touch othe
   }
 });
 
-test("what an AOF lacks, or kvorum cannot replay, is named and fails the import", async () => {
+test("an incomplete AOF, or one that kvorum cannot replay, fails the import with the reason", async () => {
   using folder = new TemporaryFolder();
   await using target = await LiveServer.start();
   await using ours = connect(target.port);

@@ -1,7 +1,7 @@
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 
-/** What etcd's clients do with keys, at an etcd or a kvorum. */
+/** The key operations of an etcd client, against etcd or kvorum. */
 export class EtcdKeys implements AsyncDisposable {
   readonly client: GrpcClient;
 
@@ -18,7 +18,7 @@ export class EtcdKeys implements AsyncDisposable {
     await this.client.call("KV/Put", ["PutRequest", draft], "PutResponse");
   }
 
-  /** Puts many keys, some at a time. */
+  /** Puts many keys in batches. */
   async fill(names: readonly string[], value: string): Promise<void> {
     for (let at = 0; at < names.length; at += 100)
       await Promise.all(names.slice(at, at + 100).map((name) => this.put(name, value)));
@@ -48,7 +48,7 @@ export class EtcdKeys implements AsyncDisposable {
     return (await this.client.call("KV/Range", ["RangeRequest", draft], "RangeResponse")).kvs;
   }
 
-  /** The keys with their values, in the order in which they were created, and in that in which they were changed. */
+  /** The keys and values, in creation order and in modification order. */
   async orders(): Promise<readonly string[][]> {
     return Promise.all(
       [2, 3].map(async (sort_target) =>

@@ -50,7 +50,7 @@ test("revisions continue above etcd's, also in a cluster that had the keys alrea
   deepEqual([after.code, after.stderr], [0, ""]);
 });
 
-test("roles and users of etcd are created, and named until they have passwords", etcd, async () => {
+test("etcd roles and users are created, and are reported until they have passwords", etcd, async () => {
   await using source = await startEtcd();
   await using target = await Front.start({ requirepass: "ours" });
   await using theirs = await EtcdKeys.connect(source.port);

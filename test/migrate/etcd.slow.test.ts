@@ -41,47 +41,43 @@ test("an etcd with TLS, certificates for clients and a password", etcd, async ()
   match(await refused(...words), /^kvorum: etcd at HOST: self-signed certificate/);
 });
 
-test(
-  "an import that was killed goes on, also while the cluster loses its leader and etcd changes",
-  etcd,
-  async () => {
-    await using source = await startEtcd();
-    await using cluster = new Cluster(["n1", "n2", "n3"]);
-    const ids = ["n1", "n2", "n3"] as const;
-    const port = await freePort();
-    for (const id of ids)
-      cluster.start(id, "--cluster", cluster.list, "--etcd-listen", `${cluster.hostOf(id)}:${port}`);
-    for (const id of ids) await cluster.serving(id);
-    await using theirs = await EtcdKeys.connect(source.port);
-    const names = Array.from({ length: 6_000 }, (_, i) => `k${(i * 7_919) % 6_000}`);
-    await theirs.fill(names, "first");
-    await theirs.fill(names.slice(0, 1_000), "second");
-    const addresses = ids.map((id) => cluster.clientsOf(id)).join(",");
-    const words = ["import", `etcd://127.0.0.1:${source.port}`, "-c", addresses];
-    const size = async (): Promise<number> => Number(await cluster.call(survivor, "DBSIZE"));
-    const leader = await cluster.leader("n1");
-    const survivor = ids.find((id) => id !== leader)!;
+test("a killed import resumes, even while the cluster loses its leader and etcd changes", etcd, async () => {
+  await using source = await startEtcd();
+  await using cluster = new Cluster(["n1", "n2", "n3"]);
+  const ids = ["n1", "n2", "n3"] as const;
+  const port = await freePort();
+  for (const id of ids)
+    cluster.start(id, "--cluster", cluster.list, "--etcd-listen", `${cluster.hostOf(id)}:${port}`);
+  for (const id of ids) await cluster.serving(id);
+  await using theirs = await EtcdKeys.connect(source.port);
+  const names = Array.from({ length: 6_000 }, (_, i) => `k${(i * 7_919) % 6_000}`);
+  await theirs.fill(names, "first");
+  await theirs.fill(names.slice(0, 1_000), "second");
+  const addresses = ids.map((id) => cluster.clientsOf(id)).join(",");
+  const words = ["import", `etcd://127.0.0.1:${source.port}`, "-c", addresses];
+  const size = async (): Promise<number> => Number(await cluster.call(survivor, "DBSIZE"));
+  const leader = await cluster.leader("n1");
+  const survivor = ids.find((id) => id !== leader)!;
 
-    const killed = startKvorum(words);
-    while ((await size()) < 1_000);
-    killed.process.kill("SIGKILL");
-    await killed.ended;
-    const before = await size();
-    ok(before < names.length, "it was killed in the middle");
-    const running = startKvorum([...words, "--json"]);
-    while ((await size()) < before + 1_000);
-    const gone = cluster.kill(leader);
-    await theirs.fill(["new", ...names.slice(5_000, 5_050)], "changed");
-    await theirs.delete(names[0]!);
-    const { code, stdout, stderr } = await running.ended;
-    equal(code, 0, stderr);
-    const { same } = JSON.parse(stdout);
-    ok(same >= before - 1_024, `${same} of ${before} keys were in their place`);
-    await gone;
+  const killed = startKvorum(words);
+  while ((await size()) < 1_000);
+  killed.process.kill("SIGKILL");
+  await killed.ended;
+  const before = await size();
+  ok(before < names.length, "it was killed in the middle");
+  const running = startKvorum([...words, "--json"]);
+  while ((await size()) < before + 1_000);
+  const gone = cluster.kill(leader);
+  await theirs.fill(["new", ...names.slice(5_000, 5_050)], "changed");
+  await theirs.delete(names[0]!);
+  const { code, stdout, stderr } = await running.ended;
+  equal(code, 0, stderr);
+  const { same } = JSON.parse(stdout);
+  ok(same >= before - 1_024, `${same} of ${before} keys were in their place`);
+  await gone;
 
-    await using ours = await EtcdKeys.connect(port, cluster.hostOf(survivor));
-    deepEqual(await ours.orders(), await theirs.orders());
-    const verified = await runKvorum([...words, "--verify"]);
-    equal(verified.stdout, `${names.length} keys are the same\n`, verified.stderr);
-  },
-);
+  await using ours = await EtcdKeys.connect(port, cluster.hostOf(survivor));
+  deepEqual(await ours.orders(), await theirs.orders());
+  const verified = await runKvorum([...words, "--verify"]);
+  equal(verified.stdout, `${names.length} keys are the same\n`, verified.stderr);
+});

@@ -6,7 +6,7 @@ import { freePort } from "../support/redis-server.ts";
 import { EtcdKeys } from "./etcd-source.ts";
 import { connect, importFrom } from "./source-keys.ts";
 
-test("a running etcd moves in with the order of its revisions, and with its leases", etcd, async () => {
+test("a running etcd is imported with its revision order and its leases", etcd, async () => {
   await using source = await startEtcd();
   await using target = await Front.start();
   await using theirs = await EtcdKeys.connect(source.port);
@@ -31,7 +31,7 @@ test("a running etcd moves in with the order of its revisions, and with its leas
   const life = await ours.life(77n);
   deepEqual([life.grantedTTL, life.keys.map(String)], [1_000n, ["lock/a", "lock/b"]]);
   ok(life.TTL > 900n && life.TTL <= 1_000n);
-  // A lease without keys comes, too, with the life that is left.
+  // A lease without keys is imported too, with its remaining TTL.
   ok((await ours.life(78n)).TTL <= (await theirs.life(78n)).TTL + 2n);
   equal((await ours.life(78n)).grantedTTL, 9n);
   const { code, stdout, stderr } = await importFrom(url, port, "--verify");
@@ -52,7 +52,7 @@ test("the same import again writes only what differs, and keeps the order", etcd
   await theirs.delete("k201");
   await theirs.put("k201", "201");
   await theirs.delete("k202");
-  // A collection of Redis has a name that a key of etcd has.
+  // A Redis collection has the same name as an etcd key.
   await using redis = connect(port);
   await redis.del("k299");
   await redis.rpush("k299", "item");
@@ -67,7 +67,7 @@ test("the same import again writes only what differs, and keeps the order", etcd
   const { copied, same, removed } = JSON.parse(again.stdout);
   deepEqual([copied, same, removed], [3, 296, 2], again.stderr);
   deepEqual(await ours.orders(), await theirs.orders());
-  // The leases have ended here, while their owners went on with etcd.
+  // The leases have expired here, while their owners kept renewing them in etcd.
   await redis.call("LEASE", "REVOKE", 77);
   equal(JSON.parse((await importFrom(url, port, "--json")).stdout).copied, 100);
   const orders = async (keys: EtcdKeys) =>
@@ -75,7 +75,7 @@ test("the same import again writes only what differs, and keeps the order", etcd
   deepEqual(await orders(ours), await orders(theirs));
 });
 
-test("what is no etcd is refused with the reason", async () => {
+test("a source that is not etcd is rejected with the reason", async () => {
   await using target = await Front.start();
   const { port } = target.redis;
   const refusals: readonly (readonly [source: string, reason: RegExp])[] = [

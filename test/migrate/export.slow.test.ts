@@ -30,7 +30,7 @@ test("Redis loads what kvorum export writes", redis, async () => {
   assert.deepEqual(readdirSync(folder.path), ["dump.rdb"]);
 });
 
-test("functions go into a file that Redis 7 loads, and come back", redis, async () => {
+test("functions round-trip through a file that Redis 7 loads", redis, async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "dump.rdb");
   await using origin = await LiveServer.start();
@@ -55,7 +55,7 @@ test("functions go into a file that Redis 7 loads, and come back", redis, async 
   assert.equal(other.code, 1);
 });
 
-test("fields that expire go into a file for later releases, and come back", async () => {
+test("fields with a TTL round-trip through a file for later Redis releases", async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "dump.rdb");
   await using origin = await LiveServer.start();
@@ -68,7 +68,7 @@ test("fields that expire go into a file for later releases, and come back", asyn
   assert.deepEqual([verified.stdout, verified.stderr], ["1 keys are the same\n", ""]);
 });
 
-test("streams with groups go into a file that Redis 7 loads, and come back from there", redis, async () => {
+test("streams with groups round-trip through a file that Redis 7 loads", redis, async () => {
   using folder = new TemporaryFolder();
   const file = join(folder.path, "dump.rdb");
   await using origin = await LiveServer.start();
@@ -93,7 +93,7 @@ test("streams with groups go into a file that Redis 7 loads, and come back from 
   }
 });
 
-test("a large list that a client turns round is exported as it was at one moment, or not at all", async (context) => {
+test("a large list that a client rotates is exported consistently, or not at all", async (context) => {
   // The server runs in this process: a few thousand elements are too many for its DUMP then.
   const usual = { ...limits };
   context.after(() => Object.assign(limits, usual));

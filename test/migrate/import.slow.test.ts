@@ -12,7 +12,7 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { startCluster } from "./redis-cluster.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 
-test("large collections go over in parts, from a Redis and from its file", redis, async () => {
+test("large collections are imported in parts, from Redis and from its file", redis, async () => {
   using folder = new TemporaryFolder();
   await using source = await startRedis("--dir", folder.path);
   await using first = await LiveServer.start();
@@ -43,7 +43,7 @@ test("large collections go over in parts, from a Redis and from its file", redis
     const { code, stdout, stderr } = await importFrom(from, port, "--verify");
     assert.deepEqual([code, stdout, stderr], [0, `${count} keys are the same\n`, ""]);
   }
-  // The keys go on into a third kvorum, and back into a file, which a Redis loads.
+  // The keys are then copied to a third kvorum, and exported to a file that Redis loads.
   await using third = await LiveServer.start();
   const moved = await importFrom(`redis://127.0.0.1:${first.port}`, third.port, "--json");
   assert.equal(JSON.parse(moved.stdout).copied, count, moved.stderr);
@@ -73,7 +73,7 @@ test("an import that is interrupted says so in one line", redis, async () => {
   assert.deepEqual([code, stdout, stderr], [1, "", told]);
 });
 
-test("--verify names what differs, and what is there on one side only", redis, async () => {
+test("--verify lists keys that differ or exist on only one side", redis, async () => {
   using folder = new TemporaryFolder();
   await using source = await startRedis("--dir", folder.path);
   await using target = await LiveServer.start();
@@ -116,7 +116,7 @@ test("--verify names what differs, and what is there on one side only", redis, a
   assert.match(many.stderr, /another value in the cluster, 50 keys: (?:"h\d+", ){23}"h\d+", and 26 more/);
 });
 
-test("an import that was killed goes on, and follows what is written meanwhile", redis, async () => {
+test("a killed import resumes, and picks up concurrent writes", redis, async () => {
   await using source = await startRedis();
   await using target = await LiveServer.start();
   await using theirs = connect(source.port);
@@ -134,7 +134,7 @@ test("an import that was killed goes on, and follows what is written meanwhile",
 
   const running = startKvorum([...args, "--delete"]);
   await using other = connect(source.port, 5);
-  // All of this is written before the first pass is through.
+  // All of this is written before the first pass ends.
   for (let i = 0, copied = 0; copied < keys / 2; i += 3, copied = await ours.dbsize()) {
     // A database that had no keys when the import began.
     if (copied > before + 500) await other.set("late", 1);

@@ -9,7 +9,7 @@ import { LiveServer } from "../support/server/live-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
 import { connect, fill, importFrom } from "./source-keys.ts";
 
-test("a running Redis moves in with all types, databases and deadlines", redis, async () => {
+test("a running Redis is imported with all types, databases and TTLs", redis, async () => {
   await using source = await startRedis();
   await using target = await LiveServer.start();
   const count = await fill(source.port, [0, 15]);
@@ -20,7 +20,7 @@ test("a running Redis moves in with all types, databases and deadlines", redis, 
   assert.deepEqual([code, stdout, stderr], [0, `${count} keys are the same\n`, ""]);
 });
 
-test("one database comes alone, over TLS and with a password", redis, async () => {
+test("a single database is imported over TLS and with a password", redis, async () => {
   using folder = new TemporaryFolder();
   const [cert, key] = [join(folder.path, "certificate.pem"), join(folder.path, "key.pem")];
   writeFileSync(cert, certificate);
@@ -55,7 +55,7 @@ test("one database comes alone, over TLS and with a password", redis, async () =
   assert.deepEqual([await ours.keys("*"), await ours.get("greeting")], [["greeting"], "hello"]);
 });
 
-test("a source without keys empties no cluster", redis, async () => {
+test("an empty source does not empty the cluster", redis, async () => {
   await using source = await startRedis();
   await using target = await LiveServer.start();
   await using ours = connect(target.port);

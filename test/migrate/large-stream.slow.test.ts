@@ -21,7 +21,7 @@ for i = 1, ARGV[1] do
   else redis.call("XADD", KEYS[1], i .. "-1", "text", string.rep("v", i % 1000 == 0 and 9000 or 100)) end
 end`;
 
-/** All that a client can see of the stream, but for times and the shape of its tree. */
+/** Everything that a client can see of the stream, except times and the shape of its tree. */
 async function stateOf(client: Redis): Promise<unknown> {
   const facts = (await client.xinfo("STREAM", "events")) as unknown[];
   const groups = (await client.xinfo("GROUPS", "events")) as string[][];
@@ -43,7 +43,7 @@ async function stateOf(client: Redis): Promise<unknown> {
 }
 
 test(
-  "a stream that is too large for one payload comes from a Redis and from its file, and goes back",
+  "a stream too large for one payload is imported from Redis and from its file, and exported again",
   redis,
   async (context) => {
     // The server runs in this process: its DUMP and RESTORE then refuse the stream, and each of its consumers' lists.
@@ -106,31 +106,27 @@ test("XRESTORE continues a stream, and changes nothing where it cannot", async (
   );
 });
 
-test(
-  "entries that are too long for a usual part, or for a usual page, come along",
-  redis,
-  async (context) => {
-    const usual = { ...limits };
-    context.after(() => Object.assign(limits, usual));
-    Object.assign(limits, { listingBytesMax: 12_000_000 });
-    await using source = await startRedis();
-    await using target = await LiveServer.start();
-    await using theirs = connect(source.port);
-    await theirs.eval(add, 1, "events", 3_000);
-    await theirs.xadd("events", "*", "a", randomBytes(4_500_000), "b", randomBytes(4_500_000));
-    await theirs.xadd("events", "*", "a", randomBytes(4_500_000));
-    const url = `redis://127.0.0.1:${source.port}`;
-    assert.equal((await importFrom(url, target.port)).stderr, "");
-    Object.assign(limits, { dumpElementsMax: 1_000 });
-    using folder = new TemporaryFolder();
-    const file = join(folder.path, "dump.rdb");
-    assert.equal((await runKvorum(["export", file, "-c", `127.0.0.1:${target.port}`])).stderr, "");
-    for (const from of [url, file])
-      assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 keys are the same\n");
-  },
-);
+test("entries that are too long for a normal part or page are still copied", redis, async (context) => {
+  const usual = { ...limits };
+  context.after(() => Object.assign(limits, usual));
+  Object.assign(limits, { listingBytesMax: 12_000_000 });
+  await using source = await startRedis();
+  await using target = await LiveServer.start();
+  await using theirs = connect(source.port);
+  await theirs.eval(add, 1, "events", 3_000);
+  await theirs.xadd("events", "*", "a", randomBytes(4_500_000), "b", randomBytes(4_500_000));
+  await theirs.xadd("events", "*", "a", randomBytes(4_500_000));
+  const url = `redis://127.0.0.1:${source.port}`;
+  assert.equal((await importFrom(url, target.port)).stderr, "");
+  Object.assign(limits, { dumpElementsMax: 1_000 });
+  using folder = new TemporaryFolder();
+  const file = join(folder.path, "dump.rdb");
+  assert.equal((await runKvorum(["export", file, "-c", `127.0.0.1:${target.port}`])).stderr, "");
+  for (const from of [url, file])
+    assert.equal((await importFrom(from, target.port, "--verify")).stdout, "1 keys are the same\n");
+});
 
-test("a stream is read to an end while consumers work, and never half of one that is deleted", async () => {
+test("reading a stream finishes while consumers work, and never returns half of a deleted stream", async () => {
   await using server = await LiveServer.start();
   await using client = connect(server.port);
   const keys = new ClusterKeys({
@@ -141,7 +137,7 @@ test("a stream is read to an end while consumers work, and never half of one tha
   });
   await client.eval(add, 1, "events", 300);
   for (const group of ["busy", "doomed"]) await client.xgroup("CREATE", "events", group, "$");
-  /** Reads the stream, while `meddle` does something before each question. */
+  /** Reads the stream, calling `meddle` before each query. */
   async function read(meddle: (words: string) => Promise<unknown>): Promise<StreamState> {
     const ask: SendCommand = async (words) => {
       await meddle(words.join(" "));

@@ -4,7 +4,7 @@ import { runKvorum } from "../support/command-line.ts";
 import { give } from "../support/rdb/collector.ts";
 import { examples } from "../support/rdb/examples.ts";
 
-/** A connection that ends with its test. */
+/** A connection that is closed when its test ends. */
 export function connect(port: number, db = 0, password = ""): Redis & AsyncDisposable {
   const client = new Redis(port, "127.0.0.1", { db, password });
   return Object.assign(client, { [Symbol.asyncDispose]: async () => void client.disconnect() });
@@ -13,7 +13,10 @@ export function connect(port: number, db = 0, password = ""): Redis & AsyncDispo
 /** In 2100. */
 const later = 4_102_444_800_000;
 
-/** Writes keys of all types, small and large, in some databases, a third of them with deadlines, some with odd names. Returns their number. */
+/**
+ * Writes keys of all types, small and large, in some databases, a third of them with TTLs, some with odd
+ * names. Returns their number.
+ */
 export async function fill(port: number, databases: readonly number[]): Promise<number> {
   for (const db of databases) {
     await using client = connect(port, db);

@@ -4,11 +4,11 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { TestClient } from "../support/replica/durable-run.ts";
 
 /**
- * Behind a batch whose W was not met yet, one of the only voter waited for its turn to be answered. It was applied, and the
- * entry after it seemed to stand where it had been meant to: its clients were told that it was not applied. Found by the
- * simulator (seed 3017), where the others leave while somebody waits for them.
+ * A batch of the only voter was queued for its reply after a batch whose W was not met yet. It was applied,
+ * but the next entry appeared to be at its intended index, so its clients were told that it was not applied.
+ * Found by the simulator (seed 3017), in a run where the other members leave while a write waits for them.
  */
-test("what is applied and waits behind others in the line is not taken for lost", async () => {
+test("an applied batch whose reply is queued after others is not considered lost", async () => {
   const cluster = await ClusterRun.start(["n1", "n2"], { writeTimeoutMs: 1_000 });
   if ((await cluster.leader()) === "n2") {
     await cluster.nodes.get("n2")!.client().call("SET", "a", "0");
@@ -25,7 +25,7 @@ test("what is applied and waits behind others in the line is not taken for lost"
   const held = waiting.call("SET", "a", "2");
   await new Promise((resolve) => setImmediate(resolve));
   await durable.member.changeMembers({ type: "remove", id: "n2" });
-  // Two entries of the only voter, both behind the one that waits for two.
+  // Two entries of the only voter, both after the one that waits for two voters.
   const behind = [];
   for (let i = 0; i < 2; i++) {
     behind.push(client().call("INCR", "b"));

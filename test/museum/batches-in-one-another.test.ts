@@ -13,23 +13,23 @@ import { Proposer } from "../../src/replica/write/proposer.ts";
 import { WriteQueue } from "../../src/replica/write/write-queue.ts";
 
 /**
- * To propose a batch goes on with what is decided, and so came back to proposing before it was known what became of
- * the first batch. The second one was given the same number; where the first was refused, it stood in front of a batch
- * of a lower number ever after, and the node stopped at an assertion. Found by the simulator (its seeds 116, 184 and 209
- * of that day), under a small bound of uncommitted bytes.
+ * Proposing a batch processes decided entries, and so re-entered the proposal code before the outcome of the
+ * first batch was known. The second batch got the same number. If the first was refused, it stayed ahead of a
+ * batch with a lower number forever, and the node stopped at an assertion. Found by the simulator (seeds 116,
+ * 184 and 209 at the time), with a small limit on uncommitted bytes.
  */
 test("a batch is not numbered while another one is being proposed", () => {
   const proposed: number[] = [];
   const line = new Line((sequence) => {
     proposed.push(sequence);
-    // The first is refused, and meanwhile everything goes on.
+    // The first batch is refused, and processing continues meanwhile.
     if (proposed.length > 1) return proposed.length;
     line.proposer.run();
     return "tooMuchUncommitted";
   });
   line.offerTwo();
   line.proposer.run();
-  // The next turn, in which there is room.
+  // The next event loop iteration, in which there is capacity.
   line.proposer.run();
   const { sealed } = line.queue;
   assert.deepEqual(
@@ -41,9 +41,9 @@ test("a batch is not numbered while another one is being proposed", () => {
 });
 
 /**
- * The same at an only voter, where batches have no numbers: a large batch was proposed twice, applied twice, and had its
- * time changed after its checksum was taken, so that the next start found the log corrupt. Found by the benchmark of
- * recovery, in about one of ten nodes that were filled by deep pipelines.
+ * The same bug on a sole voter, where batches have no numbers: a large batch was proposed twice, applied
+ * twice, and had its time changed after its checksum was taken, so that the next start found the log corrupt.
+ * Found by the benchmark of recovery, in about one of ten nodes that were filled by deep pipelines.
  */
 test("a batch of an only voter is proposed once", () => {
   const proposed: string[] = [];
@@ -63,7 +63,7 @@ test("a batch of an only voter is proposed once", () => {
   assert.equal(proposed.length, 2);
 });
 
-/** What was offered on a node that leads, with a session to number under and nothing behind it. */
+/** The proposals of a leader that has a session for numbering and no real log. */
 class Line {
   readonly queue: WriteQueue = new WriteQueue(systemClock, () => {});
   readonly proposer: Proposer;
@@ -92,7 +92,7 @@ class Line {
     this.proposer.numbering.opened(7, "n1:i:1");
   }
 
-  /** Two batches, since they want different numbers of voters. */
+  /** Two batches, since they need different numbers of voters. */
   offerTwo(): void {
     for (const quorum of [2, 3]) {
       const args = encodeArguments(["SET", "a", "1"].map((word) => Buffer.from(word)));

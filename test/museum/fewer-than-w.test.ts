@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
- * Whether W is more than the commit takes was decided when the write was offered. Of four voters three are a majority; one
- * left before the write was committed, by two of three then, and W 3 was acknowledged with two. Found by the simulator
- * (seed 533 of the day on which members began to change).
+ * Whether W exceeds the commit quorum was decided when the write was submitted. With four voters the majority
+ * is three. One voter left before the write was committed, so two of three committed it, and W 3 was
+ * acknowledged with two voters. Found by the simulator (seed 533, when membership changes were added).
  */
-test("W is kept where a majority has become less than it since the write was offered", async () => {
+test("W is honoured when the majority shrinks below it after the write was submitted", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3", "n4"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;

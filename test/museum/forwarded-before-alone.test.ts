@@ -4,11 +4,12 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
 /**
- * A node that became the only voter proposed what came then without numbers, past a batch that it had sent to the leader
- * before and that nobody had proposed. The later ones were applied, and their clients were told that they were not; the
- * first one was never proposed. Found by the simulator's first changes of members, as increments out of nowhere (seed 9).
+ * A node that became the only voter proposed new batches without numbers, ahead of a batch that it had
+ * forwarded to the former leader and that was never proposed. The later batches were applied, but their
+ * clients were told that they were not, and the first batch was never proposed. Found by the simulator's
+ * first membership changes, as unexplained increments (seed 9).
  */
-test("what was forwarded before the others left is proposed first by who stays", async () => {
+test("the remaining voter first proposes what it forwarded before the others left", async () => {
   const cluster = await ClusterRun.start(["n1", "n2"]);
   if ((await cluster.leader()) === "n1") {
     await cluster.nodes.get("n1")!.client().call("SET", "a", "0");

@@ -5,14 +5,15 @@ import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
 /**
- * The disk of a member failed while the leader's snapshot took the place of its state. Until that was loaded it answered stale
- * reads from the half of it, and from then on every write with an error of no words at all, which told nobody that it was
- * refused. Found by the simulator when its clients stayed with their nodes (seed 501656 of that day).
+ * A member's disk failed while the leader's snapshot was replacing its state. Until the load finished, it
+ * served stale reads from partial state. After that it answered every write with an empty error, which did
+ * not say that the write was refused. Found by the simulator when its clients stayed with their nodes (seed
+ * 501656 at the time).
  */
-test("a member whose disk fails while the leader's state is loaded says so, and answers nothing", async () => {
+test("a member whose disk fails while loading the leader's snapshot reports that, and serves nothing", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { late } = await cluster.leaveBehind();
-  // No piece of the snapshot arrives before the test looks.
+  // No chunk of the snapshot arrives before the test checks.
   const { loses } = cluster;
   cluster.loses = ({ type }) => type === "snapshotPiece";
   const back = await cluster.startNode(late);

@@ -8,11 +8,11 @@ import type { DurableMember } from "../../src/replica/durable-member.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
- * A write that wants more voters than can be reached was refused at once, also where replies of the same connection
- * were still to come: the client took the refusal for the answer to an earlier command. Found by the simulator as a
- * reply of the wrong kind (seed 40 of its first day).
+ * A write that needed more voters than were reachable was refused immediately, even if earlier replies on the
+ * connection were pending. The client took the refusal for the reply to an earlier command. Found by the
+ * simulator as a reply of the wrong type (seed 40 at the time).
  */
-test("a write that is refused for want of voters is answered behind what came before it", async () => {
+test("a write that is refused for lack of voters is answered after earlier commands", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;
@@ -21,7 +21,7 @@ test("a write that is refused for want of voters is answered behind what came be
   for (const id of [...cluster.nodes.keys()].filter((other) => other !== leader).slice(0, 1))
     cluster.kill(id);
   for (;;) {
-    // Until the leader has missed the dead one: then all three voters are too many.
+    // Waits until the leader notices the dead voter. Then three voters are unreachable.
     const replies = await Promise.all([
       connection.answers(["SET", "a", "2"], 0),
       connection.answers(["SET", "a", "3"], 3),
@@ -32,7 +32,7 @@ test("a write that is refused for want of voters is answered behind what came be
   await cluster.close();
 });
 
-/** Sends commands without waiting, each with its W, and hands out replies in the order in which they come. */
+/** Pipelines commands, each with its own W, and returns the replies in arrival order. */
 class Pipeline implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 
 /**
- * Nodes forward under sessions that are named by node and boot number. A node that lost its disk counts its starts from 1
- * again, met the session of its former self in the log, and numbered its batches as that one had: none of them was ever
- * applied. Found while the simulator's first lost disks were written.
+ * Nodes forward batches under sessions that are named by node and boot number. A node that lost its disk
+ * counted its boots from 1 again, found the session of its previous incarnation in the log, and reused that
+ * session's batch numbers, so none of its batches was applied. Found while adding disk loss to the simulator.
  */
 test("a node that lost its disk forwards under a session of its own", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 2_000 });

@@ -9,12 +9,13 @@ import { silentLogger } from "../../src/platform/logger.ts";
 const directory = "/data/snapshots";
 
 /**
- * A node that took a snapshot of its own while the leader's arrived: each of the two removed files that the other one was
- * about to name, and the next start found a manifest without its snapshot. And one that was older than the leader's was kept as
- * the newest, with no log behind it. Found by the simulator when nodes took a snapshot at every entry (seed 619 of that day).
+ * A node took its own snapshot while the leader's was arriving. Each of the two removed files that the other
+ * was about to reference, and the next start found a manifest without its snapshot. Also, a snapshot older
+ * than the leader's was kept as the newest, with no log after it. Found by the simulator when nodes took a
+ * snapshot at every entry (seed 619 at the time).
  */
-test("a snapshot that is taken while another one arrives is named, or given up, and never half of it", async () => {
-  // However far the own one has come when the leader's is adopted.
+test("a snapshot taken while another one arrives is either recorded or discarded, never half of each", async () => {
+  // Covers every stage of the node's own snapshot at which the leader's may be adopted.
   for (let turns = 0; turns < 24; turns++) {
     const disk = new SimDisk();
     const store = await open(disk);
@@ -50,7 +51,7 @@ async function begun(store: SnapshotStore, index: number) {
   return writer;
 }
 
-/** Of the file of a snapshot, as another member sends it. */
+/** A snapshot file as another member sends it. */
 async function bytesOf(index: number): Promise<Buffer> {
   const disk = new SimDisk();
   await (await begun(await open(disk), index)).finish();

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newestClient } from "../support/engine/harness.ts";
 
-// A tree that lost a level took a node that was just removed for its root. The stream lost its entries, and the engine threw.
-test("a stream keeps its entries while XTRIM takes a level from its tree", () => {
+// A tree that lost a level used a node that had just been removed as its root. The stream lost its entries,
+// and the engine threw.
+test("a stream keeps its entries while XTRIM removes a level from its tree", () => {
   for (let count = 44; count <= 50; count++) {
     const client = newestClient();
     for (let id = 1; id <= count; id++) client.run("XADD", "s", id, "f", "v".repeat(5_000));

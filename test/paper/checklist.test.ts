@@ -6,8 +6,9 @@ import { say, texts } from "../support/raft/messages.ts";
 import { testedElsewhere } from "./elsewhere.ts";
 
 /**
- * The 25 mistakes that implementations of Raft and of write-ahead logs are known for, one test each: that the core
- * does not make it, or, where it is made elsewhere, what the core adds and where the rest is tested.
+ * The 25 well-known mistakes in implementations of Raft and write-ahead logs, with one test each. The test
+ * shows that the core avoids the mistake or, if it belongs to another module, what the core contributes and
+ * where the rest is tested.
  */
 
 function led(scene: Scene): Cluster {
@@ -159,7 +160,7 @@ test("checklist 10: snapshots that cross each other, crash half way or are never
   cluster.settle();
   cluster.member("n1").compact(3);
   cluster.heal();
-  // The follower crashes with the snapshot half written (dgraph 2707), and again with a second one behind it.
+  // The follower crashes with the snapshot half written (dgraph 2707), and again with a second one after it.
   cluster.member("n3").isDiskSlow = true;
   cluster.run(4);
   cluster.crash("n3");
@@ -274,7 +275,8 @@ test("checklist 15: a write that never comes back promises nothing, is never giv
 });
 
 test("checklist 16: who was promised more than a log holds finds out: an acknowledged end that is gone is an alarm", () => {
-  // The log's room tells a torn tail from damage; a node that comes back with less than it acknowledged records that.
+  // The log module distinguishes a torn tail from damage. A node that restarts with less than it acknowledged
+  // records that.
   const cluster = led({ voters: 3 });
   cluster.propose("n1", "x");
   cluster.settle();
@@ -402,7 +404,7 @@ test("checklist 22: votes are counted by the configuration in the candidate's ow
   assert.equal(cluster.node("n1").role, "preCandidate", "two of four");
   cluster.hand(say("n4", "n1", 0).preVoteReply(2, true));
   assert.equal(cluster.node("n1").role, "candidate");
-  // And the voter does not judge by its own: who is asked answers (thesis 4.1).
+  // The voter does not consult its own configuration: any server that is asked replies (thesis 4.1).
   assert.deepEqual(texts(cluster.hand(say("n9", "n2", 3).requestVote("2/1"))), [
     "n9: VOTE_RESPONSE term=3 granted=true",
   ]);

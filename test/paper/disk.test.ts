@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Cluster, entry } from "../support/raft/cluster.ts";
 import { say, texts } from "../support/raft/messages.ts";
 
-/** The leader's disk works beside the network: thesis 10.2.1; and disks that hang. */
+/** The leader writes to its disk in parallel with replication (thesis 10.2.1). Also covers hung disks. */
 
 function slowLeader(voters: number): Cluster {
   const cluster = new Cluster({ voters });

@@ -47,7 +47,7 @@ test("5.2: the candidate asks all voters at once, and no learner", () => {
   ]);
 });
 
-/** Voters, how many of the others grant and refuse, and what becomes of the candidate. */
+/** The number of voters, how many of the others grant and refuse, and the candidate's resulting role. */
 const elections: readonly (readonly [voters: number, granted: number, refused: number, role: string])[] = [
   [2, 0, 0, "candidate"],
   [2, 1, 0, "leader"],
@@ -196,7 +196,7 @@ test("5.2: an elected leader tells all others at once, and then at each heartbea
 test("5.2: votes split among four elect nobody; the timeouts are drawn anew, and the next term has a leader", () => {
   const cluster = new Cluster({ voters: 4 });
   for (const id of ["n1", "n2"]) cluster.act(id, (node) => node.campaign());
-  // They do not hear of each other, or one would give way.
+  // They cannot reach each other. Otherwise one would yield.
   cluster.deliver(({ type, to }) => type === "preVote" && to !== "n1" && to !== "n2");
   cluster.deliver(({ type }) => type === "preVoteReply");
   // Each reaches one of the other two first.
@@ -217,7 +217,7 @@ test("5.2: each attempt draws an election timeout, of at least the least and les
     return draws[drawn++ % draws.length]!;
   };
   const cluster = new Cluster({ voters: 3, config: { random } });
-  // Each of the three drew once when it started; n1 drew the first.
+  // Each of the three drew one election timeout at startup, and n1 drew first.
   for (const timeout of [10, 10 + draws[3]!, 10 + draws[4]!, 10 + draws[5]!, 10, 19]) {
     cluster.tick("n1", timeout - 1);
     assert.deepEqual(cluster.network, [], `not before ${timeout} ticks`);

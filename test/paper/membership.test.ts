@@ -100,7 +100,7 @@ test("4.1, as corrected: two leaders that change members on either side do not b
   assert.equal(votersOf(cluster.node(cluster.leaders[0]!).configuration), "n2 n3 n4");
 });
 
-/** Of two voters n1 and n2 and a learner n3. */
+/** The cluster has two voters, n1 and n2, and a learner, n3. */
 const refusals: readonly (readonly [change: Change, refusal: Refusal])[] = [
   [{ type: "addLearner", id: "n2", about: "" }, "alreadySo"],
   [{ type: "addLearner", id: "n3", about: "" }, "alreadySo"],
@@ -192,7 +192,7 @@ test("4.1, two voters become one, and the leader is the other: it counts n2 alon
   cluster.propose("n1", "y");
   assert.equal(cluster.node("n1").commitIndex, 1);
   cluster.deliver(({ to }) => to === "n2");
-  // The only voter does not push aside a leader that is about to hand over, with what it still sends.
+  // The only voter's remaining messages do not depose a leader that is about to transfer leadership.
   cluster.tick("n2");
   assert.equal(cluster.node("n2").role, "follower");
   cluster.settle();

@@ -186,7 +186,8 @@ test("4.2.3: who campaigns itself is not sticky any more", () => {
 });
 
 test("4.2.3: a leader that only one member hears does not keep the others from electing another", () => {
-  // n1 leads five. Its links break but that to n3, which hears everybody: a bridge.
+  // n1 leads five members. All its links break except the one to n3, which still reaches everyone and acts as
+  // a bridge.
   const cluster = new Cluster({ voters: 5 });
   cluster.elect("n1");
   cluster.run(4);

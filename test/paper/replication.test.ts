@@ -25,7 +25,7 @@ test("5.3: a proposal is appended, sent to all at once, and committed when a maj
   assert.deepEqual(cluster.applied.get("n1"), ["x"]);
 });
 
-/** Voters, who of them acknowledges, and whether the entry is committed then. */
+/** The voters, which of them acknowledge, and whether the entry is then committed. */
 const quorums: readonly (readonly [voters: number, acknowledged: readonly string[], isCommitted: boolean])[] =
   [
     [1, [], true],
@@ -73,7 +73,10 @@ test("5.3: a commit brings everything before it along, also what earlier leaders
   assert.deepEqual(cluster.applied.get("n3"), ["1/1", "2/2", "3/2"]);
 });
 
-/** A follower's log, what the leader thinks stands before its entries, and whether the follower agrees. */
+/**
+ * A follower's log, the entry that the leader expects before its new entries, and whether the follower
+ * accepts.
+ */
 const checks: readonly (readonly [log: readonly Term[], previous: string, isSame: boolean])[] = [
   [[], "0/0", true],
   [[], "1/1", false],
@@ -310,7 +313,7 @@ function limitsOf() {
   };
 }
 
-/** Thesis 10.2.2: messages follow each other without waiting for answers, within bounds. */
+/** Thesis 10.2.2: messages are pipelined, within limits. */
 
 function entriesSent(messages: readonly Message[], to: string): number {
   return messages.filter(

@@ -47,11 +47,12 @@ test("5.4.1: whoever lacks a committed entry is not elected", () => {
 });
 
 test("5.4.2, figure 8: an older entry that a majority holds is not committed, and can still be replaced", () => {
-  // (a) and (b) have been: n1 led term 2, n5 term 3. In (c), n1 leads term 4 and brings entry 2 to n3.
+  // Steps (a) and (b) are over: n1 led term 2, and n5 term 3. In (c), n1 leads term 4 and replicates entry 2
+  // to n3.
   const cluster = figure8();
   assert.deepEqual(cluster.log("n3"), [1, 2], "a majority holds entry 2");
   assert.equal(cluster.node("n1").commitIndex, 0);
-  // (d): n5 is elected by n2, n3 and n4, and its own entry 2 takes that place.
+  // (d): n5 is elected by n2, n3 and n4, and its own entry 2 overwrites it.
   cluster.crash("n1");
   cluster.heal();
   cluster.act("n5", (node) => node.campaign());

@@ -19,7 +19,7 @@ function inRole(role: "follower" | "preCandidate" | "candidate" | "leader"): Clu
 
 const roles = ["follower", "preCandidate", "candidate", "leader"] as const;
 
-/** Everything that moves a member to the sender's term. */
+/** Every message that moves a member to the sender's term. */
 const fromTerm9: readonly Message[] = [
   say("n2", "n1", 9).append("1/1"),
   say("n2", "n1", 9).heartbeat(),

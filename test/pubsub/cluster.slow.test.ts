@@ -7,7 +7,7 @@ import type { RawClient } from "../support/server/raw-client.ts";
 
 const ids = ["n1", "n2", "n3"];
 
-/** Asks again and again, since members tell each other of their subscribers after they have answered them. */
+/** Polls, because members announce their subscribers to each other only after replying to them. */
 async function becomes(client: RawClient, words: readonly string[], wanted: unknown): Promise<void> {
   for (;;) {
     const reply = await client.call(...words);
@@ -25,7 +25,7 @@ test("messages reach the subscribers of all members, and go on when the leader i
     speakers.set(id, await cluster.client(id));
     const listener = await cluster.client(id);
     listeners.set(id, listener);
-    // Members tell these in order: where the count of the channel is complete, that of the pattern is, too.
+    // Members announce these in order, so once the channel's count is complete, the pattern's is too.
     assert.deepEqual(await listener.call("psubscribe", "n*s"), ["psubscribe", "n*s", 1]);
     assert.deepEqual(await listener.call("subscribe", "news"), ["subscribe", "news", 2]);
   }
@@ -40,7 +40,7 @@ test("messages reach the subscribers of all members, and go on when the leader i
         ["pmessage", "n*s", "news", `from ${id}`],
       ]);
   }
-  // Clients of Redis Cluster add up what all nodes say.
+  // Redis Cluster clients add up the counts of all nodes.
   let sum = 0;
   for (const speaker of speakers.values()) {
     assert.equal(await speaker.call("readonly"), "OK");
@@ -66,16 +66,17 @@ test("messages reach the subscribers of all members, and go on when the leader i
   for (const client of [...speakers.values(), ...listeners.values()]) client[Symbol.dispose]();
 });
 
-test("each subscriber hears an event once, at any member", async () => {
+test("each subscriber receives an event once, on any member", async () => {
   await using cluster = await Cluster.start(...ids);
   const clients = await Promise.all(ids.map((id) => cluster.client(id)));
   const listeners = await Promise.all(ids.map((id) => cluster.client(id)));
   for (const listener of listeners) await listener.call("psubscribe", "__keyevent@*");
-  // What one member is told holds at all, also at one that starts later.
+  // A setting made on one member applies to all, including one that starts later.
   assert.equal(await clients[1]!.call("config", "set", "notify-keyspace-events", "EAm"), "OK");
   for (const client of clients)
     await becomes(client, ["config", "get", "notify-keyspace-events"], ["notify-keyspace-events", "AEm"]);
-  // Only the member that misses a key tells of it, so that member has to know the subscribers of the others.
+  // Only the member on which the key miss occurs reports it, so that member must know the subscribers of the
+  // others.
   await becomes(clients[2]!, ["publish", "__keyevent@probe", "early"], listeners.length);
   await clients[2]!.call("publish", "__keyevent@probe", "last");
   for (const listener of listeners) while (((await listener.reply()) as string[]).at(-1) !== "last");
@@ -102,7 +103,7 @@ test("each subscriber hears an event once, at any member", async () => {
   for (const client of [...clients, ...listeners]) client[Symbol.dispose]();
 });
 
-test("a member that starts again tells nothing of its old entries, and all of new ones", async () => {
+test("a restarted member sends no notifications for its old entries, and all for new ones", async () => {
   await using cluster = await Cluster.start(...ids);
   const script = "redis.call('set', ARGV[1], 1) redis.call('publish', 'news', ARGV[1]) redis.log(3, ARGV[1])";
   assert.equal(await cluster.call("n2", "config", "set", "lua-time-limit", "77"), "OK");
@@ -124,12 +125,12 @@ test("a member that starts again tells nothing of its old entries, and all of ne
   assert.deepEqual(await cluster.call("n1", "config", "get", "lua-time-limit"), ["lua-time-limit", "77"]);
 });
 
-test("messages that a member takes before it has connected to the others reach their subscribers", async () => {
+test("messages that a member accepts before it has connected to the others reach their subscribers", async () => {
   await using cluster = await Cluster.start(...ids);
   using listener = await cluster.client("n2");
   await listener.call("subscribe", "news");
   await cluster.kill("n1");
-  // No handshake with a paused member ends, as with one whose disk is slow.
+  // A handshake with a paused member never completes, as with a member whose disk is slow.
   cluster.pause("n2");
   cluster.start("n1");
   await cluster.serving("n1");
@@ -144,11 +145,12 @@ test("messages that a member takes before it has connected to the others reach t
   ]);
 });
 
-test("a client that moves to another member does not hear again what was held for that member", async () => {
+test("a client that moves to another member does not receive again what was buffered for that member", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.kill("n2");
   await cluster.kill("n3");
-  // A port that takes connections and says nothing, as a machine that hangs: n1 holds its messages for n2.
+  // A port that accepts connections and sends nothing, like a hung machine, so n1 buffers its messages for
+  // n2.
   const hanging = net.createServer((socket) => socket.on("error", () => {}).resume());
   await once(hanging.listen(Number(cluster.peersOf("n2").split(":")[1]), cluster.hostOf("n2")), "listening");
   await once(hanging, "connection");

@@ -14,7 +14,7 @@ const speaker = 0;
 const listener = 1;
 const idler = 2;
 
-/** A server with a client that speaks, and others that have subscribed to the channel "news". */
+/** A server with one publishing client, and others that have subscribed to the channel "news". */
 async function withListeners(
   makeReplica: MakeReplica = local,
   netSeed: number | "calm" = "calm",
@@ -33,7 +33,7 @@ function say(
   conversation.take({ client, sends: Buffer.concat(commands.map((words) => encodeRequest(words))) });
 }
 
-/** A replica that answers later and takes every command at once. */
+/** A replica that accepts every command immediately and replies later. */
 function taking(seed: number): MakeReplica {
   const lateness = { fullPercent: 0, donePercent: 0 };
   return (replica, clock) => new LateReplica(replica, clock, new Chance(seed), lateness);
@@ -47,7 +47,7 @@ function heardBy(conversation: Conversation, client: number): Reply[] {
   return replies;
 }
 
-test("in a pipeline, a message comes after the writes before it, and holds up none behind it", async () => {
+test("in a pipeline, a message follows the writes before it, and delays none after it", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const conversation = await withListeners(late(seed), seed);
     const count = 20;
@@ -83,7 +83,7 @@ test("what a client has published before it disconnected reaches the others", as
   assert.ok(waiting > 10, String(waiting));
 });
 
-test("who does not take messages is cut off at a bound, and nobody else notices", async () => {
+test("a subscriber that does not read is disconnected at a limit, and others are unaffected", async () => {
   const conversation = await withListeners();
   conversation.take({ client: idler, does: "stop reading" });
   const message = Buffer.alloc(1_000_000);
@@ -97,7 +97,7 @@ test("who does not take messages is cut off at a bound, and nobody else notices"
   assert.equal(heardBy(conversation, listener).length, fitting + 4);
 });
 
-test("who is behind for too long is cut off, and who catches up is not", async () => {
+test("a subscriber that lags for too long is disconnected, and one that catches up is not", async () => {
   const conversation = await withListeners();
   for (const client of [listener, idler]) conversation.take({ client, does: "stop reading" });
   say(conversation, speaker, ["PUBLISH", "news", Buffer.alloc(limits.elementBytesMax)]);
@@ -113,7 +113,7 @@ test("who is behind for too long is cut off, and who catches up is not", async (
   );
 });
 
-test("client-output-buffer-limit sets the bound for subscribers", async () => {
+test("client-output-buffer-limit sets the limit for subscribers", async () => {
   const conversation = await withListeners();
   conversation.take({ client: idler, does: "stop reading" });
   say(conversation, speaker, ["CONFIG", "SET", "client-output-buffer-limit", "pubsub 2kb 0 0"]);

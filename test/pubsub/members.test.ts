@@ -10,7 +10,10 @@ import { LegacyBridge } from "../../src/server/settings/legacy-bridge.ts";
 import { Chance } from "../support/chance.ts";
 import { TurnClock } from "../support/server/turn-clock.ts";
 
-/** Connects hubs in one process. Messages arrive in later turns, in order, and are lost with their connection. */
+/**
+ * Connects hubs in one process. Messages arrive in later event loop iterations, in order, and are lost with
+ * their connection.
+ */
 class RelayTwin implements Relay {
   readonly id: string;
   readonly others = new Map<string, { readonly twin: RelayTwin; line: Buffer[] }>();
@@ -38,7 +41,7 @@ class RelayTwin implements Relay {
     if (this.others.delete(twin.id)) twin.listener.silent(this.id);
   }
 
-  /** Brings some messages to their members. Returns whether there were any. */
+  /** Delivers some messages to their members. Returns whether there were any. */
   turn(chance: Chance): boolean {
     let isBusy = false;
     for (const { twin, line } of this.others.values()) {
@@ -51,7 +54,7 @@ class RelayTwin implements Relay {
   }
 }
 
-/** A client that notes what it hears. */
+/** A client that records what it receives. */
 class Listener {
   readonly heard: string[] = [];
   readonly subscriptions: Subscriptions;
@@ -165,7 +168,7 @@ test("a message reaches each subscriber of all members once, in the order of its
   }
 });
 
-test("a client that subscribes at one member and publishes at another one hears itself", () => {
+test("a client that subscribes on one member and publishes on another receives its own message", () => {
   const setting = new Setting(1);
   const [first, second] = setting.hubs;
   const listener = new Listener(first!, 0);
@@ -176,7 +179,7 @@ test("a client that subscribes at one member and publishes at another one hears 
   assert.deepEqual(listener.heard, ["hello"]);
 });
 
-test("words of a faulty member are dropped, with its counts", () => {
+test("messages from a faulty member are dropped, along with its counts", () => {
   const setting = new Setting(1);
   const [hub] = setting.hubs;
   new Listener(setting.hubs[1]!, 1).subscriptions.add("channel", "a");

@@ -13,7 +13,8 @@ import { Scene } from "./scene.ts";
 test("every event that a command can cause has a class", () => {
   const names = new Set(changeNamesById.flatMap(({ set, removed }) => [set, removed]));
   const untold = [...names].filter((event) => classOf(event) === undefined);
-  // FLUSHDB and SWAPDB concern no single key, and the others change what a group remembers: Redis tells neither.
+  // FLUSHDB and SWAPDB concern no single key, and the others change only a group's state. Redis sends no
+  // notification for either.
   const ofGroups = ["xack", "xautoclaim", "xclaim", "xreadgroup"];
   assert.deepEqual(untold.sort(), ["flushdb", "nothing", "swapdb", ...ofGroups]);
 });
@@ -60,7 +61,7 @@ function special(chance: Chance): Word[] {
 }
 
 for (const classes of ["KEA", "KEAnm", "Kg$n", "Elshz"])
-  test(`subscribers hear the events of ${classes} as in Redis`, redis, async () => {
+  test(`subscribers receive the events of ${classes} as in Redis`, redis, async () => {
     await using theirs = await startRedis("--notify-keyspace-events", classes);
     await using ours = await LiveServer.start({ notifyClasses: classes });
     using reference = await Scene.open(theirs.port, 3);
@@ -90,7 +91,7 @@ for (const classes of ["KEA", "KEAnm", "Kg$n", "Elshz"])
     assert.ok(count > 50, String(count));
   });
 
-test("a member tells events only while somebody can hear them", async () => {
+test("a member emits events only while there is a subscriber for them", async () => {
   await using node = await LiveServer.start({ notifyClasses: "KEA" });
   const { events } = node.server.replica.store;
   using client = await RawClient.connect(node.port);
@@ -117,7 +118,7 @@ test("a member tells events only while somebody can hear them", async () => {
   assert.equal(events.isHeard, false);
 });
 
-test("a transaction that is undone tells nothing, and sends no messages", async () => {
+test("a rolled-back transaction emits no events and no messages", async () => {
   await using node = await LiveServer.start({ notifyClasses: "KEA" });
   using client = await RawClient.connect(node.port);
   using listener = await RawClient.connect(node.port);
@@ -132,7 +133,7 @@ test("a transaction that is undone tells nothing, and sends no messages", async 
   assert.deepEqual(await listener.reply(), ["pmessage", "*", "news", "next"]);
 });
 
-test("keys and fields that expire, and keys that are evicted, are told of", async () => {
+test("expired keys and fields, and evicted keys, cause notifications", async () => {
   await using node = await LiveServer.start({ notifyClasses: "EA" });
   using client = await RawClient.connect(node.port);
   using listener = await RawClient.connect(node.port);

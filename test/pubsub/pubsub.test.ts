@@ -9,7 +9,7 @@ import { Scene, type Words } from "./scene.ts";
 const channels = ["news", "new", "sport", "", "*", "\xff\0"];
 const patterns = ["n*", "*", "news", "", "[ns]?*", "sp\\ort", "n*s", "\xff*"];
 
-/** What clients say to each other, and about it. */
+/** Pub/Sub commands, including those for introspection. */
 function anyTurn(chance: Chance): Words[] {
   const channel = (): string => chance.pick(channels);
   const some = (from: readonly string[]): string[] =>
@@ -43,7 +43,7 @@ function anyTurn(chance: Chance): Words[] {
   return Array.from({ length: 1 + chance.below(2) }, () => chance.pick(commands));
 }
 
-test("clients hear each other as through Redis", redis, async () => {
+test("clients receive each other's messages as in Redis", redis, async () => {
   await using theirs = await startRedis();
   await using ours = await LiveServer.start();
   const count = 4;
@@ -53,14 +53,14 @@ test("clients hear each other as through Redis", redis, async () => {
     using reference = await Scene.open(theirs.port, count);
     using subject = await Scene.open(ours.port, count);
     for (let turn = 0; turn < 200; turn++) {
-      // In RESP2 a client that is subscribed cannot publish: the first one always can.
+      // In RESP2 a subscribed client cannot publish. The first client always can.
       const isSpeaking = chance.percent(40);
       const client = isSpeaking ? 0 : 1 + chance.below(count - 1);
       const commands = isSpeaking ? [["publish", chance.pick(channels), `${turn}`]] : anyTurn(chance);
       const [expected, heard] = await Promise.all(
         [reference, subject].map((scene) => scene.turn(client, commands)),
       );
-      // The id of a client is the server's own.
+      // Client ids differ between servers.
       if (commands[0]![0] === "hello") continue;
       assert.deepEqual(heard, expected, `client ${client}: ${JSON.stringify(commands)}`);
       for (const one of heard!) messages += one.messages.length;

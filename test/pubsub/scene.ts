@@ -2,16 +2,19 @@ import { type Reply, ReplyError } from "../../src/protocol/reply.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** Words of one command, as latin1 text. */
+/** The name and arguments of one command, as latin1 text. */
 export type Words = readonly string[];
 
-/** What one client has heard in a step: replies to its own commands, and messages. */
+/** What one client received in a step: replies to its own commands, and messages. */
 export interface Heard {
   readonly replies: readonly string[];
   readonly messages: readonly string[];
 }
 
-/** Several clients of one server, who take turns. After each turn, everything that any of them was sent is there. */
+/**
+ * Several clients of one server that take turns. After each turn, everything sent to any of them has been
+ * received.
+ */
 export class Scene {
   readonly #clients: readonly RawClient[];
   #turns = 0;
@@ -24,13 +27,13 @@ export class Scene {
     return new Scene(await Promise.all(Array.from({ length: clients }, () => RawClient.connect(port))));
   }
 
-  /** One client sends commands at once. Returns what each client has heard since the turn before. */
+  /** One client sends commands at once. Returns what each client has received since the previous turn. */
   async turn(client: number, commands: readonly Words[]): Promise<Heard[]> {
     const bytes = commands.map((words) => encodeRequest(words.map((word) => Buffer.from(word, "latin1"))));
     this.#clients[client]!.send(Buffer.concat(bytes));
     const end = `end of turn ${++this.#turns}`;
     const heard: Heard[] = [];
-    // The one who has spoken comes first: what follows for others was sent before its last reply.
+    // The sender is read first, because messages for the others were sent before its last reply.
     for (const i of [client, ...this.#clients.keys()])
       heard[i] = joined(heard[i], await this.#hear(this.#clients[i]!, `${end} ${i}`));
     return heard;
@@ -73,7 +76,7 @@ function textOf(reply: Reply): string {
   });
 }
 
-/** UNSUBSCRIBE without names answers them in any order, with counts that go down. */
+/** UNSUBSCRIBE without arguments replies for the channels in any order, with decreasing counts. */
 function withoutOrder(replies: readonly string[]): string[] {
   const names = replies.filter(isUnsubscribed).map((reply) => JSON.parse(reply)[1]);
   names.sort();

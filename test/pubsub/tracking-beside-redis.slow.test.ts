@@ -8,11 +8,11 @@ import { tellsAsRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking.slow.test.ts` has the other modes. */
 for (const [mode, choice] of [[""], ["optin", "yes"]])
-  test(`CLIENT TRACKING ON ${mode} tells of the same keys as Redis`, redis, () =>
+  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
     tellsAsRedis(mode!, choice),
   );
 
-test("a client whose redirection has disconnected is told so", redis, async () => {
+test("a client is notified when its redirect target has disconnected", redis, async () => {
   await using theirs = await startRedis();
   await using ours = await LiveServer.start();
   for (const port of [theirs.port, ours.port]) {
@@ -35,7 +35,7 @@ test("a client whose redirection has disconnected is told so", redis, async () =
   }
 });
 
-test("clients forget everything when other data takes the place of all keys", async () => {
+test("clients are told to flush their caches when all data is replaced", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   using writer = await RawClient.connect(node.port);
@@ -55,7 +55,7 @@ test("clients forget everything when other data takes the place of all keys", as
   assert.equal(node.server.replica.store.events.isHeard, false);
 });
 
-test("beyond its bound, the table of keys tells clients to drop the oldest", async () => {
+test("over its limit, the tracking table invalidates the oldest keys", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await client.call("hello", 3);

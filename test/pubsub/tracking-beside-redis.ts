@@ -5,7 +5,7 @@ import { startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Scene, type Words } from "./scene.ts";
 
-/** Commands that read, some of them behind CLIENT CACHING or in a transaction. */
+/** Read commands, some of them after CLIENT CACHING or in a transaction. */
 function reading(chance: Chance, choice: string): Words[] {
   const [one, other] = [`k${chance.below(5)}`, `k${chance.below(5)}`];
   const read = chance.pick<Words>([
@@ -32,8 +32,9 @@ function reading(chance: Chance, choice: string): Words[] {
 const endsSoon = /\b(?:\w*expire\w*|p?ex(?:at)?|px(?:at)?|p?setex|restore|swapdb|flush\w*)\b/i;
 
 /**
- * Lets clients of kvorum and of the installed Redis read and write the same by chance, with CLIENT TRACKING ON in a mode. Both servers have
- * to tell the same clients of the same keys. `choice` is what clients say by CLIENT CACHING.
+ * Runs the same random reads and writes on kvorum and on the installed Redis, with CLIENT TRACKING ON in the
+ * given mode. Both servers must send the same invalidations to the same clients. `choice` is the argument of
+ * CLIENT CACHING.
  */
 export async function tellsAsRedis(mode: string, choice: string = ""): Promise<void> {
   await using theirs = await startRedis();
@@ -43,7 +44,7 @@ export async function tellsAsRedis(mode: string, choice: string = ""): Promise<v
   const scenes = [reference, subject];
   const options = mode.split(" ").filter((word) => word !== "");
   for (const scene of scenes) {
-    // Two clients are told themselves; one speaks RESP2 and has another one told.
+    // Two clients receive their own invalidations. One uses RESP2 and redirects them to another client.
     for (const client of [1, 2])
       await scene.turn(client, [
         ["hello", "3"],

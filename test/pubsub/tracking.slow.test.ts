@@ -4,21 +4,21 @@ import { Cluster } from "../support/cluster.ts";
 import { redis } from "../support/redis-server.ts";
 import { tellsAsRedis } from "./tracking-beside-redis.ts";
 
-/** `tracking-beside-redis.slow.test.ts` has the usual modes. */
+/** `tracking-beside-redis.slow.test.ts` has the default modes. */
 for (const [mode, choice] of [
   ["noloop"],
   ["optout noloop", "no"],
   ["bcast"],
   ["bcast noloop prefix k prefix s0 prefix has"],
 ])
-  test(`CLIENT TRACKING ON ${mode} tells of the same keys as Redis`, redis, () =>
+  test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
     tellsAsRedis(mode!, choice),
   );
 
-test("clients at all members hear of changes, and forget everything when their member is cut off", async () => {
+test("clients of all members get invalidations, and flush their caches when their member is partitioned", async () => {
   const ids = ["n1", "n2", "n3"];
   await using cluster = await Cluster.start(...ids);
-  // Until all members have caught up with a leader, they may tell their clients to forget everything.
+  // Until all members have caught up with a leader, they may tell their clients to flush their caches.
   for (const id of ids) await cluster.call(id, "get", "k");
   const clients = await Promise.all(ids.map((id) => cluster.client(id)));
   for (const client of clients) {

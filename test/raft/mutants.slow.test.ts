@@ -5,7 +5,7 @@ import type { Mutant } from "../../sim/mutants/mutant.ts";
 import { coreAt, withMutant } from "../support/raft/core.ts";
 import { RaftStorm } from "../support/raft/storm.ts";
 
-/** A test that finds nothing proves nothing: each of these bugs, put into the core, is found by the random runs. */
+/** Checks that the random runs detect bugs: they must find each of these when it is planted in the core. */
 const seedsMax = Number(process.env.KVORUM_SEEDS ?? 1_200);
 
 /** Seeds that are known to find the rarer bugs. The hunt starts there, and tries all other seeds if a change has moved the bug. */

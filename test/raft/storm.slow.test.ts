@@ -4,8 +4,8 @@ import { RawNode } from "../../src/raft/index.ts";
 import { RaftStorm } from "../support/raft/storm.ts";
 
 /**
- * Seeded runs of whole clusters (storm.ts), judged by checker.ts. KVORUM_SEED and KVORUM_SEEDS choose others, and a
- * failure names its seed.
+ * Seeded runs of whole clusters (storm.ts), checked by checker.ts. KVORUM_SEED and KVORUM_SEEDS choose
+ * others, and a failure names its seed.
  */
 const first = Number(process.env.KVORUM_SEED ?? 1);
 const count = Number(process.env.KVORUM_SEEDS ?? 200);
@@ -26,7 +26,7 @@ test(`random runs keep every guarantee and recover (seeds ${first} to ${first + 
     sums.elections += elections;
     sums.reads += reads;
   }
-  // A test in which nothing happens finds nothing.
+  // Guards against a run in which nothing happens.
   assert.ok(
     sums.committed > 20 * count && sums.elections > 2 * count && sums.reads > 5 * count,
     JSON.stringify(sums),

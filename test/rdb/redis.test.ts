@@ -123,7 +123,7 @@ function connect(port: number, db = 0): Client {
 
 function read(dump: Buffer): Value {
   const found = new Collector();
-  // The payload lies somewhere in a larger buffer, as that of a request does.
+  // The payload is a slice of a larger buffer, as in a request.
   decodeDump(Buffer.concat([Buffer.from("before"), dump, Buffer.from("after")]), 6, 6 + dump.length, found);
   assert.equal(found.values.length, 1);
   return found.values[0]!;

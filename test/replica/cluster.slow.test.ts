@@ -8,7 +8,7 @@ import type { Member } from "../../src/replica/member.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
-/** More than the ticks after which a leader counts a member for lost (cluster-run.ts). */
+/** More ticks than a leader waits before it considers a member lost (cluster-run.ts). */
 const unheardTicks = 26;
 
 test("three members elect a leader, and what it acknowledges is on all of them", async () => {
@@ -22,7 +22,7 @@ test("three members elect a leader, and what it acknowledges is on all of them",
   await cluster.close();
 });
 
-test("acknowledged writes survive the leader's death, and the next leader goes on", async () => {
+test("acknowledged writes survive the leader's death, and the next leader continues", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   for (let round = 0; round < 3; round++) {
     const leader = await cluster.leader();
@@ -52,7 +52,7 @@ test("a member that lags behind the leader's log gets a snapshot, and then the l
   await cluster.close();
 });
 
-test("a write at a node that does not lead is forwarded, and answered there", async () => {
+test("a write at a follower is forwarded, and the follower replies", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   let n = 0;
   for (const node of cluster.nodes.values()) {
@@ -62,14 +62,14 @@ test("a write at a node that does not lead is forwarded, and answered there", as
   await cluster.close();
 });
 
-test("clients of the nodes that stay see a pause at a leader's death, no error, and each write once", async () => {
+test("when the leader dies, clients of the other nodes see a pause, no error, and each write once", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3", "n4", "n5"]);
   const counts = new Map<string, number>();
   let isOver = false;
   const counting = [...cluster.nodes].map(async ([id, node]) => {
     const client = node.client();
     for (let count = 1; !isOver; count++) {
-      // Never answered where the node dies meanwhile.
+      // Never gets a reply if the node dies meanwhile.
       assert.equal(await client.call("INCR", id), `:${count}\r\n`);
       counts.set(id, count);
     }
@@ -86,7 +86,7 @@ test("clients of the nodes that stay see a pause at a leader's death, no error, 
   await cluster.close();
 });
 
-test("a write concern beyond the majority is refused where it cannot be met, and told where it was not met in time", async () => {
+test("a write concern above the majority is refused if unreachable, and reported if not met in time", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const client = cluster.nodes.get(leader)!.client();
@@ -102,7 +102,7 @@ test("a write concern beyond the majority is refused where it cannot be met, and
   await cluster.close();
 });
 
-test("what the leader refuses for want of voters is refused through a follower too, and uses up nothing but a number", async () => {
+test("a write refused for lack of voters is also refused through a follower, and uses only a sequence number", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 600 });
   const leader = await cluster.leader();
   const [follower, silent] = [...cluster.nodes.keys()].filter((id) => id !== leader);
@@ -111,7 +111,7 @@ test("what the leader refuses for want of voters is refused through a follower t
   assert.equal(await client.call("SET", "a", "0"), "+OK\r\n");
   cluster.loses = ({ from, to }) => from === silent || to === silent;
   let applied = 0;
-  // As long as its silence may be chance, what is written is applied.
+  // While its silence may still be transient, writes are applied.
   let reply = await client.call("INCR", "a");
   for (; applied < 20 && reply.startsWith("-UNDER_REPLICATED"); reply = await client.call("INCR", "a"))
     applied++;
@@ -133,7 +133,7 @@ test("what the leader refuses for want of voters is refused through a follower t
   await cluster.close();
 });
 
-test("quorum reads need no leader, stale reads nobody, and linearizable ones are refused without one", async () => {
+test("quorum reads need no leader, stale reads no other member, and linearizable reads fail without a leader", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 400 });
   const leader = await cluster.leader();
   await cluster.nodes.get(leader)!.client().call("SET", "a", "1");
@@ -197,7 +197,7 @@ test("a read of large sets, which is answered in slices, sees what was acknowled
   await cluster.close();
 });
 
-test("members change where the leader is asked, one at a time, and each refusal says what to do", async () => {
+test("membership changes go through the leader, one at a time, and each refusal says what to do", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeQuorum: 3 }, patientRaft);
   const leader = await cluster.leader();
   const { durable } = cluster.nodes.get(leader)!;
@@ -239,7 +239,7 @@ test("a change whose leader is cut off has an unknown outcome after the write ti
   await cluster.close();
 });
 
-test("a change has not come about when another entry has taken its place", async () => {
+test("a membership change fails when another entry has overwritten it", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { writeTimeoutMs: 60_000 });
   const next = await cluster.leader();
   const other = [...cluster.nodes.keys()].find((id) => id !== next)!;
@@ -263,7 +263,7 @@ test("a change has not come about when another entry has taken its place", async
   await cluster.close();
 });
 
-test("the lead is handed over to whom one names, or to the next best, and who waits sees no error", async () => {
+test("leadership is transferred to the named member or the next best, and waiting clients see no error", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const first = await cluster.leader();
   const client = cluster.nodes.get(first)!.client();
@@ -282,7 +282,7 @@ test("the lead is handed over to whom one names, or to the next best, and who wa
   await cluster.close();
 });
 
-test("whoever is to lead and lags behind gets a moment to catch up, and no more", async () => {
+test("a lagging transfer target gets only a short time to catch up", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { member } = cluster.nodes.get(leader)!.durable;
@@ -290,7 +290,7 @@ test("whoever is to lead and lags behind gets a moment to catch up, and no more"
   await client.call("SET", "a", "1");
   const to = [...cluster.nodes.keys()].find((id) => id !== leader)!;
   cluster.loses = ({ to: receiver }) => receiver === to;
-  // Until the leader has not heard it for longer than one may be unheard who is to lead.
+  // Waits until the member has been silent for longer than a transfer target may be.
   const isUnheard = (): boolean =>
     member.status.peers.some(({ id, ticksSinceHeard }) => id === to && ticksSinceHeard > unheardTicks);
   for (let i = 0; !isUnheard(); i++) await client.call("SET", "a", String(i));
@@ -302,7 +302,7 @@ test("whoever is to lead and lags behind gets a moment to catch up, and no more"
   await cluster.close();
 });
 
-test("a leader whose word does not get to the target leads on, and says so", async () => {
+test("a leader whose transfer message does not reach the target stays the leader, and reports that", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const { member } = cluster.nodes.get(leader)!.durable;

@@ -4,7 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
-test("a leader whose disk is full hands over, and the cluster goes on without its disk", async () => {
+test("a leader whose disk is full transfers leadership, and the cluster continues without its disk", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const full = await cluster.leader();
   const disk = cluster.disks.get(full)!;
@@ -31,7 +31,7 @@ test("a leader whose disk is full hands over, and the cluster goes on without it
 
 for (const hasBallast of [true, false]) {
   const room = hasBallast ? "the ballast" : "the next segment";
-  test(`on full disks that copy on write a new leader is elected in the room of ${room}`, async () => {
+  test(`on full copy-on-write disks a new leader is elected using the space of ${room}`, async () => {
     const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
     const old = await cluster.leader();
     assert.equal(await cluster.nodes.get(old)!.client().call("SET", "key", "value"), "+OK\r\n");

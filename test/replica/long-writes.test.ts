@@ -7,12 +7,15 @@ import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { MemoryReplica } from "../../src/replica/memory.ts";
 import { DurableRun, MortalClock, TestClient } from "../support/replica/durable-run.ts";
 
-/** Resolves in the first turn in which an entry is partly applied. */
+/** Resolves in the first event loop iteration in which an entry is partly applied. */
 async function halfway({ durable }: DurableRun): Promise<void> {
   while (durable.member.isBetweenEntries) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A clock by which everything takes long, from a moment on: each slice of a long write then has a turn of its own. */
+/**
+ * A clock that, from some point on, makes everything appear slow, so each slice of a long write gets its own
+ * event loop iteration.
+ */
 class SlowClock extends MortalClock {
   isSlow = false;
   #passedMs = 0;
@@ -46,7 +49,7 @@ async function started(disk: SimDisk): Promise<{ run: DurableRun; clock: SlowClo
   return { run, clock };
 }
 
-test("while a long write is applied, others read what was before it", async () => {
+test("while a long write is applied, reads see the state before it", async () => {
   const { run, clock } = await started(new SimDisk({ seed: 1 }));
   await fill(run.client());
   clock.isSlow = true;
@@ -101,7 +104,7 @@ test("if the disk fails while a long write is applied, its entry is still applie
   run.die();
 });
 
-test("a node without a log carries out a long write beside reads, and all other writes after it", async () => {
+test("a node without a log runs a long write concurrently with reads, and all other writes after it", async () => {
   const engine = new Engine([1, 2]);
   const clock = new SlowClock();
   const member = new MemoryReplica(engine, clock);

@@ -35,7 +35,7 @@ for (const hasSnapshots of [false, true]) {
     assert.equal(await client.call("SET", "lost", "x"), "+OK\r\n");
     await cluster.settled();
     if (hasSnapshots) await replica.durable.save(true);
-    // The machine stops: what was not synced is gone, and the replica has it.
+    // The machine crashes: unsynced writes are lost, but the replica has them.
     stopMaster();
     const again = await cluster.startNode("n1", first);
     await until(() => replica.durable.member.trouble !== undefined);
@@ -50,7 +50,7 @@ for (const hasSnapshots of [false, true]) {
   });
 }
 
-test("a replica that was killed before it had begun anew does so later", async () => {
+test("a replica that was killed before it resynced does so later", async () => {
   const cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
   const master = await cluster.startNode("n1", first);
   const replica = await cluster.startNode("n2", first);
@@ -62,7 +62,7 @@ test("a replica that was killed before it had begun anew does so later", async (
   await cluster.startNode("n1", first);
   await until(() => replica.durable.member.trouble !== undefined);
   cluster.kill("n2");
-  // As it was marked, or as it was: then it finds out once more.
+  // The directory is either marked or unchanged. If it is unchanged, the replica detects the loss again.
   const next = await cluster.startNode("n2", { members: [] });
   const isMarked = next.durable.member.appliedIndex === 0;
   if (!isMarked) await until(() => next.durable.member.trouble !== undefined);

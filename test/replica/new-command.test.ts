@@ -9,7 +9,7 @@ const { ClusterRun } = await import("../support/replica/cluster-run.ts");
 const ids = ["n1", "n2", "n3"];
 const inTransaction = ["EXEC", "0", "0", "*2\r\n$5\r\nSHOUT\r\n$1\r\nk\r\n"];
 
-test("a new command waits for no member that knows it: it may be the first one of all", async () => {
+test("a new command does not wait if all members know it, and may be the very first command", async () => {
   const alone = await ClusterRun.start(["n1"]);
   assert.equal(await alone.nodes.get("n1")!.client().call("SHOUT", "k"), "$-1\r\n");
   await alone.close();
@@ -23,7 +23,7 @@ test("a new command waits for no member that knows it: it may be the first one o
   await cluster.close();
 });
 
-test("while a member does not know a command, no form of it comes into the log, and all else goes on", async () => {
+test("while a member does not know a command, no form of it enters the log, and other commands work", async () => {
   const cluster = new ClusterRun(ids);
   // Two of them, so that each leader sees an older one.
   for (const id of ["n2", "n3"]) cluster.engineVersions.set(id, broughtBy.collections - 1);
@@ -53,7 +53,7 @@ test("while a member does not know a command, no form of it comes into the log, 
   await cluster.close();
 });
 
-test("a new command waits for a member that has not told its release, as long as a write may take", async () => {
+test("a new command waits, up to the write timeout, for a member that has not reported its release", async () => {
   const cluster = new ClusterRun(ids, { writeTimeoutMs: 1_000 });
   cluster.engineVersions.set("n3", undefined);
   for (const id of ids) await cluster.startNode(id);

@@ -26,7 +26,7 @@ test("the engine version is raised once all members know a higher one, learners 
   await mixed.close();
 });
 
-test("an engine version that a leader proposed in vain keeps no member of an older release out", async () => {
+test("an engine version that was proposed but not committed locks out no member of an older release", async () => {
   const cluster = new ClusterRun(["n1", "n2", "n3"]);
   const ids = ["n1", "n2", "n3"];
   for (const id of ids) cluster.engineVersions.set(id, 1);
@@ -46,7 +46,7 @@ test("an engine version that a leader proposed in vain keeps no member of an old
   await cluster.close();
 });
 
-test("a node that is alone serves its first client by the newest engine version", async () => {
+test("a single node serves its first client with the newest engine version", async () => {
   const cluster = new ClusterRun(["n1"]);
   const node = await cluster.startNode("n1");
   assert.equal(node.engine.version, engineVersionMax);
@@ -74,7 +74,7 @@ test("snapshots have the format that members of the old release read until all k
   await cluster.close();
 });
 
-test("all members correct wall time at the same entry when the leader's clock was set, and keys end by it", async () => {
+test("all members correct wall time at the same entry when the leader's clock was set, and keys expire by it", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const nodes = [...cluster.nodes.values()];
   await until(() => nodes.every(({ engine }) => engine.version >= broughtBy.calendarDeadlines));

@@ -5,7 +5,7 @@ import type { Change } from "../../src/engine/state/changes.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
-test("listeners are told once when a snapshot of the leader replaces the data, and then of what changes next", async () => {
+test("listeners are notified once when the leader's snapshot replaces the data, and then of later changes", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"], { segmentBytes: 64 * 1024 });
   const { leader, late } = await cluster.leaveBehind();
   const installed = leader.engine.revision;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { MortalClock } from "../support/replica/durable-run.ts";
 
-test("after the wall clock has moved, no stale read with a bound is answered before others have been asked", async () => {
+test("after a wall clock jump, a bounded stale read is answered only after other members were asked", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const leader = await cluster.leader();
   const follower = [...cluster.nodes.keys()].find((id) => id !== leader)!;

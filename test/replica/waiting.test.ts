@@ -18,13 +18,13 @@ function nodesOf(cluster: ClusterRun): DurableRun[] {
   return [...cluster.nodes.values()];
 }
 
-/** What a client got, in the words of RESP; undefined: it waits. */
+/** A client's reply in RESP, or undefined while it is blocked. */
 interface Waiting {
   readonly client: TestClient;
   reply: string | undefined;
 }
 
-/** Lets a new client of a node wait. Resolves when all members know. */
+/** Blocks a new client of a node. Resolves when all members know about it. */
 async function wait(cluster: ClusterRun, id: string, ...words: readonly string[]): Promise<Waiting> {
   const before = cluster.nodes.get(id)!.engine.waiters.count;
   const client = cluster.nodes.get(id)!.client();
@@ -60,7 +60,7 @@ test("clients of all members get elements in the order in which they began to wa
   await cluster.close();
 });
 
-test("XREAD waits at any member, and only with BLOCK needs the log", async () => {
+test("XREAD blocks on any member, and needs the log only with BLOCK", async () => {
   const cluster = await start();
   const waiting = await wait(cluster, "n3", "XREAD", "BLOCK", "0", "STREAMS", "block", "$");
   const { durable } = cluster.nodes.get("n2")!;
@@ -93,7 +93,7 @@ test("nothing that is pushed after the leader's death goes to its clients", asyn
   await cluster.close();
 });
 
-test("a member that was cut off lets its clients wait again, and gives them what it missed", async () => {
+test("a member that was partitioned blocks its clients again, and gives them what it missed", async () => {
   const cluster = await start();
   const leader = await cluster.leader();
   const [cutOff, other] = ids.filter((id) => id !== leader) as [string, string];
@@ -177,7 +177,7 @@ test("an element for a client that has just disconnected goes back", async () =>
     await client.call("DEL", "l");
     const waiting = await wait(cluster, "n2", ...waits);
     const { member } = cluster.nodes.get("n2")!.durable;
-    // The push is in the log before the entry that says that the client is gone.
+    // The push precedes the entry that records the client's disconnection.
     const pushed = cluster.nodes
       .get("n2")!
       .client()
@@ -207,7 +207,7 @@ test("a node that starts again removes the clients of its former process", async
   await disks.close();
 });
 
-test("a reply waits for as many voters as the command wants", async () => {
+test("a reply waits for as many voters as the command requires", async () => {
   const cluster = await start();
   const leader = await cluster.leader();
   const [silent, other] = ids.filter((id) => id !== leader) as [string, string];

@@ -13,10 +13,10 @@ import {
 } from "./cases.ts";
 import { ReplyClient } from "./reply-client.ts";
 
-/** Set it to write the replies of the installed Redis into the cases, after some were added. */
+/** Set this after adding cases, to record the replies of the installed Redis in them. */
 const writesCases = process.env.KVORUM_WRITE_SCRIPT_CASES === "1";
 
-/** What is wrong with a reply, in two lines; nothing if it is as expected. */
+/** Describes a wrong reply in two lines. Returns nothing if the reply is as expected. */
 function compare(what: string, reply: string, expected: string): string[] {
   return reply === expected ? [] : [`${what}\n    expected ${expected}\n    answered ${reply}`];
 }

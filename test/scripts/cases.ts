@@ -9,17 +9,17 @@ export interface ScriptCase {
   readonly keys?: readonly string[];
   readonly argv?: readonly string[];
   readonly reply: string;
-  /** What kvorum answers, where that is something else, and why. */
+  /** kvorum's reply if it differs, and the reason. */
   readonly kvorum?: string;
   readonly why?: string;
 }
 
-/** Commands that follow each other, with the replies of a real Redis 7.0. */
+/** A sequence of commands, with the replies of a real Redis 7.0. */
 export interface Conversation {
   readonly title: string;
   readonly commands: readonly (readonly string[])[];
   readonly replies: readonly string[];
-  /** What kvorum answers to some commands, by their place, where that is something else, and why. */
+  /** kvorum's replies where they differ, by command index, and the reason. */
   readonly kvorum?: Readonly<Record<string, string>>;
   readonly why?: string;
 }
@@ -43,7 +43,7 @@ export function writeCases(file: string, cases: readonly (ScriptCase | Conversat
   writeFileSync(join(folder, file), cases.map((each) => `${JSON.stringify(each)}\n`).join(""));
 }
 
-/** The words of the command that runs the script. */
+/** The arguments of the command that runs the script. */
 export function wordsOf({ script, keys = [], argv = [] }: ScriptCase): string[] {
   return ["EVAL", script, String(keys.length), ...keys, ...argv];
 }

@@ -79,7 +79,7 @@ test("a NaN is packed with the same bytes wherever it came from", () => {
   assert.equal(newestClient().run("EVAL", script, 0), "1");
 });
 
-test("a script that allocates too much is undone, and pcall cannot catch that", () => {
+test("a script that allocates too much is rolled back, and pcall cannot catch that", () => {
   const client = newestClient();
   const script = `redis.call('set', 'k', 'v') pcall(function() local t while true do t = {t, ${list(200, () => "1")}} end end)`;
   assert.match(client.run("EVAL", script, 0), /^-TOO_LARGE the script allocates more than 128 MiB/);

@@ -6,7 +6,7 @@ import { newestClient as newClient } from "../support/engine/harness.ts";
 const getKey = "return redis.call('get', KEYS[1])";
 const shaOfGetKey = "4e6d8fc8bb01276962cce5371fa795a7763657ae";
 
-test("a script is known by its hash once EVAL or SCRIPT LOAD has brought it, until SCRIPT FLUSH", () => {
+test("a script is known by its hash from EVAL or SCRIPT LOAD until SCRIPT FLUSH", () => {
   const client = newClient();
   client.run("SET", "k", "v");
   assert.match(client.run("EVALSHA", shaOfGetKey, 1, "k"), /^-NOSCRIPT /);
@@ -20,7 +20,7 @@ test("a script is known by its hash once EVAL or SCRIPT LOAD has brought it, unt
   assert.equal(client.run("EVALSHA", shaOfGetKey, 1, "k"), '"v"');
 });
 
-test("a script publishes, unless it is undone or only reads", () => {
+test("a script publishes, unless it is rolled back or read-only", () => {
   const client = newClient();
   const heard: string[] = [];
   client.engine.changes.messages.deliver = ({ message }) => void heard.push(String(message));
@@ -38,13 +38,13 @@ test("a script that never ends is stopped and leaves nothing behind", () => {
   const reply = client.run("EVAL", "redis.call('set', 'k', 'after') while true do end", 0);
   assert.match(reply, /^-TOO_LARGE the script takes longer than 100 ms \(busy-reply-threshold\)/);
   assert.equal(client.run("GET", "k"), '"before"');
-  // Also in spite of pcall, and with commands in the loop.
+  // Even with pcall, and with commands in the loop.
   const stubborn = "while true do pcall(function() while true do redis.call('incr', 'n') end end) end";
   assert.match(client.run("EVAL", stubborn, 0), /^-TOO_LARGE /);
   assert.equal(client.run("EXISTS", "n"), "0");
 });
 
-test("what a script did before its error stays done, as in Redis", () => {
+test("a script's writes before its error are kept, as in Redis", () => {
   const client = newClient();
   assert.match(
     client.run("EVAL", "redis.call('set', 'k', '1') error('no')", 0),
@@ -53,7 +53,7 @@ test("what a script did before its error stays done, as in Redis", () => {
   assert.equal(client.run("GET", "k"), '"1"');
 });
 
-test("a script that is stopped within a transaction takes the transaction with it", () => {
+test("a script that is stopped in a transaction rolls the transaction back", () => {
   const client = newClient();
   const replies = client.transaction(
     ["SET", "k", "1"],
@@ -88,7 +88,7 @@ test("a script may ask for the slot of a key", () => {
   assert.equal(newClient().run("EVAL", "return redis.call('cluster', 'keyslot', 'foo')", 0), "12182");
 });
 
-test("the first line of a script may say what it needs", () => {
+test("a script's first line may declare flags", () => {
   const client = newClient();
   const first = (line: string) => client.run("EVAL", `${line}\nreturn 1`, 0);
   assert.equal(first("#!lua"), "1");
@@ -99,7 +99,7 @@ test("the first line of a script may say what it needs", () => {
   assert.match(client.run("EVAL", "#!lua\nnope()", 0), /user_script:2: Script attempted/);
 });
 
-test("chance differs from script to script, and is the same on every member", () => {
+test("random numbers differ between scripts, and are the same on every member", () => {
   const draws = () => {
     const client = newClient();
     return Array.from({ length: 3 }, () => client.run("EVAL", "return tostring(math.random())", 0));
@@ -109,7 +109,7 @@ test("chance differs from script to script, and is the same on every member", ()
   assert.deepEqual(draws(), drawn);
 });
 
-test("the scripts that EVAL brought last stay, and all that SCRIPT LOAD brought", () => {
+test("the most recent EVAL scripts and all SCRIPT LOAD scripts stay cached", () => {
   const client = newClient();
   const shas = Array.from({ length: 3 }, (_, i) =>
     client.run("SCRIPT", "LOAD", `return 'loaded ${i}'`).slice(1, -1),
@@ -146,7 +146,7 @@ test("a script of a user does the same on every member, whatever the member know
   assert.match(members[0]!.run("KVORUM", "AS", "joe", "GET", "a", "0"), /^-ERR KVORUM AS runs scripts/);
 });
 
-test("SELECT in a script is for that script", () => {
+test("SELECT in a script applies only to that script", () => {
   const client = newClient();
   client.run("EVAL", "redis.call('select', 5) redis.call('set', 'k', 'five')", 0);
   assert.equal(client.run("GET", "k"), "nil");
@@ -154,7 +154,7 @@ test("SELECT in a script is for that script", () => {
   assert.equal(client.run("GET", "k"), '"five"');
 });
 
-test("names of JavaScript's own are ordinary keys", () => {
+test("names of built-in JavaScript properties are ordinary keys", () => {
   const client = newClient();
   const script = `
     local t, out = {}, {}

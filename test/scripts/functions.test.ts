@@ -11,7 +11,7 @@ redis.register_function('count', function(keys, args) return add(1) end)
 redis.register_function{function_name='read', description='reads a key', flags={'no-writes'},
   callback=function(keys) return redis.call('get', keys[1]) end}`;
 
-test("variables of a library begin anew with each call, so that all members count alike", () => {
+test("library variables are reset for each call, so that all members count the same", () => {
   const client = newestClient();
   client.run("FUNCTION", "LOAD", library);
   assert.equal(client.run("FCALL", "count", 0), "1");
@@ -38,7 +38,7 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
   client.run("FUNCTION", "FLUSH");
   assert.equal(client.run("FUNCTION", "RESTORE", payload), "OK");
   assert.equal(client.run("FCALL", "more", 0), "1");
-  // A function of another library stands in the way of the second one.
+  // A function of another library conflicts with the second one.
   client.run("FUNCTION", "FLUSH");
   client.run("FUNCTION", "LOAD", other.replace("name=other", "name=third"));
   assert.equal(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), "-ERR Function more already exists");
@@ -47,7 +47,7 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
   assert.equal(client.run("FCALL", "count", 0), "1");
 });
 
-test("libraries go to a real Redis and back", redis, async () => {
+test("libraries round-trip through a real Redis", redis, async () => {
   await using server = await startRedis();
   const other = await ReplyClient.connect(server.port);
   const client = newestClient();

@@ -9,7 +9,7 @@ const counting = `#!lua name=shelf
 const looking = `#!lua name=shelf
   redis.register_function{ function_name = "count", callback = function() return 0 end, flags = { "no-writes" } }`;
 
-test("a function that is called right behind its FUNCTION LOAD writes on all members, or on none", async () => {
+test("a function that is called right after its FUNCTION LOAD writes on all members, or on none", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n2");
   const loadAndCall = async (): Promise<unknown> => {

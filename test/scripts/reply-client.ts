@@ -4,7 +4,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 
-/** Sends commands to a server, one at a time, and gives the replies with bulks as bytes. */
+/** Sends commands to a server, one at a time, and returns the replies with bulk strings as bytes. */
 export class ReplyClient {
   readonly #socket: net.Socket;
   readonly #decoder = new ReplyDecoder("bytes");

@@ -13,7 +13,7 @@ after(() => node[Symbol.asyncDispose]());
 
 const connect = (): Promise<RawClient> => RawClient.connect(node.port);
 
-test("CONFIG SET changes how long scripts may take, up to a bound", async () => {
+test("CONFIG SET changes the script time limit, up to a maximum", async () => {
   using client = await connect();
   const limit = async (): Promise<string> =>
     String(await client.call("CONFIG", "GET", "busy-reply-threshold"));
@@ -74,7 +74,7 @@ test("CLIENT TRACKING remembers the keys that a script reads, and not those that
   }
 });
 
-test("messages of a transaction and its scripts keep their order, also among events of keys", async () => {
+test("messages of a transaction and its scripts keep their order, even among keyspace events", async () => {
   using client = await connect();
   using listener = await connect();
   await client.call("CONFIG", "SET", "notify-keyspace-events", "KA");

@@ -13,7 +13,7 @@ function withLimit(ms: number): EngineClient {
   return client;
 }
 
-test("scripts have a time of their own, which those of one transaction share", () => {
+test("scripts have their own time budget, which the scripts of one transaction share", () => {
   const client = newestClient();
   assert.equal(client.run("EVAL", busy, 0, 80_000), "1");
   const half = ["EVAL", busy, 0, 40_000];
@@ -24,7 +24,7 @@ test("scripts have a time of their own, which those of one transaction share", (
   assert.equal(client.run(...half), "1");
 });
 
-test("a script that was stopped gets little time for a while, also where the state is read anew", () => {
+test("a script that was stopped gets a small budget for a while, even after the state is reloaded", () => {
   const client = withLimit(30);
   assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms \(busy-reply-threshold\)/);
   assert.equal(reloadFault(client.engine), "");
@@ -35,7 +35,7 @@ test("a script that was stopped gets little time for a while, also where the sta
   client.now += limits.stoppedScriptForMs;
   assert.equal(client.run("EVAL", busy, 0, 20_000), "1");
   assert.match(client.run("EVAL", busy, 0, 40_000), /longer than 30 ms/);
-  // After the second stop, the while is twice as long.
+  // After the second stop, the penalty lasts twice as long.
   client.engine.reloadTables();
   client.now += limits.stoppedScriptForMs;
   assert.match(client.run("EVAL", busy, 0, 20_000), /longer than 2 ms/);
@@ -69,7 +69,10 @@ test("a function takes the same steps at a member that calls it for the first ti
 const long = "local s = string.rep('aB', 10000)";
 const chain = (event: string): string =>
   `local t = {} for i = 1, 90 do t = setmetatable({}, {${event} = t}) end`;
-/** What is prepared, what is counted, and the steps that this takes at least: a part of the nanoseconds that it was measured at. */
+/**
+ * The setup, the counted operation, and the minimum steps that it takes, which are a fraction of its measured
+ * nanoseconds.
+ */
 const work: readonly (readonly [string, string, number])[] = [
   ["", "redis.log(redis.LOG_DEBUG, 'x')", 2_000],
   ["local function f() return 1 + f() end", "pcall(f)", 1_000_000],

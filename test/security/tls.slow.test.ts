@@ -41,7 +41,7 @@ function read(folder: string, file: string): string {
   return systemFiles.readText(join(folder, file), 100_000);
 }
 
-/** The serial number of the certificate that a port shows. */
+/** The serial number of the certificate that a port presents. */
 async function serialAt(port: number, ca: string): Promise<string> {
   const socket = await new Promise<TLSSocket>((resolve, reject) => {
     const opened = connect({ port, host: "127.0.0.1", ca }, () => resolve(opened)).on("error", reject);
@@ -51,7 +51,7 @@ async function serialAt(port: number, ca: string): Promise<string> {
   return serialNumber;
 }
 
-test("one port takes clients with TLS and without, and a certificate logs its user in", async () => {
+test("one port accepts TLS and plain clients, and a certificate logs its user in", async () => {
   using temporary = new TemporaryFolder();
   const folder = temporary.path;
   const made = await makeCertificates(join(folder, "made"), "--user", "joe");
@@ -83,7 +83,7 @@ test("one port takes clients with TLS and without, and a certificate logs its us
   plain.socket.destroy();
 });
 
-test("clients without TLS, or without a certificate, are refused where they must have one", async () => {
+test("clients without TLS or without a certificate are refused if it is required", async () => {
   using temporary = new TemporaryFolder();
   const folder = temporary.path;
   const made = await makeCertificates(join(folder, "made"));
@@ -103,7 +103,7 @@ test("clients without TLS, or without a certificate, are refused where they must
   assert.equal(node.lastWords(), "");
 });
 
-test("where certificates are the only login, the holder of a user's never becomes default", async () => {
+test("with certificate-only login, the holder of a user's certificate never becomes the default user", async () => {
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"));
   for (const user of ["shöp", "guest"]) await makeCertificates(made, "--user", user);
@@ -174,7 +174,7 @@ test("where certificates are the only login, the holder of a user's never become
   for (const port of [etcd, http]) assert.match(await ask(shop, port, "/metrics"), /^401/);
   await node.running.sees(/a login has failed: the user \W+default\W+ from 127.0.0.1:/, "stderr");
 
-  // Probes have neither TLS nor a certificate, and get nothing but their pages.
+  // Probes have neither TLS nor a certificate, and can reach only their own endpoints.
   const plain = async (path: string): Promise<number> =>
     (await fetch(`http://127.0.0.1:${http}${path}`)).status;
   assert.deepEqual(
@@ -209,7 +209,7 @@ test("where certificates are the only login, the holder of a user's never become
     assert.ok(metrics.includes(`\n${line}\n`), line);
 });
 
-test("the authority of a directory renews the certificate of nodes, and replaces none unasked", async () => {
+test("a directory's certificate authority renews node certificates, and replaces none unasked", async () => {
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"), "--host", "db.example,10.0.0.7,::1");
   const certificate = (file: string): X509Certificate => new X509Certificate(read(made, file));
@@ -222,7 +222,7 @@ test("the authority of a directory renews the certificate of nodes, and replaces
   assert.ok(after.checkIssued(authority) && after.verify(authority.publicKey));
 });
 
-test("renewed certificates are in force without a restart", async () => {
+test("renewed certificates take effect without a restart", async () => {
   using temporary = new TemporaryFolder();
   const folder = temporary.path;
   const made = await makeCertificates(join(folder, "made"));
@@ -234,7 +234,7 @@ test("renewed certificates are in force without a restart", async () => {
   assert.notEqual(await serialAt(node.port, read(renewed, "ca.crt")), before);
 });
 
-test("members talk with TLS, and one after the other takes it up", async () => {
+test("members use TLS, and can enable it one at a time", async () => {
   using temporary = new TemporaryFolder();
   const folder = temporary.path;
   const made = await makeCertificates(join(folder, "made"));
@@ -251,7 +251,7 @@ test("members talk with TLS, and one after the other takes it up", async () => {
     }
 });
 
-test("a certificate of the authority makes a member only with a member's name", async () => {
+test("a certificate from the CA identifies a member only if it has a member's name", async () => {
   using temporary = new TemporaryFolder();
   const authority = makeAuthority("authority", 1);
   const named = (name: string, host: string, ...more: readonly string[]): string[] => {
@@ -314,7 +314,7 @@ test(
   },
 );
 
-test("connections that never finish their opening are counted, and closed", async () => {
+test("connections that never finish their handshake are counted and closed", async () => {
   using temporary = new TemporaryFolder();
   const made = await makeCertificates(join(temporary.path, "made"));
   await using node = await SpawnedNode.start(

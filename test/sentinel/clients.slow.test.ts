@@ -49,7 +49,7 @@ async function clientsAt(cluster: Cluster, id: string): Promise<string[]> {
   return [...list.matchAll(/ name=(\S+) /g)].map((match) => match[1]!).sort();
 }
 
-test("clients of Sentinel follow the leader through its death and a transfer", python, async (t) => {
+test("Sentinel clients follow the leader through a crash and a transfer", python, async (t) => {
   await using cluster = await startSentinels();
   const clients = [
     ioredis(cluster, false),
@@ -75,7 +75,7 @@ test("clients of Sentinel follow the leader through its death and a transfer", p
     await cluster.serving(leader);
     const survivor = ids.find((id) => id !== leader)!;
     const second = await transferLead(cluster, survivor);
-    // The connections to a member that has lost the lead end, and the clients find the new leader.
+    // Connections to a member that has lost leadership are closed, and the clients find the new leader.
     const third = await cluster.leader(survivor, second);
     while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allGoOn();
     assert.ok(!(await clientsAt(cluster, second)).includes("ioredis-false"));

@@ -6,7 +6,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 
 const question = ["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"];
 
-test("a leader that slept names its successor, and nobody when all others are gone", async () => {
+test("a leader that was paused names its successor, and no leader when all others are gone", async () => {
   await using cluster = await startSentinels();
   const leader = await cluster.leader("n1");
   const others = ids.filter((id) => id !== leader);
@@ -16,7 +16,7 @@ test("a leader that slept names its successor, and nobody when all others are go
 
   cluster.pause(leader);
   const successor = await cluster.leader(others[0]!, leader);
-  // It finds these questions when it wakes up, while it still believes that it leads.
+  // It finds these requests when it resumes, while it still believes that it is the leader.
   for (let i = 0; i < 2; i++) client.send(encodeRequest(question));
   cluster.resume(leader);
   for (const answer of await client.replies(2))

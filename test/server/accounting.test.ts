@@ -5,13 +5,13 @@ import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
-/** What SLOWLOG, LATENCY and INFO are told of commands, and what that costs. */
+/** What SLOWLOG, LATENCY and INFO record about commands, and what that costs. */
 type Words = readonly (string | Buffer)[];
 
-/** A look at the clock takes so long here, and nothing else does. */
+/** In this test, each clock reading advances the time by this much, and nothing else does. */
 const msPerLook = 5;
 
-/** One client of a server that notes what takes as long as two looks are apart, and no quicker ones. */
+/** One client of a server whose slow log threshold is the interval between two clock readings. */
 async function watched(makeReplica: MakeReplica = local): Promise<Conversation> {
   const conversation = new Conversation(makeReplica, "calm", {
     slowlogMicros: 4_000,
@@ -25,7 +25,7 @@ function say(conversation: Conversation, ...commands: readonly Words[]): void {
   conversation.take({ client: 0, sends: Buffer.concat(commands.map((words) => encodeRequest(words))) });
 }
 
-/** Name and time of what the slow log holds, the oldest first. */
+/** The name and duration of each slow log entry, oldest first. */
 function slowCommands({ server }: Conversation): string[] {
   const entries = server.slowlog.latest(1_000).reverse();
   return entries.map(({ words, micros }) => `${words[0]} ${micros / 1_000}`);
@@ -34,7 +34,7 @@ function slowCommands({ server }: Conversation): string[] {
 const value = (bytes: number): string => "v".repeat(bytes);
 const keys = (count: number): string[] => Array.from({ length: count }, (_, i) => `k${i}`);
 
-test("a fast command of few arguments and bytes is seldom timed", async () => {
+test("a fast command with few arguments and bytes is seldom timed", async () => {
   const conversation = await watched();
   const looksFor = (times: number): number => {
     const before = conversation.clock.looks;
@@ -51,7 +51,8 @@ test("a fast command of few arguments and bytes is seldom timed", async () => {
     say(conversation, ...Array.from({ length: times }, () => commands).flat());
     return conversation.clock.looks - before;
   };
-  // A turn costs one, for the time of its commands; 320 commands take a few turns at most. One command of them is timed for all.
+  // Each event loop iteration reads the clock once for the time of its commands, and 320 commands take a few
+  // iterations at most. One command is timed as a sample for all.
   const looks = looksFor(40);
   assert.ok(looks < 8, `${looks} looks for 320 commands`);
 });
@@ -78,11 +79,11 @@ for (const [name, makeReplica] of [
   ["", local],
   [" (late replica)", late(7)],
 ] as const) {
-  test(`whatever may take long is timed: its kind, its arguments or its bytes say so${name}`, async () => {
+  test(`a command is timed if its kind, argument count or size may make it slow${name}`, async () => {
     const conversation = await watched(makeReplica);
     conversation.clock.msPerLook = msPerLook;
     say(conversation, ...slow);
-    // ECHO looks at nothing that writes change, so it does not wait for them.
+    // ECHO reads nothing that writes change, so it does not wait for them.
     assert.deepEqual(
       slowCommands(conversation).sort(),
       slow.map(([word]) => `${String(word)} ${msPerLook}`).sort(),
@@ -107,7 +108,7 @@ for (const [name, makeReplica] of [
       const { id } = commandNamed(full)!;
       return [full, calls[id], (durations[id]?.sumMs ?? 0) / msPerLook];
     });
-    // EXEC: from its own first look to its last one, with the four between.
+    // EXEC lasts from its own first clock reading to its last, with four readings in between.
     assert.deepEqual(seen, [
       ["set", 1, 0],
       ["copy", 1, 1],
@@ -118,7 +119,7 @@ for (const [name, makeReplica] of [
     ]);
   });
 
-  test(`a command that is answered in slices has taken the time of all of them${name}`, async () => {
+  test(`the duration of a sliced command is the sum of its slices${name}`, async () => {
     const conversation = await watched(makeReplica);
     const slices = 5;
     const count = limits.keysPerSlice * (slices - 1) + 1;
@@ -136,7 +137,7 @@ for (const [name, makeReplica] of [
   });
 }
 
-test("LATENCY is told of slow commands of every kind", async () => {
+test("LATENCY records slow commands of every kind", async () => {
   const conversation = new Conversation(local, "calm", { latencyThresholdMs: 1 });
   await conversation.open(1);
   conversation.clock.msPerLook = msPerLook;

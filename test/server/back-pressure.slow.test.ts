@@ -7,10 +7,10 @@ import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** A client that does not read is not read from, and gets everything once it does. */
+/** The server stops reading from a client that does not read, and delivers everything once it does. */
 const mib = 1024 * 1024;
 
-test("a client that does not take its replies holds a bounded part of them, and is answered completely later", async () => {
+test("a client that does not read has a bounded reply buffer, and gets all replies later", async () => {
   const count = 200;
   const reply = 100_000 + 11;
   for (let seed = 0; seed < 20; seed++) {
@@ -27,7 +27,7 @@ test("a client that does not take its replies holds a bounded part of them, and 
     assert.ok(slow!.unread.length > 0, "it is not read from");
     const [connection] = conversation.server.clients.values();
     const { unsentBytes } = connection!.stream;
-    // The last piece of work may go over by what one turn gives.
+    // The last slice of work may exceed the limit by the output of one event loop iteration.
     assert.ok(unsentBytes < limits.outputHighWaterBytes + 7 * mib, `${unsentBytes} bytes unsent`);
     conversation.take({ client: 1, sends: encodeRequest(["DBSIZE"]) });
     assert.equal(other!.received.toString(), ":1\r\n");
@@ -55,7 +55,7 @@ test("the node's memory stays bounded while a client asks for much and reads not
   await neighbour.moveOut();
 });
 
-test("a thousand subscribers that do not read cost others no turn, and are cut off at their bound", async () => {
+test("a thousand subscribers that do not read delay no other client, and are disconnected at their limit", async () => {
   const subscribers = 1_000;
   const bytesMax = 100_000;
   const conversation = new Conversation(local, "calm", { maxclients: subscribers + 2 });

@@ -8,7 +8,7 @@ import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** Commands that are wrong: each is answered with a clear error, and neither its connection nor others suffer. */
+/** Invalid commands: each gets a clear error, and no connection is affected. */
 let node: SpawnedNode;
 let neighbour: Neighbour;
 let client: RawClient;
@@ -26,7 +26,7 @@ after(async () => {
   assert.equal(node.running.stderr, "", "nothing was worth an error in the log");
 });
 
-/** All of these are refused, and then everybody goes on. */
+/** Asserts that all of these are rejected, and that all clients then continue. */
 function refused(name: string, cases: readonly (readonly [words: readonly string[], reply: string])[]): void {
   test(name, async () => {
     for (const [words, reply] of cases) assert.equal(await client.call(...words), reply, words.join(" "));
@@ -135,9 +135,9 @@ test("an expiry of 0, below it or past 2^53 is refused, or deletes, as in Redis,
   await neighbour.answeredAgain(2);
 });
 
-/** A command with a key over the limit at position `at`, and as few arguments as its row allows. */
+/** A command with a key over the limit at position `at`, and as few arguments as its definition allows. */
 function withLongKey(command: Command, at: number): Buffer[] {
-  // Behind the last key of BLPOP there is a timeout.
+  // BLPOP has a timeout after its last key.
   const behind = Math.max(1, -command.lastKey);
   const words = Array.from({ length: Math.max(Math.abs(command.arity), at + behind) }, () =>
     Buffer.from("1"),
@@ -176,7 +176,7 @@ test("a key over the limit is absent for a read, and of the longest length it is
   assert.equal(await client.call("DEL", longest), 1);
 });
 
-test("a transaction with a command that is refused is not carried out", async () => {
+test("a transaction with a rejected command is not executed", async () => {
   await client.call("MULTI");
   assert.equal(await client.call("SET", "t", "1"), "QUEUED");
   assert.equal(await client.call("SET", "k".repeat(limits.keyBytesMax + 1), "1"), tooLong);

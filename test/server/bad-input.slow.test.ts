@@ -8,8 +8,8 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /**
- * Bytes that are wrong, or far too many, on one node that at the same time serves a well-behaved neighbour:
- * the sender gets a clear error, the process lives, and the neighbour notices nothing.
+ * Sends invalid or excessive bytes to a node that is also serving a well-behaved neighbour. The sender gets a
+ * clear error, the process survives, and the neighbour is unaffected.
  */
 let node: SpawnedNode;
 let neighbour: Neighbour;
@@ -76,7 +76,7 @@ mischief("1 GiB that is announced and never sent takes no memory", async (client
   assert.equal(await client.call("SET", "a", "x"), "OK");
   const before = node.residentBytes;
   const clients = await Promise.all(Array.from({ length: 50 }, () => RawClient.connect(node.port)));
-  // What may be sent, what will be skipped, and as many arguments as may be announced.
+  // The most that may be sent, input that will be skipped, and the most arguments that may be announced.
   const announced = [limits.valueBytesMax, limits.bulkBytesMax].map((size) => `${set}$${size}\r\nabc`);
   announced.push(`*${limits.argumentsMax}\r\n$1\r\na\r\n`, `*${limits.argumentsAnnouncedMax}\r\n$1\r\na\r\n`);
   for (const [i, silent] of clients.entries()) silent.send(announced[i % announced.length]!);
@@ -209,7 +209,7 @@ for (const line of ["POST / HTTP/1.1", "Host: localhost"]) {
   });
 }
 
-test("whatever bytes come, the node answers or closes, and lives", async () => {
+test("on arbitrary bytes, the node replies or closes the connection, and survives", async () => {
   const token = fc.constantFrom(
     "*1\r\n",
     "*2\r\n",

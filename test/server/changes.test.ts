@@ -4,7 +4,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** CHANGES, as a program asks for it again and again. */
+/** CHANGES, as a program polls it. */
 let node: SpawnedNode;
 let writer: RawClient;
 let reader: RawClient;
@@ -30,7 +30,7 @@ async function changesSince(revision: number, ...options: string[]): Promise<[nu
   )) as unknown as [number, Change[]];
 }
 
-test("changes come in order, also those between two questions", async () => {
+test("changes come in order, including those between two polls", async () => {
   const [begin, none] = (await reader.call("CHANGES", "PREFIX", "flags/", "TIMEOUT", "300")) as [number, []];
   assert.deepEqual(none, []);
   await writer.call("SET", "flags/a", "on");
@@ -53,18 +53,18 @@ test("changes come in order, also those between two questions", async () => {
   assert.equal(changes[0]![1], "flags/b");
 });
 
-test("a wrong question is answered at once", async () => {
+test("an invalid request is answered immediately", async () => {
   assert.equal(await reader.call("CHANGES", "PREFIX", "a", "BEHIND", "1"), "-ERR syntax error");
   assert.equal(
     await reader.call("CHANGES", "PREFIX", "a", "SINCE", "x"),
     "-ERR value is not an integer or out of range",
   );
-  // The history of a database begins with the first question for its changes.
+  // The history of a database begins with the first request for its changes.
   await reader.call("SELECT", "1");
   assert.match(String(await reader.call("CHANGES", "PREFIX", "", "SINCE", "1")), /^-COMPACTED /);
 });
 
-test("revision 0 of a new store is a revision like any other: nothing behind it is passed over", async () => {
+test("revision 0 of a new store is an ordinary revision, and no change after it is skipped", async () => {
   await using empty = await SpawnedNode.start("--loglevel", "error");
   using client = await RawClient.connect(empty.port);
   assert.equal(((await client.call("RANGE", "PREFIX", "", "FULL")) as Reply[])[0], 0);
@@ -75,7 +75,7 @@ test("revision 0 of a new store is a revision like any other: nothing behind it 
   assert.equal((reply as unknown as [number, Change[]])[1][0]?.[1], "first");
 });
 
-test("changes that came before the history are reported as forgotten, also behind revision 0", async () => {
+test("changes from before the history are reported as compacted, even after revision 0", async () => {
   await reader.call("SELECT", "2");
   await reader.call("SET", "early", "1");
   const reply = await reader.call("CHANGES", "PREFIX", "", "SINCE", "0", "TIMEOUT", "5000");

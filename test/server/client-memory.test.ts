@@ -5,10 +5,10 @@ import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../support/chance.ts";
 import { Conversation, late, local } from "../support/server/conversation.ts";
 
-/** What all clients hold together: that the account is right, and what happens when it is too much. */
+/** The memory of all clients together: the accounting, and what happens over the limit. */
 const kib = 1024;
 
-/** The sum that the account should be. */
+/** The expected total. */
 function heldByAll({ server }: Conversation): number {
   return [...server.clients.values()].reduce((sum, client) => sum + client.memory.heldBytes, 0);
 }
@@ -17,7 +17,7 @@ function halfOf(bytes: number): Buffer {
   return Buffer.from(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\n${"x".repeat(bytes)}`);
 }
 
-test("the account is the sum of what the clients hold, whatever they do, and nothing when they are gone", async () => {
+test("accounted memory is always the sum over all clients, and zero when they are gone", async () => {
   for (let seed = 0; seed < 30; seed++) {
     const chance = new Chance(seed);
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
@@ -53,7 +53,7 @@ test("the account is the sum of what the clients hold, whatever they do, and not
   }
 });
 
-test("what is queued, watched, half sent and not taken is in the account", async () => {
+test("queued commands, watched keys, partial requests and unread replies are accounted", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(4);
   const [queues, watches, sends, takes] = conversation.server.clients.values();
@@ -68,17 +68,18 @@ test("what is queued, watched, half sent and not taken is in the account", async
   conversation.take({ client: 3, sends: encodeRequest(["MGET", ...Array<string>(10).fill("k")]) });
   for (const client of [queues!, watches!, sends!, takes!]) {
     assert.ok(client.countedBytes > 1_000_000, String(client.state.id));
-    // Buffers that grow are up to twice as large; so are watched keys, which are there twice.
+    // Growing buffers are up to twice as large as their contents. So are watched keys, which are stored
+    // twice.
     assert.ok(client.countedBytes < 2_600_000, String(client.countedBytes));
   }
 });
 
-test("over maxmemory-clients the one that holds the most is cut off, and the others notice nothing", async () => {
+test("over maxmemory-clients the largest client is disconnected, and the others are unaffected", async () => {
   const maxmemoryClients = 1_000 * kib;
   const conversation = new Conversation(local, "calm", { maxmemoryClients });
   await conversation.open(8);
   const { server, clients } = conversation;
-  // 200 KiB each, in buffers of 256: four of them go into 1,000 KiB, and the one with 100 KiB beside them.
+  // 200 KiB each, in buffers of 256 KiB. Four of them fit into 1,000 KiB, together with the 100 KiB one.
   conversation.take({ client: 0, sends: halfOf(60 * kib) });
   for (let client = 1; client < 7; client++) {
     conversation.take({ client, sends: halfOf(200 * kib) });
@@ -113,7 +114,7 @@ test("who asked for NO-EVICT is spared as long as there are others", async () =>
   );
 });
 
-test("a limit that is lowered holds at once, and one of 0 is none", async () => {
+test("a lowered limit applies immediately, and 0 means no limit", async () => {
   const conversation = new Conversation(local, "calm", { maxmemoryClients: 0 });
   await conversation.open(2);
   conversation.take({ client: 0, sends: halfOf(7_000_000) });
@@ -142,14 +143,14 @@ test("what clients hold is used memory, and no reason to refuse a write", async 
   assert.equal(clients[1]!.received.toString(), "+OK\r\n");
 });
 
-test("short replies to a client that takes none are kept together", async () => {
+test("short replies to a client that does not read share a buffer", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(1);
   const [client] = conversation.server.clients.values();
   conversation.take({ client: 0, does: "stop reading" });
   const count = 5_000;
   for (let i = 0; i < count; i++) conversation.take({ client: 0, sends: encodeRequest(["PING"]) });
-  // The first one has a buffer of its own, which is under way; all others are in one.
+  // The first reply has its own buffer, which is in flight. All others share one.
   assert.ok(client!.countedBytes < limits.clientBytes + 16 * kib + 2 * 7 * count, `${client!.countedBytes}`);
   conversation.take({ client: 0, does: "read again" });
   assert.equal(conversation.clients[0]!.received.toString(), "+PONG\r\n".repeat(count));

@@ -14,8 +14,8 @@ import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** How connections, and the node itself, come to an end. */
-test("a client over the limit is told so and closed, and may come when another has left", async () => {
+/** How connections are closed, and how the node shuts down. */
+test("a client over the limit gets an error and is closed, and can connect when another has left", async () => {
   await using live = await LiveServer.start({ maxclients: 2 });
   using first = await RawClient.connect(live.port);
   using second = await RawClient.connect(live.port);
@@ -45,7 +45,7 @@ test("an idle client is closed, a busy one is not", async () => {
   assert.ok(performance.now() - startMs >= 200, "not before its time");
 });
 
-test("an idle client that takes no replies is cut off", async () => {
+test("an idle client that reads no replies is disconnected", async () => {
   const conversation = new Conversation(local, 1, { idleMsMax: 10_000 });
   await conversation.open(2);
   conversation.take({ client: 0, sends: encodeRequest(["SET", "big", Buffer.alloc(2_000_000)]) });
@@ -58,7 +58,7 @@ test("an idle client that takes no replies is cut off", async () => {
   assert.equal(conversation.clients[1]!.isClosed, false);
 });
 
-test("whoever waits for a reply is not idle", async () => {
+test("a client that is waiting for a reply is not idle", async () => {
   const conversation = new Conversation(
     (replica) => ({
       submit: () => LATER,
@@ -82,7 +82,7 @@ test("whoever waits for a reply is not idle", async () => {
   assert.equal(conversation.clients[0]!.isClosed, false);
 });
 
-test("a client that has closed its half is answered before the other half is closed", async () => {
+test("a half-closed client gets its replies before the server closes the connection", async () => {
   const count = 50_000;
   for (const makeReplica of [local, late(3)]) {
     await using live = await LiveServer.start({}, makeReplica);
@@ -97,7 +97,7 @@ test("a client that has closed its half is answered before the other half is clo
 
 const increment = encodeRequest(["INCR", "counter"]);
 
-test("a client that has closed its half, and reads only then, gets everything", async () => {
+test("a client that half-closes and only then reads gets everything", async () => {
   for (let seed = 0; seed < 20; seed++) {
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
     await conversation.open(1);
@@ -134,7 +134,7 @@ test("a server that closes answers what it has received, also to a client that r
   }
 });
 
-test("whoever is closed in the midst of sending gets the replies to what came before", async () => {
+test("a client that is closed in the middle of sending gets the replies to its earlier commands", async () => {
   await using live = await LiveServer.start();
   const get = encodeRequest(["GET", "k"]);
   const endings: readonly (readonly [ending: string, reply: string])[] = [
@@ -146,7 +146,7 @@ test("whoever is closed in the midst of sending gets the replies to what came be
     await client.call("SET", "k", "x".repeat(1_000));
     client.socket.pause();
     client.send(Buffer.concat([Buffer.alloc(3_000 * get.length, get), Buffer.from(ending)]));
-    // Far more than the system keeps for a socket: without a reader at the other end this never goes out.
+    // Far more than the OS buffers for a socket, so this is never sent unless the other end reads.
     const flood = Buffer.alloc(400_000 * get.length, get);
     const isSent = new Promise((resolve) => client.socket.write(flood, resolve));
     await isSent;
@@ -156,7 +156,7 @@ test("whoever is closed in the midst of sending gets the replies to what came be
   }
 });
 
-test("while the last replies wait for their client, what it still sends is read and dropped", async () => {
+test("while the last replies wait for their client, its further input is read and discarded", async () => {
   for (let seed = 0; seed < 10; seed++) {
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
     await conversation.open(1);
@@ -176,20 +176,20 @@ test("while the last replies wait for their client, what it still sends is read 
 
 const quit = encodeRequest(["QUIT"]);
 
-test("a client that never closes its half is let go after a while", async () => {
+test("a client that never closes its end is dropped after a timeout", async () => {
   await using live = await LiveServer.start();
   const socket = net.connect({ port: live.port, host: "127.0.0.1", allowHalfOpen: true });
   const failed = once(socket, "error");
   socket.write("SET a b\nQUIT\n");
   assert.equal((await text(socket)).toString(), "OK\n");
   while (live.server.clients.size > 0) await new Promise(setImmediate);
-  // What it sends now is dropped, until nobody is there to take it.
+  // Its further input is discarded until the server closes the socket.
   const talk = setInterval(() => socket.write("GET a\n"), 20);
   await failed;
   clearInterval(talk);
 });
 
-test("SIGTERM: what was accepted is answered, then the process ends with 0, whoever is connected", async () => {
+test("on SIGTERM, accepted commands are answered and the process exits with 0, even with clients connected", async () => {
   await using node = await SpawnedNode.start();
   using idle = await RawClient.connect(node.port);
   using half = await RawClient.connect(node.port);
@@ -213,12 +213,12 @@ test("SIGTERM: what was accepted is answered, then the process ends with 0, whoe
   assert.equal((await node.running.ended).code, 0);
 });
 
-test("replies that are over the limit cut their client off, and nobody else", async () => {
+test("replies over the limit disconnect only their own client", async () => {
   await using live = await LiveServer.start({}, answersLater);
   using client = await RawClient.connect(live.port);
   using other = await RawClient.connect(live.port);
   await client.call("SET", "big", Buffer.alloc(limits.valueBytesMax));
-  // All of them are taken before the first is answered: then it is too late to read no more of them.
+  // All of them are accepted before the first is answered, so it is too late for backpressure.
   client.socket.pause();
   const count = 2 * (limits.outputBytesMax / limits.valueBytesMax);
   client.send(Buffer.concat(Array.from({ length: count }, () => encodeRequest(["GET", "big"]))));

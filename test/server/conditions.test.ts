@@ -19,7 +19,7 @@ after(async () => {
 
 beforeEach(() => client.call("FLUSHALL"));
 
-/** Carries out lines as one transaction; each must be queued. */
+/** Executes the lines as one transaction. Each must be queued. */
 async function together(...lines: readonly string[]): Promise<unknown> {
   await client.call("MULTI");
   for (const line of lines) assert.equal(await client.call(...line.split(" ")), "QUEUED", line);
@@ -31,7 +31,7 @@ async function holds(condition: string): Promise<boolean> {
   return answer === 1;
 }
 
-test("one of two lists is carried out, and the other one is answered with null", async () => {
+test("one of two branches is executed, and the other one is answered with null", async () => {
   await client.call("SET", "stock", "1");
   const sale = [
     "INCR asked",
@@ -99,7 +99,7 @@ test("versions, revisions and leases are compared, and an absent key has 0 of ea
   assert.ok(!(await holds(`a VERSION = 2 AND a REVISION = ${created}`)));
 });
 
-test("what cannot be a condition is refused when it is queued, and nothing is carried out", async () => {
+test("an invalid condition is rejected when it is queued, and nothing is executed", async () => {
   const refused: readonly (readonly [line: string, error: RegExp])[] = [
     ["IF a VALUE", /wrong number of arguments for 'if'/],
     ["IF a VALUE = 1 AND", /^-ERR syntax error: a condition is/],
@@ -125,7 +125,7 @@ test("what cannot be a condition is refused when it is queued, and nothing is ca
   assert.equal(await client.call("ELSE"), "-ERR ELSE without MULTI");
 });
 
-test("SESSION ID carries such a transaction out once, and its keys are known", async () => {
+test("SESSION ID executes such a transaction once, and its keys are known", async () => {
   const session = String(await client.call("SESSION", "OPEN", "10000"));
   for (let i = 0; i < 2; i++) {
     for (const words of [["MULTI"], ["IF", "a", "VERSION", "=", "0"], ["INCR", "a"], ["ELSE"], ["INCR", "b"]])

@@ -7,7 +7,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 
 const value = "v".repeat(1_000);
 
-/** Sets as many keys, a few in one turn. Returns the first error. */
+/** Sets the given number of keys, a few per event loop iteration. Returns the first error. */
 async function fill(
   client: RawClient,
   prefix: string,
@@ -24,7 +24,7 @@ async function fill(
   return undefined;
 }
 
-/** Gives the store 10 MB more than it has. */
+/** Sets the limit to 10 MB above the store's current usage. */
 async function limit(client: RawClient, policy: string): Promise<number> {
   const bytes = (await info(client, "used_memory")) + 10_000_000;
   await client.call("CONFIG", "SET", "maxmemory", String(bytes), "maxmemory-policy", policy);
@@ -49,7 +49,7 @@ test("a cache that is full stays within its limit, and keeps the keys that are r
   assert.ok(left > 7_000, `${left} keys have room for 10 MB`);
 });
 
-test("a volatile policy only takes keys with a deadline, and refuses writes when none is left", async () => {
+test("a volatile policy evicts only keys with a TTL, and refuses writes when none is left", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   await limit(client, "volatile-ttl");
@@ -64,7 +64,7 @@ test("a volatile policy only takes keys with a deadline, and refuses writes when
   assert.equal(await count("late:*"), 0);
 });
 
-test("an LFU policy keeps what is used often, and OBJECT tells what is noted", async () => {
+test("an LFU policy keeps frequently used keys, and OBJECT reports the recorded usage", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   await client.call("SET", "k", "v");
@@ -96,7 +96,7 @@ test("a lowered limit evicts no more than it has to", async () => {
   assert.ok(left > 6_500, `${left} keys have room in 8 MB`);
 });
 
-test("asking about a key is no use of it, nor is any command but TOUCH after CLIENT NO-TOUCH", async () => {
+test("inspecting a key is not an access, nor is any command but TOUCH after CLIENT NO-TOUCH", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   using other = await RawClient.connect(live.port);

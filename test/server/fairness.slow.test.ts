@@ -15,7 +15,7 @@ import { TemporaryFolder } from "../support/temporary-folder.ts";
 /** Whatever one client asks for, the others are served in between. */
 const keys = 200_000;
 
-test("KEYS over 200,000 keys lets others in between, and answers all that were there", async () => {
+test("KEYS over 200,000 keys yields to other clients, and returns all existing keys", async () => {
   await using node = await SpawnedNode.start();
   using client = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
@@ -36,7 +36,7 @@ test("KEYS over 200,000 keys lets others in between, and answers all that were t
   assert.ok(Number(size) >= keys + 3);
 });
 
-test("commands that look at all of a large collection let others in between, and SORT writes no log", async () => {
+test("commands that scan a whole large collection yield to other clients, and SORT writes no log", async () => {
   using folder = new TemporaryFolder();
   await using node = await SpawnedNode.startIn(folder.path);
   using client = await RawClient.connect(node.port);
@@ -56,7 +56,8 @@ test("commands that look at all of a large collection let others in between, and
     ["SINTER", "s", "s"],
     ["ZUNION", "1", "s"],
   ]) {
-    // The best of some: on a busy machine the neighbour may have no turn itself. Beside one long turn it never gets three answers.
+    // Takes the best of several attempts, because on a busy machine the neighbour may not be scheduled.
+    // During one long event loop iteration it never gets three replies.
     let between = 0;
     for (let i = 0; i < 20 && between < 3; i++) {
       await neighbour.answeredAgain(1);
@@ -100,7 +101,7 @@ test("a client that leaves while its KEYS is answered leaves nothing behind", as
 test("FLUSHALL of a large database removes nothing key by key", async () => {
   await using node = await SpawnedNode.start();
   using client = await RawClient.connect(node.port);
-  // The best of some: whatever else the machine does comes and goes.
+  // Takes the best of several attempts, because other load on the machine varies.
   let share = Number.POSITIVE_INFINITY;
   for (let i = 0; i < 5 && share > 1 / 3; i++) {
     let startMs = performance.now();
@@ -110,7 +111,7 @@ test("FLUSHALL of a large database removes nothing key by key", async () => {
     assert.equal(await client.call("FLUSHALL"), "OK");
     share = Math.min(share, (performance.now() - startMs) / fillMs);
   }
-  // Less than a hundredth, where it is done at once.
+  // Less than a hundredth, if it is done in one step.
   assert.ok(share <= 1 / 3, `${share.toFixed(3)} of the time that filling it took`);
   assert.equal(await client.call("DBSIZE"), 0);
   await fill(client, 5_000);
@@ -136,7 +137,7 @@ type Words = readonly (string | number | Buffer)[];
 /** What one client sends at once. */
 interface Burden {
   readonly what: string;
-  /** Beside key:0, key:1 and so on. */
+  /** Data in addition to key:0, key:1 and so on. */
   readonly before?: readonly Words[];
   readonly commands: readonly Words[];
 }
@@ -148,7 +149,7 @@ const someKeys = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `key:${(i * 7919) % keys}`);
 const inTransaction = (commands: readonly Words[]): Words[] => [["MULTI"], ...commands, ["EXEC"]];
 
-/** As many as are told to take no longer than may be. */
+/** As many as are estimated to fit in the time limit. */
 const burdens: readonly Burden[] = [
   {
     what: "LCS of values as long as may be",
@@ -209,14 +210,14 @@ const burdens: readonly Burden[] = [
 ];
 
 /**
- * The turn's own limit, and one command that goes over it: ten times that. New code is slow at first, collecting
- * garbage is counted, and so is the network's copy of the replies, which the system makes in truth. What is not
- * bounded takes seconds. How long turns really take is judged by the benchmark `pause`.
+ * Ten times the limit of an event loop iteration plus one command that overruns it. The margin covers cold
+ * code, garbage collection, and the test network's copying of replies, which the OS normally does. Unbounded
+ * work takes seconds. The `pause` benchmark measures how long iterations really take.
  */
 const turnMsMax = 10 * (limits.turnMsMax + limits.commandWorkMax / 1e6);
 
 for (const { what, before = [], commands } of burdens) {
-  test(`no turn takes longer than it may, and others come between: ${what}`, async () => {
+  test(`no event loop iteration exceeds its limit, and other clients are served in between: ${what}`, async () => {
     let longestMs = Number.POSITIVE_INFINITY;
     for (let round = 0; round < 3 && longestMs > turnMsMax; round++) {
       const clock = new WorkClock();
@@ -243,7 +244,7 @@ function inOnePiece(commands: readonly Words[]): Buffer {
   return Buffer.concat(commands.map((words) => encodeRequest(words.map(argument))));
 }
 
-/** Errors among the replies, that a pattern is too costly excepted. */
+/** The errors among the replies, except those about a pattern that is too costly. */
 function refusals(replies: readonly Buffer[]): number {
   return replies.filter((reply) => reply.includes("TOO_LARGE") && !reply.includes("pattern")).length;
 }

@@ -6,7 +6,7 @@ import { openDurably } from "../support/server/conversation.ts";
 
 const count = 10_000;
 
-test("ten thousand clients that wait need no timers and no log entries, and are served in order", async (t) => {
+test("ten thousand blocked clients need no timers and no log entries, and are served in order", async (t) => {
   const { conversation, member } = await openDurably(count, 1, { maxclients: count });
   const { clock, clients } = conversation;
   const spies = [t.mock.method(clock, "after"), t.mock.method(clock, "every")];
@@ -25,7 +25,7 @@ test("ten thousand clients that wait need no timers and no log entries, and are 
   const withoutWaiters = idleCosts();
   const timersBefore = timers();
 
-  // The network cuts requests at random. Their last bytes arrive in the order of the clients.
+  // The network splits requests at random. Their last bytes arrive in the order of the clients.
   const requests = clients.map((_, i) => encodeRequest(["BLPOP", "jobs", i % 2 === 0 ? 0 : 3_600 + i]));
   for (const [i, client] of clients.entries()) client.send(requests[i]!.subarray(0, -1));
   conversation.rest();

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-test("inline-protocol text takes all lines for the text protocol, and RESP still for Redis", async () => {
+test("inline-protocol text treats all lines as the text protocol, and RESP still as Redis", async () => {
   await using live = await LiveServer.start({ inlineProtocol: "text" });
   using lines = await RawClient.connect(live.port);
   lines.send('SET a "b c"\nEXISTS a\n');
@@ -13,7 +13,7 @@ test("inline-protocol text takes all lines for the text protocol, and RESP still
   assert.equal(await redis.call("GET", "a"), '"b c"');
 });
 
-test("inline-protocol redis takes a single line that both protocols know for Redis", async () => {
+test("inline-protocol redis treats a single line that is valid in both protocols as Redis", async () => {
   await using live = await LiveServer.start({ inlineProtocol: "redis" });
   using client = await RawClient.connect(live.port);
   client.send("SET a v EX 60\n");

@@ -4,7 +4,10 @@ import { test } from "node:test";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-/** The timer of the node's end of a connection, and in how many seconds it runs out (Linux, as /proc is read). */
+/**
+ * The timer of the node's end of a connection, and the seconds until it fires. Linux only, because it reads
+ * /proc.
+ */
 function timerOf(port: number): { readonly kind: string; readonly seconds: number } {
   const hex = port.toString(16).toUpperCase().padStart(4, "0");
   const row = readFileSync("/proc/net/tcp", "latin1")
@@ -17,7 +20,7 @@ function timerOf(port: number): { readonly kind: string; readonly seconds: numbe
 
 const established = "01";
 const keepAlive = "02";
-/** What Linux counts in for programs. */
+/** The tick rate that Linux exposes to programs. */
 const ticksPerSecond = 100;
 
 test("silent connections are probed after --tcp-keepalive seconds", async () => {
@@ -29,7 +32,7 @@ test("silent connections are probed after --tcp-keepalive seconds", async () => 
   assert.ok(seconds > 50 && seconds <= 100, `${seconds} s`);
 });
 
-test("more seconds than Linux takes are as many as it takes", async () => {
+test("a value above the Linux maximum is clamped", async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "86400");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
@@ -38,11 +41,11 @@ test("more seconds than Linux takes are as many as it takes", async () => {
   assert.ok(seconds > 32_000 && seconds <= 32_767, `${seconds} s`);
 });
 
-test("and never with --tcp-keepalive 0", async () => {
+test("connections are never probed with --tcp-keepalive 0", async () => {
   await using node = await SpawnedNode.start("--tcp-keepalive", "0");
   using client = await RawClient.connect(node.port);
   assert.equal(await client.call("PING"), "PONG");
-  // Another timer may run first: that of an acknowledgement that is on its way.
+  // Another timer may run first: the one for an acknowledgement in flight.
   while (timerOf(node.port).kind !== "00") assert.notEqual(timerOf(node.port).kind, keepAlive);
 });
 

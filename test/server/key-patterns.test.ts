@@ -4,7 +4,7 @@ import { KvClient } from "../../src/client/index.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** Key patterns of users hold for commands that reach keys without naming each. */
+/** Users' key patterns also apply to commands that access keys without naming each one. */
 const live = await LiveServer.start();
 const admin = await RawClient.connect(live.port);
 after(async () => {
@@ -105,14 +105,14 @@ test("watchers are disconnected when their user loses keys", async () => {
   }
 });
 
-test("a key that was too hard to match does not close its pattern", async () => {
+test("a key that was too costly to match does not disable its pattern", async () => {
   const name = `${"a".repeat(1_000)}b`;
   using joe = await joeWith(`+@all ~*${name}`);
   assert.match(String(await joe.call("GET", "a".repeat(60_000))), /^-NOPERM/);
   assert.equal(await joe.call("GET", name), null);
 });
 
-test("a user with limited rights has only the sessions that it has opened", async () => {
+test("a user with limited permissions can use only the sessions that it has opened", async () => {
   using joe = await joeWith("~cart:* +@all -@admin");
   const id = String(await admin.call("SESSION", "OPEN", "60000"));
   await admin.call("SET", "secret", "hidden");
@@ -134,7 +134,7 @@ test("a user with limited rights has only the sessions that it has opened", asyn
   assert.equal(live.server.replica.store.users.sessionOwners.find(Number(own)), undefined);
 });
 
-test("the text protocol takes the name of a user in front of the password", async () => {
+test("the text protocol accepts a user name before the password", async () => {
   await admin.call("ACL", "SETUSER", "ann", "on", ">two words", "~ann:*", "+@all");
   using ann = await RawClient.connect(live.port);
   ann.send("AUTH ann two words\nGET secret\nQUIT\n");

@@ -9,9 +9,9 @@ import { hold, holdDurably, late, local, type Step } from "../support/server/con
 import { LiveServer } from "../support/server/live-server.ts";
 
 /**
- * The same conversations over the local replica, which answers at once, and over one that answers turns
- * later and is full at times: every client must see the same bytes. So no handler has to change when log and
- * consensus come behind the contract.
+ * Runs the same conversations over the local replica, which replies immediately, and over one that replies
+ * some event loop iterations later and is sometimes full. Every client must see the same bytes, so no handler
+ * depends on whether a log and consensus implement the interface.
  */
 
 type Words = readonly (string | Buffer)[];
@@ -86,7 +86,7 @@ const anyWords: fc.Arbitrary<Words> = fc.oneof(
   { weight: 1, arbitrary: changesTheConnection },
 );
 
-/** A transaction in which anything may stand, above all what changes the meaning of what follows. */
+/** A transaction with arbitrary commands, especially those that change the meaning of later ones. */
 const transaction: fc.Arbitrary<Words[]> = fc
   .tuple(
     fc.array(words(word("WATCH"), key), { maxLength: 1 }),
@@ -101,7 +101,7 @@ const command: fc.Arbitrary<Buffer> = fc
   .oneof({ weight: 8, arbitrary: anyWords.map((one) => [one]) }, { weight: 1, arbitrary: transaction })
   .map((list) => Buffer.concat(list.map(encodeRequest)));
 
-/** What a RESP connection may send beside commands: inline ones, what is skipped, and what ends it. */
+/** Other input on a RESP connection: inline commands, bytes that are skipped, and bytes that close it. */
 const oddBytes: fc.Arbitrary<Buffer> = fc
   .oneof(
     { weight: 4, arbitrary: fc.constantFrom("\r\n", "*0\r\n", "SET a inline\r\n", 'GET "a"\n') },
@@ -116,7 +116,7 @@ const oddBytes: fc.Arbitrary<Buffer> = fc
   )
   .map((text) => Buffer.from(text, "latin1"));
 
-/** The first byte chooses the protocol: RESP it is. */
+/** The first byte selects the protocol, here RESP. */
 const respBytes: fc.Arbitrary<Buffer> = fc
   .array(fc.oneof({ weight: 20, arbitrary: command }, { weight: 1, arbitrary: oddBytes }), { maxLength: 40 })
   .map((parts) => Buffer.concat([encodeRequest(["DBSIZE"]), ...parts]));

@@ -38,7 +38,7 @@ test("every wrong login takes a slow hash, and the logins of a pool share one", 
   await client.call("ACL", "SETUSER", "quick", "on", `#${"a".repeat(64)}`);
   for (const name of ["nobody", "gone", "quick"]) {
     const isRight = access.logins.check(caller, name, secret);
-    // The answer of another thread cannot come before the promises that are settled now.
+    // A result from another thread cannot arrive before the promises that are already settled.
     const soon = (async () => {
       for (let i = 0; i < 20; i++) await undefined;
     })();
@@ -52,7 +52,7 @@ test("every wrong login takes a slow hash, and the logins of a pool share one", 
   assert.deepEqual(new Set(await Promise.all(pool)), new Set([true]));
 });
 
-test("a client that has come while the users were being loaded needs the password of default", async () => {
+test("a client that connected while the users were loading needs the default user's password", async () => {
   await using node = await LiveServer.start({});
   const { replica } = node.server;
   using admin = await RawClient.connect(node.port);

@@ -6,12 +6,13 @@ import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /**
- * Many clients that each stay within what one may hold, and together would fill the machine. The node's memory stays
- * bounded, those that hold the most are cut off with a line in the log, and the others notice nothing.
+ * Many clients that each stay within the per-client limit but together would exhaust the machine's memory.
+ * The node's memory stays bounded, the largest clients are disconnected with a log line, and the others are
+ * unaffected.
  */
 const mib = 1024 * 1024;
 const limitBytes = 64 * mib;
-/** Beside what is accounted: buffers that were dropped and not collected yet, and pages of the heap. */
+/** Allowance for unaccounted memory: dropped buffers that are not collected yet, and heap pages. */
 const slackBytes = 192 * mib;
 
 interface Mischief {
@@ -25,7 +26,7 @@ const set = "*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n";
 const gets = Array.from({ length: 6 }, () => encodeRequest(["GET", "big"]));
 const queued = Array.from({ length: 4 }, () => encodeRequest(["SET", "queued", Buffer.alloc(mib)]));
 
-/** Each comes to far more than the limit: 800, 400 and 800 MiB. */
+/** Each totals far more than the limit: 800, 400 and 800 MiB. */
 const mischiefs: readonly Mischief[] = [
   {
     name: "announce 8 MiB and send 4",

@@ -12,7 +12,7 @@ const oom = "-OOM command not allowed when used memory > 'maxmemory'.";
 const discarded = `-EXECABORT Transaction discarded because of: ${oom.slice(1)}`;
 const broken = "-EXECABORT Transaction discarded because of previous errors.";
 
-/** What one client says; `full` and `roomy` are what another one does to maxmemory meanwhile. */
+/** One client's commands. `full` and `roomy` stand for another client changing maxmemory meanwhile. */
 type Said = "full" | "roomy" | readonly [line: string, reply: unknown];
 
 const conversations: Readonly<Record<string, readonly Said[]>> = {
@@ -106,7 +106,7 @@ async function hold(port: number): Promise<void> {
   }
 }
 
-test("Redis itself answers so over maxmemory", redis, async () => {
+test("Redis itself gives these replies over maxmemory", redis, async () => {
   await using server = await startRedis();
   await hold(server.port);
 });
@@ -115,9 +115,9 @@ for (const [name, makeReplica] of [
   ["", local],
   [" (late replica)", late(2)],
 ] as const) {
-  test(`over maxmemory the answers are Redis'${name}`, async () => {
+  test(`over maxmemory the replies match Redis${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
-    // Of the store, that is: an empty one takes nothing.
+    // The limit applies to the store's memory, and an empty store uses none.
     live.server.stats.emptyProcessBytes = 1_000_000;
     await hold(live.port);
   });
@@ -134,7 +134,7 @@ function changed<T extends object>(original: T, changes: Partial<T>): T {
   });
 }
 
-test("a replica without room refuses what may grow, whatever maxmemory is", async () => {
+test("a replica without free space refuses commands that may grow, whatever maxmemory is", async () => {
   await using live = await LiveServer.start({}, (replica) =>
     changed(replica, { store: changed(replica.store, { isFull: true }) }),
   );
@@ -157,7 +157,7 @@ test("every command that may grow is refused, and no other", async () => {
   }
 });
 
-/** A conversation in which it is counted how often the memory is added up. */
+/** A conversation that counts how often memory usage is computed. */
 async function counted(maxmemoryBytes: number): Promise<{ conversation: Conversation; looks: () => number }> {
   let looks = 0;
   const counting: MakeReplica = (replica) => {
@@ -181,7 +181,7 @@ const sets = (count: number, bytes: number): Buffer =>
     Array.from({ length: count }, (_, i) => encodeRequest(["SET", `key:${i}`, "v".repeat(bytes)])),
   );
 
-test("far from the limit, memory is not added up for each write", async () => {
+test("far from the limit, memory usage is not computed for each write", async () => {
   const { conversation, looks } = await counted(1_000_000_000);
   const before = looks();
   conversation.take({ client: 0, sends: sets(1_000, 10) });
@@ -189,11 +189,11 @@ test("far from the limit, memory is not added up for each write", async () => {
   assert.ok(looks() - before < 10, `${looks() - before} looks for 1,000 writes`);
 });
 
-/** The most that one place for a record, or a piece of the index, adds at once. */
+/** The most that one record slot or one piece of the index adds at once. */
 const graceBytes = 70_000;
 
 for (const bytes of [1, 100, 5_000, 40_000]) {
-  test(`writes of ${bytes} bytes in one piece end at the limit`, async () => {
+  test(`pipelined writes of ${bytes} bytes stop at the limit`, async () => {
     const limit = 3_000_000;
     const { conversation } = await counted(limit);
     const { server } = conversation;
@@ -223,7 +223,7 @@ test("short commands that take much memory do not pass the limit by more than on
   }
 });
 
-test("a limit that is lowered holds for the next command of the same turn", async () => {
+test("a lowered limit applies to the next command in the same event loop iteration", async () => {
   const { conversation } = await counted(1_000_000_000);
   const lines = [
     ["SET", "a", "1"],

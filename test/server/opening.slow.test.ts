@@ -4,13 +4,15 @@ import { limits } from "../../src/base/limits.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import { Conversation, local } from "../support/server/conversation.ts";
 
-/** Which protocol a connection speaks that begins with lines: Redis' inline commands, or the text protocol. */
+/** Protocol detection for a connection that begins with lines: Redis inline commands or the text protocol. */
 
-/** What redis-cli --pipe sends behind the lines of its input, and the answer that it waits for. */
+/** What redis-cli --pipe sends after its input, and the reply that it waits for. */
 const lastEcho = "\r\n*2\r\n$4\r\nECHO\r\n$20\r\n01234567890123456789\r\n";
 const lastAnswer = "$20\r\n01234567890123456789\r\n";
 
-/** One client, whose pieces of bytes arrive as they are named. A number is a pause in ms, "end" the end of what it sends. */
+/**
+ * One client whose chunks arrive as listed. A number is a pause in ms, and "end" half-closes the connection.
+ */
 async function received(
   pieces: readonly (string | number)[],
   changes: Partial<ServerSettings> = {},
@@ -20,17 +22,17 @@ async function received(
   for (const piece of pieces) {
     if (piece === "end") conversation.take({ client: 0, does: "end" });
     else if (typeof piece === "string") conversation.take({ client: 0, sends: Buffer.from(piece, "latin1") });
-    // The clock of a conversation does at each step once what is done every 25 ms.
+    // At each step, the conversation's clock runs the 25 ms periodic tasks once.
     else for (let ms = 0; ms < piece; ms += 25) conversation.take({ passesMs: 25 });
   }
   return conversation.seen()[0]!.received;
 }
 
-describe("lines are inline commands of Redis where", () => {
+describe("lines are Redis inline commands when", () => {
   const lines = 'SET a hello\nSET b "two words"\nSET c abc EX 60\nGET b\n';
   const answers = "+OK\r\n+OK\r\n+OK\r\n$9\r\ntwo words\r\n";
 
-  test("a command in the binary form follows, however the bytes are split", async () => {
+  test("a RESP command follows, however the bytes are split", async () => {
     const bytes = `${lines}TTL c\n${lastEcho}`;
     const expected = `${answers}:60\r\n${lastAnswer}`;
     for (let cut = 1; cut < bytes.length; cut++)
@@ -39,7 +41,7 @@ describe("lines are inline commands of Redis where", () => {
     assert.equal(await received([lines, lastEcho]), `${answers}${lastAnswer}`);
   });
 
-  test("one line alone is followed by it", async () => {
+  test("a RESP command follows a single line", async () => {
     assert.equal(await received(["SET a b\n", 25, lastEcho]), `+OK\r\n${lastAnswer}`);
   });
 
@@ -48,22 +50,22 @@ describe("lines are inline commands of Redis where", () => {
     assert.equal(await received(pieces), `${"+OK\r\n".repeat(4)}${lastAnswer}`);
   });
 
-  test("a command is among them that the text protocol does not have", async () => {
+  test("they include a command that the text protocol does not have", async () => {
     assert.equal(await received(['SET a "x y"\nSTRLEN a\n', 100, "GET a\n"]), "+OK\r\n:3\r\n$3\r\nx y\r\n");
     assert.equal(await received(["incr a\r\n", 100, "GET a\r\nQUIT\r\n"]), ":1\r\n$1\r\n1\r\n+OK\r\n");
   });
 
-  test("some are wrong: Redis' errors are counted by redis-cli, and the others are carried out", async () => {
+  test("some are invalid: redis-cli counts the Redis errors, and the other lines are executed", async () => {
     const answer = await received([`SET a hello world\nNO_SUCH a\nSET b c\n${lastEcho}`]);
     assert.match(answer, /^-ERR syntax error\r\n-ERR unknown command 'NO_SUCH'.*\r\n\+OK\r\n\$20/);
   });
 
-  test("none ends within the length of an inline command: the connection is closed, as by Redis", async () => {
+  test("none ends within the inline length limit: the connection is closed, as in Redis", async () => {
     const answer = await received(["\0", "payload".repeat(limits.textLineBytesMax / 7 + 1), 100]);
     assert.equal(answer, "-ERR Protocol error: too big inline request\r\n");
   });
 
-  test("more of them come than are kept, without a pause", async () => {
+  test("more arrive without a pause than can be buffered", async () => {
     const line = 'SET key "two words" EX 60\n';
     const count = Math.ceil(limits.openingBytesMax / line.length) + 1;
     const answer = await received([line.repeat(count), "GET key\r\n"]);
@@ -72,8 +74,8 @@ describe("lines are inline commands of Redis where", () => {
   });
 });
 
-describe("lines that never stop and never wait for an answer are carried out", () => {
-  /** One line every 25 ms, for so long. */
+describe("an endless stream of lines that never waits for a reply is executed", () => {
+  /** One line every 25 ms, for the given time. */
   const dripping = async (line: string, ms: number): Promise<string> =>
     received(Array.from({ length: ms / 25 }, () => [line, 25]).flat());
 
@@ -104,7 +106,7 @@ describe("a load balancer's probes are answered as by Redis:", () => {
   });
 });
 
-describe("lines are the text protocol where", () => {
+describe("lines are the text protocol when", () => {
   test("the client waits for an answer", async () => {
     const pieces = ['SET a "b" EX 9\n', 50, "GET a\n", "INCR a\n", "*1\r\n"];
     const unknown = ["INCR", "*1"].map((word) => `ERROR unknown command '${word}': try HELP\n`).join("");
@@ -117,7 +119,7 @@ describe("lines are the text protocol where", () => {
     assert.equal(await received(['SET a "b c"\nGET a\n', "end"]), 'OK\nVALUE "b c"\n');
   });
 
-  test("the only line has no end, which is said", async () => {
+  test("the only line is unterminated, which is reported", async () => {
     const error = "ERROR the last line has no end, so it was not carried out\n";
     assert.equal(await received(["SET a 5", "end"]), error);
     assert.equal(await received(["GET a\nSET a 5", "end"]), "NOT_FOUND\n");
@@ -131,13 +133,13 @@ describe("lines are the text protocol where", () => {
     assert.equal(await received(["PING\nQUIT\n"]), "+PONG\r\n");
   });
 
-  test("more of them come than are kept, with values that Redis would refuse", async () => {
+  test("more arrive than can be buffered, with values that Redis would refuse", async () => {
     const lines = "SET key some value\nGET key\n";
     const count = Math.ceil(limits.openingBytesMax / lines.length) + 1;
     assert.equal(await received([lines.repeat(count)]), "OK\nVALUE some value\n".repeat(count));
   });
 
-  test("a password is wanted", async () => {
+  test("a password is required", async () => {
     const pieces = ["PING\n", 50, "AUTH secret\n", "GET a\n"];
     const answers = "ERROR NOAUTH Authentication required.\nOK\nNOT_FOUND\n";
     assert.equal(await received(pieces, { requirepass: "secret" }), answers);

@@ -45,7 +45,7 @@ test("reads, writes, errors and the connection's own commands are answered in or
   }
 });
 
-test("they are over a socket, byte by byte", async () => {
+test("replies are in order over a socket, byte by byte", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   for (const byte of request.subarray(0, 400)) client.send(Buffer.of(byte));
@@ -54,10 +54,10 @@ test("they are over a socket, byte by byte", async () => {
   assert.equal(client.bytesReceived, expected.length);
 });
 
-test("all replies of a turn leave in one write", async () => {
+test("all replies of an event loop iteration are sent in one write", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(2);
-  // As many as one read takes.
+  // As many as fit in one read.
   const [short, replies] = [mixed.slice(0, 10), mixed.slice(0, 10).map(([, reply]) => reply)];
   conversation.take({ client: 0, sends: Buffer.concat(short.map(([words]) => encodeRequest(words))) });
   assert.deepEqual(conversation.clients[0]!.replies.map(String), [replies.join("")]);
@@ -65,7 +65,7 @@ test("all replies of a turn leave in one write", async () => {
   assert.equal(conversation.clients[1]!.replies.length, 1);
 });
 
-test("replies that come in one turn from a late replica leave in one write", async () => {
+test("replies from a late replica in one event loop iteration are sent in one write", async () => {
   const conversation = new Conversation(late(2), "calm");
   await conversation.open(1);
   const count = 1_000;
@@ -78,7 +78,7 @@ test("replies that come in one turn from a late replica leave in one write", asy
   assert.ok(replies.length < count / 2, `${replies.length} writes for ${count} replies`);
 });
 
-test("a large batch of replies leaves in pieces, so that memory stays small", async () => {
+test("a large batch of replies is sent in chunks, so that memory stays small", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(1);
   conversation.take({ client: 0, sends: encodeRequest(["SET", "k", Buffer.alloc(10_000)]) });

@@ -7,7 +7,7 @@ import { PARTIAL, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-dec
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
-/** Messages that the server sends by itself, while a client has commands under way. */
+/** Push messages that the server sends while a client has commands in flight. */
 const fill: readonly Buffer[] = Array.from({ length: (limits.elementsAtOnce * 10) / 1_000 }, (_, i) =>
   encodeRequest(["SADD", "members", ...Array.from({ length: 1_000 }, (_, j) => `m${i * 1_000 + j}`)]),
 );
@@ -35,7 +35,10 @@ interface Heard {
   readonly messages: readonly Reply[];
 }
 
-/** What a client gets while the server sends a message in each turn; `everyTurns` 0: no messages. */
+/**
+ * What a client receives while the server pushes a message in each event loop iteration. With `everyTurns` 0
+ * there are no messages.
+ */
 async function listen(
   protocol: 2 | 3,
   makeReplica: MakeReplica,
@@ -44,7 +47,7 @@ async function listen(
 ): Promise<Heard> {
   const conversation = new Conversation(makeReplica, seed);
   await conversation.open(1);
-  // So each slice of the long read has a turn of its own.
+  // This gives each slice of the long read its own event loop iteration.
   conversation.clock.msPerLook = limits.readMsPerTurn;
   const hello = [encodeRequest(["HELLO", protocol]), encodeRequest(["SET", "long", "x".repeat(100_000)])];
   conversation.take({ client: 0, sends: Buffer.concat([...hello, ...fill]) });
@@ -71,7 +74,7 @@ async function listen(
 }
 
 for (const protocol of [2, 3] as const)
-  test(`messages stand between whole replies, in order, and change none (RESP${protocol})`, async () => {
+  test(`messages arrive in order between complete replies, and change none (RESP${protocol})`, async () => {
     const { replies } = await listen(protocol, local, 1, 0);
     assert.equal(replies.length, 12);
     for (let seed = 1; seed <= 4; seed++)
@@ -98,7 +101,7 @@ test("messages reach a client that has turned its replies off", async () => {
   );
 });
 
-test("a client that takes no messages is cut off at a bound, also while a long reply holds them up", async () => {
+test("a client that reads no messages is disconnected at a limit, even while a long reply delays them", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(2);
   conversation.clock.msPerLook = limits.readMsPerTurn;

@@ -5,7 +5,9 @@ import { late, local, type MakeReplica } from "../support/server/conversation.ts
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** Numbered writes over connections, with a replica that answers at once and with a late one. */
+/**
+ * Writes with sequence numbers over connections, with a replica that replies immediately and with a late one.
+ */
 const replicas: readonly (readonly [name: string, make: MakeReplica])[] = [
   ["", local],
   [" (late replica)", late(1)],
@@ -44,7 +46,7 @@ for (const [name, make] of replicas) {
     assert.equal(await client.call("EXEC"), "-ERR EXEC without MULTI");
   });
 
-  test(`a reply that was kept comes in the protocol of who asks again${name}`, async () => {
+  test(`a cached reply is sent in the protocol of the retrying client${name}`, async () => {
     await using server = await LiveServer.start({}, make);
     using client = await RawClient.connect(server.port);
     const id = await open(client);
@@ -70,7 +72,7 @@ for (const [name, make] of replicas) {
   });
 }
 
-/** What is refused before it is proposed has not used its number up. */
+/** A write that is refused before it is proposed does not use up its sequence number. */
 test("what would be refused without a number is refused with one, and can be mended under the same", async () => {
   await using server = await LiveServer.start();
   using client = await RawClient.connect(server.port);
@@ -116,7 +118,7 @@ test("a numbered write needs memory as the write does, and a numbered delete doe
   assert.equal(await client.call("SESSION", "ID", id, 1, 1, "DEL", "k"), 0);
 });
 
-test("SESSION is refused inside MULTI, but for EXEC; a transaction that cannot be numbered is given up", async () => {
+test("SESSION is refused inside MULTI except for EXEC, and a transaction that cannot be numbered is discarded", async () => {
   await using server = await LiveServer.start();
   using client = await RawClient.connect(server.port);
   const id = await open(client);

@@ -7,7 +7,7 @@ import { late, local } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** What a client may send before it has given its password: little, so that it cannot take memory. */
+/** A client may send little before it authenticates, so that it cannot consume memory. */
 const password = "sesame";
 
 const noAuth = "-NOAUTH Authentication required.";
@@ -19,7 +19,7 @@ const bytesMax = limits.unauthenticatedBulkBytesMax;
 interface Attempt {
   readonly what: string;
   readonly bytes: readonly (string | Buffer)[];
-  /** The replies, errors as "-ERR …", and whether the connection is closed behind them. */
+  /** The replies, with errors as "-ERR …", and whether the connection is closed after them. */
   readonly replies: readonly unknown[];
   readonly closes: boolean;
 }
@@ -103,11 +103,11 @@ async function outcomeOf({ bytes, replies, closes }: Attempt, port: number): Pro
   const seen = await client.replies(replies.length);
   if (closes) await client.rest();
   else assert.match(String(await client.call("PING")), /PONG|NOAUTH/);
-  // Of HELLO the name of the server alone: the rest is of no matter here.
+  // For HELLO, only the server name matters here.
   return [seen.map((reply) => (Array.isArray(reply) ? reply[1] : reply)), client.isClosed];
 }
 
-test("Redis itself takes so much from strangers", redis, async () => {
+test("Redis itself accepts this much from unauthenticated clients", redis, async () => {
   await using server = await startRedis("--requirepass", password);
   for (const attempt of attempts) {
     const expected = [attempt.replies, attempt.closes];
@@ -119,7 +119,7 @@ for (const [name, makeReplica] of [
   ["", local],
   [" (late replica)", late(5)],
 ] as const) {
-  test(`a stranger may send as much as Redis takes, and no more${name}`, async () => {
+  test(`an unauthenticated client may send as much as Redis accepts, and no more${name}`, async () => {
     await using live = await LiveServer.start({ requirepass: password }, makeReplica);
     for (const attempt of attempts) {
       const expected = [attempt.replies, attempt.closes];
@@ -128,7 +128,7 @@ for (const [name, makeReplica] of [
   });
 }
 
-test("where no password is asked for, nobody is a stranger", async () => {
+test("without a password, the limits for unauthenticated clients do not apply", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   client.send(Buffer.concat([large, many]));

@@ -87,7 +87,7 @@ const meanwhiles: readonly Meanwhile[] = [
   },
 ];
 
-/** Commands that the decoder throws away as they come. */
+/** Commands that the decoder discards as they arrive. */
 const tooLarge: readonly (readonly [what: string, make: () => Buffer])[] = [
   ["an argument", () => encodeRequest(["SET", "k", Buffer.alloc(limits.valueBytesMax + 1)])],
   ["a list of arguments", () => encodeRequest(["DEL", ...Array<string>(limits.argumentsMax).fill("k")])],
@@ -95,12 +95,12 @@ const tooLarge: readonly (readonly [what: string, make: () => Buffer])[] = [
 ];
 const half = Buffer.alloc(limits.commandBytesMax / 2);
 
-/** Makes a long value of a short request. */
+/** Creates a long value with a short request. */
 const longest = `SETRANGE big ${limits.elementBytesMax - 1} x`;
 const tooLong =
   /^-EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than 20 ms: split it$/;
 
-/** Lines as requests in one piece. */
+/** Encodes lines as one pipeline of requests. */
 function inRequests(lines: readonly Line[]): Buffer {
   return Buffer.concat(lines.map((line) => encodeRequest(line.split(" "))));
 }
@@ -120,13 +120,13 @@ async function watchThrough(port: number): Promise<void> {
   }
 }
 
-test("Redis itself fails EXEC after WATCH exactly there", redis, async () => {
+test("Redis itself fails EXEC after WATCH in exactly these cases", redis, async () => {
   await using server = await startRedis();
   await watchThrough(server.port);
 });
 
 for (const [name, makeReplica] of replicas) {
-  test(`EXEC after WATCH fails exactly where Redis' does${name}`, async () => {
+  test(`EXEC after WATCH fails in exactly the same cases as in Redis${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     await watchThrough(live.port);
   });
@@ -141,7 +141,7 @@ for (const [name, makeReplica] of replicas) {
     assert.equal(await one.call("EXEC"), null);
   });
 
-  test(`a key that had expired when it was watched is absent, and stays it${name}`, async () => {
+  test(`a key that had expired when it was watched is absent, and stays absent${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     await say(one, ["SET k 1 PX 1"]);
@@ -181,7 +181,7 @@ for (const [name, makeReplica] of replicas) {
     }
   });
 
-  test(`of increments by WATCH and EXEC from many clients none is lost${name}`, async () => {
+  test(`no increment by WATCH and EXEC from many clients is lost${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     const clients = await Promise.all(Array.from({ length: 8 }, () => RawClient.connect(live.port)));
     const increments = 25;
@@ -200,7 +200,7 @@ for (const [name, makeReplica] of replicas) {
     for (const client of clients) client[Symbol.dispose]();
   });
 
-  test(`SELECT inside MULTI holds for what follows, in the transaction and behind it${name}`, async () => {
+  test(`SELECT inside MULTI applies to later commands, in the transaction and after it${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const lines = [
@@ -231,7 +231,7 @@ for (const [name, makeReplica] of replicas) {
     ]);
   });
 
-  test(`SELECT inside a transaction that is not carried out changes nothing${name}`, async () => {
+  test(`SELECT inside a transaction that is not executed changes nothing${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     using other = await RawClient.connect(live.port);
@@ -259,7 +259,7 @@ for (const [name, makeReplica] of replicas) {
     assert.deepEqual(await one.call("EXEC"), ["OK", "-ERR value is not an integer or out of range", 5]);
   });
 
-  test(`a broken transaction keeps nothing of what is queued behind the error${name}`, async () => {
+  test(`an aborted transaction keeps nothing that is queued after the error${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     await say(one, ["MULTI", "SET k 1", "NO_SUCH"]);
@@ -269,7 +269,7 @@ for (const [name, makeReplica] of replicas) {
     assert.equal(connection!.state.transaction!.bytes, before);
   });
 
-  test(`a transaction that would take too long is refused as a whole, and the connection goes on${name}`, async () => {
+  test(`a transaction that would take too long is refused as a whole, and the connection stays usable${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const copies = Array.from({ length: 50 }, () => "COPY big copy REPLACE");
@@ -280,20 +280,20 @@ for (const [name, makeReplica] of replicas) {
     assert.deepEqual(replies.slice(lines.length - 1), ["1", "OK", "QUEUED", ["OK"], 0]);
   });
 
-  test(`a transaction that would take too long is refused under its number for good${name}`, async () => {
+  test(`a transaction that would take too long is refused permanently under its sequence number${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const session = String(await one.call("SESSION", "OPEN", "10000"));
     await say(one, [longest, "MULTI", "COPY big a", "COPY big b", "COPY big c"]);
     assert.match(String(await one.call("SESSION", "ID", session, "1", "1", "EXEC")), tooLong);
-    // A copy that comes late must not be carried out either, although it would be short enough now.
+    // A late duplicate must not be executed either, although it would now be short enough.
     await say(one, ["MULTI", "COPY big a"]);
     assert.match(String(await one.call("SESSION", "ID", session, "1", "1", "EXEC")), tooLong);
     await say(one, ["MULTI", "COPY big a"]);
     assert.deepEqual(await one.call("SESSION", "ID", session, "2", "2", "EXEC"), [1]);
   });
 
-  test(`a transaction that was undone has not changed how the connection answers${name}`, async () => {
+  test(`a rolled-back transaction does not change how the connection replies${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const copies = Array.from({ length: 3 }, () => "COPY big copy REPLACE");
@@ -305,7 +305,7 @@ for (const [name, makeReplica] of replicas) {
     }
   });
 
-  test(`what its own commands make long counts too${name}`, async () => {
+  test(`values that the transaction's own commands enlarge count too${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const gets = Array.from({ length: 50 }, () => "GET away");
@@ -316,7 +316,7 @@ for (const [name, makeReplica] of replicas) {
     }
   });
 
-  test(`commands of the connection's own are refused when they have answered enough, and the others are done${name}`, async () => {
+  test(`connection commands are refused once their replies are too large, and the others are executed${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     const asked = Array.from({ length: 200 }, () => "COMMAND");
@@ -328,7 +328,7 @@ for (const [name, makeReplica] of replicas) {
     assert.equal(await one.call("WATCH", "k"), "OK");
   });
 
-  test(`as many short commands as there may be are in time${name}`, async () => {
+  test(`the maximum number of short commands fits in the time limit${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
     for (const make of [(i: number) => `SET k${i} v`, (i: number) => `GET k${i}`, () => "INCR n"]) {
@@ -341,7 +341,7 @@ for (const [name, makeReplica] of replicas) {
   });
 
   for (const [what, make] of tooLarge) {
-    test(`${what} that is too large breaks a transaction${name}`, async () => {
+    test(`${what} that is too large aborts a transaction${name}`, async () => {
       await using live = await LiveServer.start({}, makeReplica);
       using one = await RawClient.connect(live.port);
       one.send(Buffer.concat(["MULTI", "PING"].map((word) => encodeRequest([word]))));
@@ -356,7 +356,7 @@ for (const [name, makeReplica] of replicas) {
   }
 }
 
-/** Each command, and what it is answered: behind writes that are not answered yet when it comes. */
+/** Each command and its reply. It arrives while earlier writes are still unanswered. */
 const behindWrites: readonly (readonly [line: Line, reply: string])[] = [
   ["SET a 1", "+OK"],
   ["MULTI", "+OK"],
@@ -400,7 +400,7 @@ const behindWrites: readonly (readonly [line: Line, reply: string])[] = [
   ["EXEC", "*1\r\n:3"],
 ];
 
-test("transactions in one piece with writes are answered in order, however late", async () => {
+test("transactions pipelined with writes are answered in order, however late", async () => {
   const sends = Buffer.concat(behindWrites.map(([line]) => encodeRequest(line.split(" "))));
   const received = behindWrites.map(([, reply]) => (reply === "" ? "" : `${reply}\r\n`)).join("");
   for (let seed = 0; seed < 30; seed++) {
@@ -412,7 +412,7 @@ test("transactions in one piece with writes are answered in order, however late"
   }
 });
 
-test("transactions that a client sends in one piece share an entry of the log", async () => {
+test("pipelined transactions of one client share a log entry", async () => {
   const { conversation, member } = await openDurably(1, 1);
   const transaction = ["MULTI", "INCR a", "EXEC"].map((line) => encodeRequest(line.split(" ")));
   const before = member.appliedIndex;
@@ -423,7 +423,7 @@ test("transactions that a client sends in one piece share an entry of the log", 
   assert.ok(entries <= 4, `${entries} entries for 40 transactions`);
 });
 
-test("a transaction is measured by values that were made long right before it", async () => {
+test("a transaction's cost includes values that were enlarged right before it", async () => {
   const lines = ["SETRANGE k 8000000 x", "MULTI", "GET k", "GET k", "GET k", "EXEC", "STRLEN k"];
   const sends = Buffer.concat(lines.map((line) => encodeRequest(line.split(" "))));
   const [seen] = await holdDurably([{ client: 0, sends }], 1, 1);
@@ -431,7 +431,7 @@ test("a transaction is measured by values that were made long right before it", 
   assert.equal(seen!.received, `:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
 });
 
-/** Each takes too long for a transaction only because of what stands right in front of it. */
+/** Each takes too long for a transaction only because of the commands right before it. */
 const costlyOnes: readonly (readonly [what: string, front: readonly Line[], command: Line, count: number])[] =
   [
     ["of a value that was there", ["SET short 1"], "GET long", 3],
@@ -445,7 +445,7 @@ const costlyOnes: readonly (readonly [what: string, front: readonly Line[], comm
   ];
 
 for (const [what, front, command, count] of costlyOnes) {
-  test(`a costly transaction ${what} is refused in its turn`, async () => {
+  test(`a costly transaction ${what} is refused in reply order`, async () => {
     const { conversation } = await openDurably(1, 1);
     const send = (lines: readonly Line[]): void =>
       conversation.take({

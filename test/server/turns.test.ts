@@ -4,7 +4,7 @@ import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
 
-/** How many turns of the event loop one client's commands take: between two of them the others are served. */
+/** How many event loop iterations one client's commands take. Other clients are served between iterations. */
 type Words = readonly (string | Buffer)[];
 
 async function turnsFor(
@@ -27,7 +27,7 @@ async function turnsFor(
 const count = 200;
 const times = (words: Words): Words[] => Array.from({ length: count }, () => words);
 
-test("fast commands of one read are carried out in one turn", async () => {
+test("fast commands from one read are executed in one event loop iteration", async () => {
   const few = await turnsFor([["GET", "k"]], "$-1\r\n");
   assert.equal(await turnsFor(times(["GET", "k"]), "$-1\r\n".repeat(count)), few);
 });
@@ -39,7 +39,7 @@ const costly: Readonly<Record<string, readonly [words: Words, reply: string]>> =
 };
 
 for (const [what, [words, reply]] of Object.entries(costly)) {
-  test(`commands ${what} that take their time get two in each turn`, async () => {
+  test(`slow commands ${what} run two per event loop iteration`, async () => {
     const most = Math.floor(limits.receiveBytes / encodeRequest(words).length);
     const said = times(words).slice(0, most - 1);
     const turns = await turnsFor(said, reply.repeat(said.length));
@@ -48,20 +48,20 @@ for (const [what, [words, reply]] of Object.entries(costly)) {
   });
 }
 
-test("transactions that take their time get a turn each", async () => {
+test("slow transactions get one event loop iteration each", async () => {
   const transactions = times(["DEL", "k"]).flatMap((del) => [["MULTI"], del, ["EXEC"]]);
   const turns = await turnsFor(transactions, "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n".repeat(count));
   assert.ok(turns >= count, `${turns} turns for ${count} transactions`);
 });
 
-test("short requests with long replies get a turn for each piece that is sent", async () => {
+test("short requests with long replies get one event loop iteration per chunk sent", async () => {
   const reply = `$100000\r\n${"v".repeat(100_000)}\r\n`;
   const turns = await turnsFor(times(["GET", "big"]), reply.repeat(count));
   const bytes = count * reply.length;
   assert.ok(turns >= bytes / (4 * limits.outputFlushBytes), `${turns} turns for ${bytes} bytes`);
 });
 
-test("however a turn ends, nothing is lost, doubled or out of order", async () => {
+test("however an event loop iteration ends, nothing is lost, duplicated or reordered", async () => {
   for (let seed = 0; seed < 20; seed++) {
     const conversation = new Conversation(seed % 2 === 0 ? local : late(seed), seed);
     await conversation.open(1);
@@ -88,7 +88,7 @@ test("however a turn ends, nothing is lost, doubled or out of order", async () =
   }
 });
 
-test("a message for many subscribers is sent in several turns, and reaches each of them", async () => {
+test("a message for many subscribers is sent over several event loop iterations, and reaches all of them", async () => {
   const subscribers = 5 * limits.subscribersToldPerTurn;
   const conversation = new Conversation(local, "calm", { maxclients: subscribers + 1 });
   await conversation.open(subscribers + 1);

@@ -5,7 +5,7 @@ import { Conversation, late, local, openDurably } from "../support/server/conver
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
-/** Resolves when so many clients wait. */
+/** Resolves when the given number of clients are blocked. */
 async function blocked(client: RawClient, count: number): Promise<void> {
   while (!String(await client.call("INFO", "clients")).includes(`blocked_clients:${count}\r\n`));
 }
@@ -14,7 +14,7 @@ function pipeline(...commands: readonly string[]): Buffer {
   return Buffer.concat(commands.map((command) => encodeRequest(command.split(" "))));
 }
 
-test("a client that waits gets its reply in the order of its commands", async () => {
+test("a blocked client gets its reply in the order of its commands", async () => {
   for (const seed of [1, 2, 3, 4]) {
     const durable = await openDurably(2, seed);
     const ways = [new Conversation(local, seed), new Conversation(late(seed), seed)];
@@ -33,7 +33,7 @@ test("a client that waits gets its reply in the order of its commands", async ()
   }
 });
 
-test("a client that waits is shown, unblocked, killed, and forgotten when it disconnects", async () => {
+test("a blocked client is listed, unblocked, killed, and removed when it disconnects", async () => {
   await using live = await LiveServer.start();
   using other = await RawClient.connect(live.port);
   using client = await RawClient.connect(live.port);
@@ -65,7 +65,7 @@ test("a client that waits is shown, unblocked, killed, and forgotten when it dis
   assert.equal(await other.call("EXISTS", "b"), 0, "its client was gone before its turn came");
 });
 
-test("a client that sends no more is closed without a reply, and takes nothing", async () => {
+test("a blocked client that half-closes is closed without a reply, and pops nothing", async () => {
   await using live = await LiveServer.start();
   using other = await RawClient.connect(live.port);
   for (const isAtOnce of [true, false]) {
@@ -79,7 +79,7 @@ test("a client that sends no more is closed without a reply, and takes nothing",
   assert.equal(await other.call("LLEN", "l"), 1);
 });
 
-test("a timeout ends the waiting after its time, with null", async () => {
+test("a blocking command returns null after its timeout", async () => {
   await using live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   const startMs = performance.now();
@@ -88,7 +88,7 @@ test("a timeout ends the waiting after its time, with null", async () => {
   assert.equal(await client.call("BLMOVE", "l", "m", "LEFT", "LEFT", "0.001"), null);
 });
 
-test("a server closes while clients wait", async () => {
+test("a server closes while clients are blocked", async () => {
   const live = await LiveServer.start();
   using client = await RawClient.connect(live.port);
   client.send(encodeRequest(["BLPOP", "l", "0"]));

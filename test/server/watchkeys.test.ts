@@ -27,7 +27,7 @@ async function connect(): Promise<RawClient> {
   return client;
 }
 
-/** Begins a watch, and gives its number and the revision behind which it tells changes. */
+/** Starts a watch, and returns its id and the revision after which it reports changes. */
 async function watch(client: RawClient, ...words: readonly string[]): Promise<[number, number]> {
   const answer = (await client.call("WATCHKEYS", ...words)) as unknown as Map<string, number>;
   return [answer.get("watch")!, answer.get("revision")!];
@@ -36,7 +36,7 @@ async function watch(client: RawClient, ...words: readonly string[]): Promise<[n
 type Change = readonly [revision: number, key: string, state: Reply[] | null, previous: Reply[] | null];
 type Push = readonly [kind: string, watch: number, revision: number, changes: readonly Change[]];
 
-/** The next pushes, until they have told so many changes. */
+/** Reads pushes until they have reported the given number of changes. */
 async function changes(client: RawClient, count: number): Promise<string[]> {
   const told: string[] = [];
   while (told.length < count) {
@@ -62,13 +62,13 @@ test("changes come in order between replies, for each watch of a client", async 
   assert.equal(await client.call("PING"), "PONG");
   assert.equal(await client.call("UNWATCHKEYS", String(second)), 1);
   assert.equal(await client.call("UNWATCHKEYS", String(second)), 0);
-  // Another client goes on from where this one began.
+  // Another client resumes from where this one began.
   using late = await connect();
   const [third] = await watch(late, "PREFIX", "flags/", "SINCE", String(begin));
   assert.equal((await changes(late, 3))[2], `${third} flags/b - on`);
 });
 
-test("a client that does not read is no burden, and gets everything when it reads again", async () => {
+test("a client that does not read causes no load, and gets everything when it reads again", async () => {
   using client = await connect();
   const [id] = await watch(client, "PREFIX", "long/");
   client.socket.pause();
@@ -87,7 +87,7 @@ test("a client that does not read is no burden, and gets everything when it read
   );
 });
 
-test("what cannot be watched is answered at once", async () => {
+test("an invalid watch is answered immediately", async () => {
   assert.match(String(await writer.call("WATCHKEYS", "PREFIX", "a")), /^-ERR WATCHKEYS needs RESP3/);
   using client = await connect();
   assert.equal(await client.call("WATCHKEYS", "PREFIX", "a", "SINCE"), "-ERR syntax error");
@@ -114,7 +114,7 @@ test("watches end with RESP3 and with RESET", async () => {
   }
 });
 
-test("a quiet watch tells how far it has come, and the last push why it ends", async () => {
+test("an idle watch reports its progress, and the last push says why it ends", async () => {
   const conversation = new Conversation(local, "calm");
   await conversation.open(2);
   for (const words of [
@@ -137,7 +137,7 @@ test("a quiet watch tells how far it has come, and the last push why it ends", a
   );
 });
 
-test("a watch that is refused begins the history, so the next one is taken while writes go on", async () => {
+test("a refused watch starts the history, so the next one is accepted while writes continue", async () => {
   using client = await connect();
   await client.call("SELECT", "3");
   const readThenWrite = async (): Promise<string> => {

@@ -16,7 +16,7 @@ interface Span {
   readonly endTimeUnixNano: string;
 }
 
-test("a collector of OpenTelemetry gets the way of a write, in parts that follow each other", async () => {
+test("an OpenTelemetry collector receives the trace of a write, in consecutive spans", async () => {
   const spans: Span[] = [];
   const paths = new Set<string | undefined>();
   const collector = createServer(async (request, response) => {
@@ -58,7 +58,7 @@ test("a collector of OpenTelemetry gets the way of a write, in parts that follow
   );
 });
 
-test("a collector that is not there costs one line in the log", async () => {
+test("an unreachable collector causes one log line", async () => {
   using folder = new TemporaryFolder();
   const endpoint = `http://127.0.0.1:${await freePort()}`;
   await using node = await SpawnedNode.startIn(folder.path, "--otlp-endpoint", endpoint);

@@ -1,7 +1,9 @@
 import { Command, InvalidArgumentError } from "commander";
 import { soak } from "./soak.ts";
 
-/** `npm run soak`: a cluster under mixed load for long, whose memory and open files must not grow. */
+/**
+ * `npm run soak`: runs a cluster under mixed load for a long time. Its memory and open files must not grow.
+ */
 const program = new Command("npm run soak --")
   .description("Three nodes under mixed load and restarts; fails if memory or open files grow")
   .option("--minutes <number>", "how long", positive, 45)

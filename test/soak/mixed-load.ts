@@ -3,20 +3,20 @@ import { Etcd3 } from "etcd3";
 import { Redis } from "ioredis";
 import { KvClient } from "../../src/client/index.ts";
 
-/** Names of each type, so that the data stays about as large as it is. */
+/** The number of keys of each type, which keeps the data size roughly constant. */
 const names = 200;
 const elementsMax = 200;
 const tickMs = 20;
-/** Time between two connections that come and go. */
+/** The interval between short-lived connections. */
 const visitMs = 100;
-/** Time between two services that register. */
+/** The interval between service registrations. */
 const serviceMs = 500;
 const countRequests =
   "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n";
 
 type Random = (below: number) => number;
 
-/** What applications do, each with data of its own. */
+/** Typical application workloads, each with its own data. */
 const actions: readonly ((redis: Redis, random: Random) => Promise<unknown>)[] = [
   (redis, random) => redis.set(`text:${random(names)}`, "x".repeat(random(2_000))),
   (redis, random) =>
@@ -46,7 +46,7 @@ const actions: readonly ((redis: Redis, random: Random) => Promise<unknown>)[] =
   },
 ];
 
-/** Clients of three nodes that do what applications do, at a bounded rate, and take no notice of restarts. */
+/** Clients of three nodes that run typical application workloads at a bounded rate and ignore restarts. */
 export class MixedLoad implements AsyncDisposable {
   #done = 0;
   #refused = 0;
@@ -88,7 +88,7 @@ export class MixedLoad implements AsyncDisposable {
     return `${this.#done} commands, ${this.#refused} refused, ${this.#delivered} messages, ${this.#turns} locks, ${this.#registered} leases`;
   }
 
-  /** What should have happened and has not. */
+  /** The expected events that did not occur. */
   get complaints(): string[] {
     const counts = {
       commands: this.#done,
@@ -121,12 +121,12 @@ export class MixedLoad implements AsyncDisposable {
     }
   }
 
-  /** Takes what the others put into the queue. */
+  /** Consumes what the other clients push to the queue. */
   async #take(worker: Redis): Promise<void> {
     while (!this.#isOver) await worker.blpop("queue", 1).catch(() => pause(tickMs));
   }
 
-  /** Connects, asks, and disconnects, again and again. */
+  /** Repeatedly connects, sends a request and disconnects. */
   async #visit(ports: readonly number[], connect: (port: number) => Redis): Promise<void> {
     for (let i = 0; !this.#isOver; i++, await pause(visitMs)) {
       const visitor = connect(ports[i % ports.length]!);
@@ -147,7 +147,10 @@ export class MixedLoad implements AsyncDisposable {
     }
   }
 
-  /** A service connects by etcd's API, watches the others, puts a key under a lease, and dies: again and again. */
+  /**
+   * Repeatedly simulates a service that connects through etcd's API, watches the others, puts a key under a
+   * lease, and dies.
+   */
   async #register(port: number): Promise<void> {
     for (; !this.#isOver; await pause(serviceMs)) {
       const etcd = new Etcd3({ hosts: `127.0.0.1:${port}` });

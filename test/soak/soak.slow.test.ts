@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { soak } from "./soak.ts";
 
-test("the load of a soak gets through, also while a node restarts", async () => {
+test("the soak load succeeds, even while a node restarts", async () => {
   const lines: string[] = [];
   const found = await soak({ seconds: 8, rate: 500, restartSeconds: 3, print: (line) => lines.push(line) });
   assert.deepEqual(

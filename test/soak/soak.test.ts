@@ -5,7 +5,7 @@ import { growthOf } from "./soak.ts";
 const steady = (count: number, memoryBytes: number, openFiles: number) =>
   Array.from({ length: count }, () => ({ memoryBytes, openFiles }));
 
-test("what grows after the first third is told, and only that", () => {
+test("only growth after the first third is reported", () => {
   const begin = steady(20, 100e6, 30);
   assert.deepEqual(growthOf([...begin, ...steady(20, 200e6, 40), ...steady(20, 205e6, 42)]), []);
   const memory = growthOf([...begin, ...steady(20, 200e6, 40), ...steady(20, 230e6, 40)]);

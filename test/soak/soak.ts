@@ -9,20 +9,23 @@ import { MixedLoad } from "./mixed-load.ts";
 
 export interface SoakOptions {
   readonly seconds: number;
-  /** Commands a second, of all clients together. */
+  /** Commands per second, over all clients. */
   readonly rate: number;
   /** The second and the third node are killed and started again, in turn. The first one runs from the beginning to the end. */
   readonly restartSeconds: number;
   readonly print: (line: string) => void;
 }
 
-/** What the process of the first node holds at one time. */
+/** The resource usage of the first node's process at one time. */
 interface Sample {
   readonly memoryBytes: number;
   readonly openFiles: number;
 }
 
-/** The history of keys reaches this bound within the first third of a run; the usual one would grow for most of it. */
+/**
+ * The key history reaches this limit within the first third of a run. With the default it would grow for most
+ * of the run.
+ */
 const members: ClusterKind = {
   ...kvorumForEtcd,
   command: (seat, seats) => [...kvorumForEtcd.command(seat, seats), "--history-size", "32mb"],
@@ -30,10 +33,12 @@ const members: ClusterKind = {
 
 const samples = 60;
 const mebibyte = 2 ** 20;
-/** The last third may hold so much more than the middle one: the heap of V8 breathes. */
+/** How much more the last third may use than the middle one, because V8's heap size fluctuates. */
 const tolerated = { memory: 1.1, openFiles: 8 } as const;
 
-/** Runs a cluster under load. Returns what has grown, a line each; none if all is well. */
+/**
+ * Runs a cluster under load. Returns one line for each resource that has grown, and none if the run passed.
+ */
 export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions): Promise<string[]> {
   using folders = new DataFolders();
   await using cluster = await Cluster.start(members, 3, () => folders.make());
