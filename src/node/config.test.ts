@@ -9,7 +9,7 @@ import type { ConfigInput } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
 import { type ConfigReading, readConfig } from "./config.ts";
 
-test("by default all clients together may hold a tenth of the memory", () => {
+test("by default all clients together may use a tenth of the memory", () => {
   const held = (given?: string): number =>
     read({ environment: given === undefined ? {} : { KVORUM_MAXMEMORY_CLIENTS: given } }).config.server
       .maxmemoryClients;

@@ -26,7 +26,7 @@ test("records of every shape are encoded in a chunk exactly as documented", () =
   assert.equal(chunk!.toString("hex"), expected.join("").replaceAll(" ", ""));
 });
 
-test("sessions stand in a chunk byte by byte as its description says, and come back", () => {
+test("sessions are encoded in a chunk exactly as documented, and round-trip", () => {
   const client = new EngineClient();
   client.now = 0x0123_4567_89ab;
   assert.equal(client.run("SESSION", "OPEN", 0x55), "1");

@@ -62,7 +62,7 @@ test("an invalid identity is rejected", async () => {
   }
 });
 
-test("whatever a crash leaves, no boot number comes twice and the identity stays the same", async () => {
+test("after any crash, no boot number is reused and the identity stays the same", async () => {
   const disk = await emptyDisk();
   const known = await openIdentity(disk, "/data", "n1", fixedRandom());
   const crashes: SimDisk[] = [];

@@ -67,7 +67,7 @@ test("a newer format is refused as such", async () => {
   );
 });
 
-test("after a crash at any call the old file is there or the new one, and what was read stays", async () => {
+test("a crash at any call leaves the old or the new file, and content that was read persists", async () => {
   const disk = await diskWith(before);
   const crashes: SimDisk[] = [];
   disk.onCall = () => {

@@ -188,7 +188,7 @@ test("a flipped bit of the manifest is refused", async () => {
   }
 });
 
-test("wherever the machine stops, the newest snapshot is whole: the last one, or the one before", async () => {
+test("after a crash at any point, the newest snapshot is intact: the last one or the one before", async () => {
   const disk = new SimDisk({ seed: 4 });
   await add(await open(disk), 1, chunksOf("state 1"));
   const moments: { disk: SimDisk; what: string; done: number }[] = [];

@@ -55,7 +55,7 @@ const [first, second, third] = [1, 9, 17].map((n) => `/data/wal/${n.toString(16)
   string,
 ];
 
-test("a damaged record is refused, wherever it stands, by file, offset, record and index", async () => {
+test("a damaged record at any position is rejected with its file, offset, record and index", async () => {
   const files = await filesOf(20);
   assert.deepEqual(segmentsOf(files), [first, second, third]);
   const byte = Buffer.from([1]);
@@ -256,7 +256,7 @@ test("payloads that look like records do not affect the detection of a torn writ
   );
 });
 
-test("an unfinished write is cut with a line that says where, and the rest is as before", async () => {
+test("a torn write is truncated, its position is logged, and the rest is unchanged", async () => {
   const files = await filesOf(2);
   const torn = record(entry(3), 3, files, first).subarray(0, 70);
   const lines: string[] = [];

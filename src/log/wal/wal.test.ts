@@ -299,7 +299,7 @@ test("after a failed write, no next segment is prepared", async () => {
   assert.equal(writes, 0);
 });
 
-test("a failed sync is told once, and nothing is written any more", async () => {
+test("a failed sync is reported once, and nothing more is written", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk, { fsync: "interval" });
   log.append(...row(1, 4));

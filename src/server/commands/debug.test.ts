@@ -72,7 +72,7 @@ testBesideRedis({
   ],
 });
 
-test("DEBUG is for nobody unless the node is started so, but for DEBUG SLEEP", async () => {
+test("DEBUG is disabled unless enabled at startup, except for DEBUG SLEEP", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   assert.match(String(await client.call("debug", "digest")), /DEBUG command not allowed/);

@@ -114,7 +114,7 @@ test("HELP of every container lists its subcommands", async () => {
   }
 });
 
-test("SAVE and BGSAVE tell that a node in memory has no disk", async () => {
+test("SAVE and BGSAVE report that an in-memory node has no disk", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   for (const words of [["save"], ["bgsave"], ["bgsave", "schedule"]]) {

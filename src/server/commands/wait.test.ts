@@ -105,7 +105,7 @@ test("WAITAOF waits for others as WAIT does, and can be unblocked", async () => 
   assert.deepEqual(await waiter.call("exec"), [[0, 0]]);
 });
 
-test("a client that waits may send more, which is kept up to a bound, and leave without being heard", async () => {
+test("a waiting client may send more input, buffered up to a limit, and disconnect without it being executed", async () => {
   await using node = await LiveServer.start();
   using waiter = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);

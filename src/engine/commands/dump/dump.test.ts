@@ -35,7 +35,7 @@ function ordered({ kind, elements }: Value): Value {
   return { kind, elements: kind === "set" || kind === "hash" ? elements.toSorted() : elements };
 }
 
-test("DUMP gives back every value that RESTORE took, for Redis 5 and later", () => {
+test("DUMP returns every value that RESTORE accepted, for Redis 5 and later", () => {
   for (const [i, value] of examples.entries()) {
     const key = `key ${i}`;
     assert.equal(
@@ -157,7 +157,7 @@ test("a damaged payload changes nothing", () => {
   assert.deepEqual([stateHash(c.engine), c.engine.revision], before);
 });
 
-test("values that are too large, or of an unknown type, are refused by name", () => {
+test("values that are too large or of an unknown type are rejected with a specific error", () => {
   const many: Value = { kind: "list", elements: Array(limits.dumpElementsMax + 1).fill("x") };
   assert.match(
     c.run(

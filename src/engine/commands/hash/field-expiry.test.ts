@@ -83,7 +83,7 @@ test("times in seconds are rounded up", () => {
   assert.equal(c.run("HPEXPIRETIME", "h", "FIELDS", 1, "a"), `[${c.now + 1001}]`);
 });
 
-test("from its deadline on a field is absent for every reader, and for every writer", () => {
+test("from its deadline on, a field is absent for all reads and writes", () => {
   for (const size of [3, 1000]) {
     c.run("DEL", "h");
     for (let i = 0; i < size; i++) c.run("HSET", "h", `f${i}`, i);

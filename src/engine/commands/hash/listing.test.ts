@@ -104,7 +104,7 @@ test("HRANDFIELD in a transaction picks the same fields on every member", () => 
   assert.deepEqual(c.transaction(...commands), other.transaction(...commands));
 });
 
-test("a listing that would be too long is refused, and HSCAN goes through the hash", () => {
+test("a listing that would be too long is rejected, but HSCAN can iterate over the hash", () => {
   const value = Buffer.alloc(limits.elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("HSET", "h", i, value);
   assert.equal(

@@ -46,7 +46,7 @@ test("an edited value stays raw until it is set again, under any name", () => {
   assert.equal(encoding("made"), '"raw"');
 });
 
-test("OBJECT ENCODING goes by the limits of this node, and in a transaction by those that all members share", () => {
+test("OBJECT ENCODING uses this node's limits, but in a transaction those shared by all members", () => {
   const encoding = (key: string): string => c.run("OBJECT", "ENCODING", key);
   c.run("HSET", "h", "f", "v".repeat(20));
   c.run("SADD", "numbers", 1, 2, 3);
@@ -72,7 +72,7 @@ test("OBJECT ENCODING goes by the limits of this node, and in a transaction by t
   assert.equal(encoding("h"), '"listpack"');
 });
 
-test("in a transaction no answer depends on what one member knows", () => {
+test("in a transaction no reply depends on member-local state", () => {
   c.engine.eviction.setPolicy("allkeys-lfu");
   c.run("SET", "k", "v");
   assert.match(c.run("OBJECT", "FREQ", "k"), /^\d+$/);

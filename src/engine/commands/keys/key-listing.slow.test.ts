@@ -50,7 +50,7 @@ test("KEYS on a large database runs in slices and returns all keys", () => {
   assert.equal(c.turns, 1);
 });
 
-test("between the slices of KEYS other commands change what they like", () => {
+test("other commands may make any change between the slices of KEYS", () => {
   const count = limits.keysPerSlice * 3;
   fill(count);
   const out = new ReplyWriter();
@@ -77,7 +77,7 @@ test("a flush between slices ends the iteration", () => {
   assert.equal(out.buffer.toString("latin1", 0, out.length), "*0\r\n");
 });
 
-test("in a transaction KEYS is for small databases", () => {
+test("in a transaction KEYS is limited to small databases", () => {
   fill(100);
   assert.match(c.transaction(["KEYS", "key:?"])[0]!, /^\["key:\d"(, "key:\d"){9}\]$/);
   fill(limits.keysPerSlice + 100);

@@ -61,7 +61,7 @@ test("COUNT bounds the work of one call", () => {
   assert.deepEqual(scan("0", "COUNT", 100, "MATCH", "nothing*").keys, []);
 });
 
-test("COUNT is cut to the limit", () => {
+test("COUNT is capped at the limit", () => {
   fill(0, limits.scanCountMax + 1000);
   const page = scan("0", "COUNT", "1000000");
   assert.ok(page.keys.length < limits.scanCountMax + 20);

@@ -139,7 +139,7 @@ test("a key of another type is left unchanged", () => {
   assert.equal(all(), '["a"]');
 });
 
-test("elements that are too many for one reply stay where they are", () => {
+test("elements are not popped if they do not fit in one reply", () => {
   const element = Buffer.alloc(limits.elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("RPUSH", "l", element);
   const wouldAnswer = `would answer more than ${limits.listingBytesMax} bytes`;

@@ -63,7 +63,7 @@ test("ZRANDMEMBER in a transaction picks the same on every cluster member", () =
   assert.deepEqual(draws[0], draws[1]);
 });
 
-test("a reply that would be too long is refused, and takes no members out", () => {
+test("a reply that would be too long is rejected, and no members are removed", () => {
   Object.assign(limits, { listingBytesMax: 1_000_000 });
   const long = "x".repeat(100_000);
   const count = Math.ceil(limits.listingBytesMax / long.length) + 1;

@@ -18,7 +18,7 @@ test("GET, STRLEN and MGET return the stored data", () => {
   assert.equal(c.run("MGET", "k", "absent", "k"), '["hello", nil, "hello"]');
 });
 
-test("MGET answers as many bytes as one value may have, and refuses more before it answers any", () => {
+test("MGET returns up to the maximum value size in total, and rejects more before it writes any reply", () => {
   const half = Buffer.alloc(limits.elementBytesMax / 2, "x");
   c.run("SET", "half", half);
   c.run("SET", "one", "1");

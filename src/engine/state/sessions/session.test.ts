@@ -223,7 +223,7 @@ test("the number of open sessions is limited", () => {
   assert.match(client.run("SESSION", "OPEN", 1000), /^\d+$/);
 });
 
-test("batches of a node are applied strictly in their order, each once, and its session lives by them", () => {
+test("a node's batches are applied strictly in order, each once, and keep its session alive", () => {
   const { client, id } = opened(100);
   const { sessions } = client.engine;
   assert.equal(sessions.admit(id, 2), "gap");

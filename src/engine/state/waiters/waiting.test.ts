@@ -370,7 +370,7 @@ test("waiters are part of a snapshot and of the state hash", () => {
   assert.equal(stateHash(other), stateHash(engine));
 });
 
-test("there are bounds for what waits", () => {
+test("waiters are subject to limits", () => {
   const clients = start();
   const long = "k".repeat(limits.waiterBytesMax);
   assert.match(clients.call("a", ["BLPOP", long, 0]), /^-TOO_LARGE a command that waits may have/);

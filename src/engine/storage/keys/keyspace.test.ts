@@ -176,7 +176,7 @@ test("a key is gone from its deadline on, before it is removed", () => {
   assert.equal(createdOf(keyspace.arena, find(keyspace, "a", 100)), 7);
 });
 
-test("keys leave in the order of their deadlines, equal ones in the order of their bytes", () => {
+test("keys expire in deadline order, with ties in byte order", () => {
   const keyspace = newKeyspace(context);
   const keys: [string, number][] = [];
   for (let i = 0; i < 2000; i++)

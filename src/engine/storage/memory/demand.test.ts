@@ -108,7 +108,7 @@ test("an admitted command always gets its memory, even when all other memory is 
   assert.ok(least < 3, `${least} pages were left at least`);
 });
 
-test("when commands that add data are refused, EXPIRE and its like work, and deleting makes room", () => {
+test("when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory", () => {
   const proposer = new Proposer();
   const large = Buffer.alloc(300_000, "v");
   let keys = 0;
