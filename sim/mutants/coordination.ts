@@ -46,7 +46,7 @@ export const coordination: readonly Mutant[] = [
     right: "if (revision !== last && (passed >= most || bytes > bytesPerRead))",
     wrong: `if (revision === last && passed > 1)
                 return { changes, next: revision + 1, passed };
-            if (revision !== last && (passed >= most || bytes > bytesPerReading))`,
+            if (revision !== last && (passed >= most || bytes > bytesPerRead))`,
   },
   {
     name: "history-lost-with-snapshot",
@@ -112,7 +112,7 @@ export const coordination: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "client/coordination/queue.js",
-    right: `if (!(await isDeleted(client, entries[place - 1].key, revision, leftMs, signal)))
+    right: `if (!(await isDeleted(client, entries[position - 1].key, revision, leftMs, signal)))
             return false;`,
     wrong: "return isDeleted(client, entries[position - 1].key, revision, leftMs, signal);",
   },
