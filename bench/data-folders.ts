@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { words } from "./words.ts";
+import { format } from "./format.ts";
 
 /**
  * The most disk space that a row may need, for all its servers, including logs that are not yet compacted.
@@ -62,7 +62,7 @@ export function whyNoData(
   if (inMemoryTypes.includes(type)) return `${tmpdir()} is in memory, not on a disk: ${elsewhere}`;
   const needed = isQuick ? roomBytes.quick : roomBytes.full;
   if (freeBytes >= needed) return undefined;
-  const [free, wanted] = [freeBytes, needed].map((bytes) => words.count(bytes));
+  const [free, wanted] = [freeBytes, needed].map((bytes) => format.count(bytes));
   return `${tmpdir()} has ${free} bytes free, and up to ${wanted} are needed: ${elsewhere}`;
 }
 

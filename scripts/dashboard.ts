@@ -14,7 +14,7 @@ const mark = join(root, "dist/.dashboard-built-from");
  * Hashes all inputs of the build: the sources, and the versions of the packages that are bundled or do the
  * bundling.
  */
-function origin(): string {
+function hashInputs(): string {
   const hash = createHash("sha256").update(readFileSync(import.meta.filename));
   const names = readdirSync(join(root, "dashboard"), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -26,7 +26,7 @@ function origin(): string {
   return hash.digest("hex");
 }
 
-const from = origin();
+const from = hashInputs();
 if (!existsSync(mark) || readFileSync(mark, "utf8") !== from) {
   const { build } = await import("vite");
   await build({

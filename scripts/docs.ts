@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Command, CommandGroup } from "../src/protocol/commands/row.ts";
+import type { Command, CommandGroup } from "../src/protocol/commands/definition.ts";
 import { commands } from "../src/protocol/commands/table.ts";
 import { configOnlySettings, type Setting, sections } from "../src/settings/table.ts";
 

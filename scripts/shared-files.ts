@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { pureModules } from "../test/layers.ts";
-import type { Outcome, Place } from "./test-report.ts";
+import type { Outcome, TestLocation } from "./test-report.ts";
 
 /**
  * Runs the quick test files of a folder in one process if they leave no state behind, because most of them
@@ -62,7 +62,7 @@ export class SharedFiles implements Disposable {
    * Translates an event to what node:test would emit if its file had run alone. Returns undefined if it would
    * emit nothing.
    */
-  alone<E extends Place | Outcome>(event: E): E | undefined {
+  alone<E extends TestLocation | Outcome>(event: E): E | undefined {
     if (event.nesting === 0 && this.#sharing.has(this.#nameOf(event.name))) {
       const error = "details" in event ? event.details.error : undefined;
       const isOfFile =

@@ -8,7 +8,7 @@ import { limits } from "../src/base/limits.ts";
  * the next one.
  */
 export function runTogether(files: readonly string[]): void {
-  const usual = { ...limits };
+  const defaults = { ...limits };
   let last = Promise.resolve();
   for (const file of files) {
     const before = last;
@@ -19,9 +19,9 @@ export function runTogether(files: readonly string[]): void {
     describe(file, async () => {
       // node:test assigns a test to its suite by async context, so each suite must await a promise that it
       // created itself.
-      await new Promise<void>((goOn) => void before.then(goOn));
+      await new Promise<void>((resume) => void before.then(resume));
       after(() => {
-        Object.assign(limits, usual);
+        Object.assign(limits, defaults);
         end();
       });
       await import(pathToFileURL(file).href);

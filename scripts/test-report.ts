@@ -14,7 +14,7 @@ export interface Outcome {
   };
 }
 
-export type Place = Pick<Outcome, "name" | "nesting" | "file">;
+export type TestLocation = Pick<Outcome, "name" | "nesting" | "file">;
 
 /** The fields of a failed file's error in addition to its message. */
 interface FailureDetails {
@@ -27,7 +27,7 @@ interface FailureDetails {
  * A test whose skip reason starts with this prefix lacks an OS privilege and may be skipped in any run: see
  * test/support/programs.ts.
  */
-export const noRight = "nobody may";
+export const missingPrivilegePrefix = "nobody may";
 
 /**
  * A file whose tests take longer than this is reported with its duration, as a hint to rename it to
@@ -76,12 +76,12 @@ export class TestReport {
   }
 
   /** Records that a test was queued in its file. This event arrives long before the test is reported. */
-  enqueued(place: Place): void {
+  enqueued(place: TestLocation): void {
     const state = this.#state(place.file);
     if (!this.#isFile(place, state)) state.unfinished.add(`${place.nesting} ${place.name}`);
   }
 
-  completed(place: Place): void {
+  completed(place: TestLocation): void {
     this.#state(place.file).unfinished.delete(`${place.nesting} ${place.name}`);
   }
 
@@ -89,7 +89,7 @@ export class TestReport {
    * Records the start of a test. Events arrive in order, so all events until the next start at this nesting
    * level belong to it.
    */
-  started(place: Place): void {
+  started(place: TestLocation): void {
     this.#path.length = place.nesting;
     this.#path.push(place.name);
   }
@@ -157,7 +157,7 @@ export class TestReport {
 
   #skip(state: FileState, path: readonly string[], skip: string | boolean): void {
     const reason = typeof skip === "string" && skip !== "" ? skip : "no reason given";
-    if (this.#requireAll && !reason.startsWith(`${noRight} `)) {
+    if (this.#requireAll && !reason.startsWith(`${missingPrivilegePrefix} `)) {
       this.#fail(state, path, `skipped (${reason}), but KVORUM_TESTS_REQUIRE_ALL=1 asks for every test`);
       return;
     }
@@ -177,7 +177,7 @@ export class TestReport {
   /**
    * Whether an event is about a whole file, which node:test reports as a test named after the file's path.
    */
-  #isFile({ name, nesting }: Place, state: FileState): boolean {
+  #isFile({ name, nesting }: TestLocation, state: FileState): boolean {
     return nesting === 0 && name.endsWith(".test.js") && this.#nameOf(resolve(name)) === state.name;
   }
 

@@ -5,7 +5,7 @@ import { run } from "node:test";
 import { parseArgs } from "node:util";
 import { longestFirst } from "./longest-tests.ts";
 import { SharedFiles } from "./shared-files.ts";
-import { type Outcome, type Place, TestReport } from "./test-report.ts";
+import { type Outcome, type TestLocation, TestReport } from "./test-report.ts";
 
 /**
  * Runs the built tests. The quick run excludes files whose names end in `.slow.test.ts`.
@@ -55,31 +55,31 @@ async function runAll(list: readonly string[]): Promise<void> {
   // Run one more file than there are CPUs, since tests also wait for elections, timeouts and disks.
   const stream = run({ files: entries, concurrency: availableParallelism() + 1, timeout });
   /** Wraps a listener so that it receives events as if each file had its own process. */
-  const heard =
-    <E extends Place>(tell: (event: E) => void) =>
-    (event: Place): void => {
+  const translated =
+    <E extends TestLocation>(listener: (event: E) => void) =>
+    (event: TestLocation): void => {
       const alone = shared.alone(event);
-      if (alone !== undefined) tell(alone as E);
+      if (alone !== undefined) listener(alone as E);
     };
   stream.on(
     "test:start",
-    heard((event) => report.started(event)),
+    translated((event) => report.started(event)),
   );
   stream.on(
     "test:enqueue",
-    heard((event) => report.enqueued(event)),
+    translated((event) => report.enqueued(event)),
   );
   stream.on(
     "test:complete",
-    heard((event) => report.completed(event)),
+    translated((event) => report.completed(event)),
   );
   stream.on(
     "test:pass",
-    heard<Outcome>((event) => report.outcome(event)),
+    translated<Outcome>((event) => report.outcome(event)),
   );
   stream.on(
     "test:fail",
-    heard<Outcome>((event) => report.outcome(event)),
+    translated<Outcome>((event) => report.outcome(event)),
   );
   stream.on("test:diagnostic", ({ message }) => report.diagnosed(message));
   stream.on("test:stdout", ({ file, message }) => report.printed(file, message));

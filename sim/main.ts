@@ -67,7 +67,7 @@ try {
 } catch (error) {
   if (error instanceof CommanderError)
     process.exitCode = error.exitCode === 0 ? exitCodes.done : exitCodes.wrongUsage;
-  else if (isWeather(error)) fail(error);
+  else if (isUserError(error)) fail(error);
   else throw error;
 }
 
@@ -130,7 +130,7 @@ function faultsOf(list: string): StormFault[] {
 }
 
 /** Whether an error is an expected user error, such as a missing file or an invalid history. */
-function isWeather(error: unknown): error is Error {
+function isUserError(error: unknown): error is Error {
   return error instanceof KvorumError || (error instanceof Error && "syscall" in error);
 }
 

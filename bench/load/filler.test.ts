@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { duplexTwin } from "./duplex-twin.ts";
+import { fakeSocket } from "./fake-socket.ts";
 import { Filler } from "./filler.ts";
 
 const options = { keysPerBatch: 2, batchesInFlight: 2, withDeadlines: false };
 
 test("so many batches are on their way, and a new one goes when the oldest is acknowledged", async () => {
-  const { socket, answer } = duplexTwin();
+  const { socket, answer } = fakeSocket();
   let acknowledged = 0;
   const filler = new Filler(socket, options, () => acknowledged++);
   filler.send(0, 2);
@@ -23,7 +23,7 @@ test("so many batches are on their way, and a new one goes when the oldest is ac
 });
 
 test("an answer that is not OK ends the fill", async () => {
-  const { socket } = duplexTwin();
+  const { socket } = fakeSocket();
   const filler = new Filler(socket, options, () => {});
   filler.send(0, 1);
   const data = socket.listeners("data")[0] as (chunk: Buffer) => void;

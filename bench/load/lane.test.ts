@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { duplexTwin } from "./duplex-twin.ts";
+import { fakeSocket } from "./fake-socket.ts";
 import { Lane } from "./lane.ts";
 
 const bytes = Buffer.from("request");
 const value = `$64\r\n${"v".repeat(64)}\r\n`;
 
 test("requests leave without waiting, and latency counts from the time they were meant to leave", async () => {
-  const { socket, written, answer } = duplexTwin();
+  const { socket, written, answer } = fakeSocket();
   const latencies: number[] = [];
   const lane = new Lane(socket, (latencyMs) => latencies.push(latencyMs));
   const now = performance.now();
@@ -22,7 +22,7 @@ test("requests leave without waiting, and latency counts from the time they were
 test("answers are told apart wherever the bytes are split", async () => {
   const text = `${value}+OK\r\n`;
   for (let split = 1; split < text.length; split++) {
-    const { socket, answer } = duplexTwin();
+    const { socket, answer } = fakeSocket();
     let answers = 0;
     const lane = new Lane(socket, () => answers++);
     for (const kind of ["get", "set"] as const) lane.send({ bytes, kind, intendedMs: 0 });
@@ -33,7 +33,7 @@ test("answers are told apart wherever the bytes are split", async () => {
 
 test("an error, a missing key, or an answer that nobody asked for ends the load", () => {
   const receive = (answer: string, asked: boolean): void => {
-    const { socket } = duplexTwin();
+    const { socket } = fakeSocket();
     const lane = new Lane(socket, () => {});
     if (asked) lane.send({ bytes, kind: "get", intendedMs: 0 });
     const data = socket.listeners("data")[0] as (chunk: Buffer) => void;

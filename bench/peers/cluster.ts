@@ -2,7 +2,7 @@ import { pinned, sharedCores, shown } from "../programs.ts";
 import { lastingPort, Program } from "./program.ts";
 
 /** The id, ports and data folder of one cluster member. */
-export interface Seat {
+export interface MemberSpec {
   /** "n1" */
   readonly id: string;
   /** The client port. */
@@ -16,9 +16,9 @@ export interface Seat {
 /** The product-specific part of a cluster: how to start and probe its members. */
 export interface ClusterKind {
   readonly name: string;
-  command(seat: Seat, seats: readonly Seat[]): string[];
+  command(seat: MemberSpec, seats: readonly MemberSpec[]): string[];
   /** Sets up anything that must exist before the members start. */
-  prepare?(seats: readonly Seat[]): Promise<void>;
+  prepare?(seats: readonly MemberSpec[]): Promise<void>;
   /** Rejects until the member on this port serves clients and has caught up. */
   serves(port: number): Promise<unknown>;
   leads(port: number): Promise<boolean>;
@@ -26,18 +26,18 @@ export interface ClusterKind {
 
 /** A cluster of servers that share their cores with the load generator. Disposal kills them all. */
 export class Cluster implements AsyncDisposable {
-  readonly seats: readonly Seat[];
+  readonly seats: readonly MemberSpec[];
   readonly #kind: ClusterKind;
-  readonly #programs: Map<Seat, Program> = new Map();
+  readonly #programs: Map<MemberSpec, Program> = new Map();
 
-  private constructor(kind: ClusterKind, seats: readonly Seat[]) {
+  private constructor(kind: ClusterKind, seats: readonly MemberSpec[]) {
     this.#kind = kind;
     this.seats = seats;
   }
 
   /** Starts a new cluster and waits until all members serve clients. */
   static async start(kind: ClusterKind, size: number, dataFolder: () => string): Promise<Cluster> {
-    const seats: Seat[] = [];
+    const seats: MemberSpec[] = [];
     for (let i = 1; i <= size; i++) {
       const [port, peerPort, etcdPort] = [await lastingPort(), await lastingPort(), await lastingPort()];
       seats.push({ id: `n${i}`, port, peerPort, etcdPort, folder: dataFolder() });
@@ -68,23 +68,23 @@ export class Cluster implements AsyncDisposable {
     return [...this.#programs.values()].map(({ pid }) => pid);
   }
 
-  start(seat: Seat): void {
+  start(seat: MemberSpec): void {
     this.#programs.set(seat, new Program(sharedCores, this.#kind.command(seat, this.seats)));
   }
 
-  async serves(seat: Seat): Promise<void> {
+  async serves(seat: MemberSpec): Promise<void> {
     await this.#programs
       .get(seat)!
       .answers(`${this.#kind.name} ${seat.id}`, () => this.#kind.serves(seat.port));
   }
 
-  async kill(seat: Seat): Promise<void> {
+  async kill(seat: MemberSpec): Promise<void> {
     await this.#programs.get(seat)!.end("SIGKILL");
     this.#programs.delete(seat);
   }
 
   /** Returns the current leader. Rejects if there is none. */
-  async leader(): Promise<Seat> {
+  async leader(): Promise<MemberSpec> {
     for (const seat of this.#programs.keys()) {
       if (await this.#kind.leads(seat.port)) return seat;
     }

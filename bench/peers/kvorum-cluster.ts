@@ -1,5 +1,5 @@
 import { ask } from "./ask.ts";
-import type { ClusterKind, Seat } from "./cluster.ts";
+import type { ClusterKind, MemberSpec } from "./cluster.ts";
 import { kvorumProgram } from "./kvorum.ts";
 
 /** Voters from this checkout, which sync every write on a majority before replying. */
@@ -46,7 +46,7 @@ export const kvorumLearners: ClusterKind = {
   ],
 };
 
-function kvorumMember({ id, port, peerPort, folder }: Seat, fsync: "always" | "interval"): string[] {
+function kvorumMember({ id, port, peerPort, folder }: MemberSpec, fsync: "always" | "interval"): string[] {
   return [
     ...[process.execPath, kvorumProgram, "start", "--id", id, "--data", folder, "--fsync", fsync],
     ...["--listen", `127.0.0.1:${port}`, "--peer-listen", `127.0.0.1:${peerPort}`, "--loglevel", "error"],

@@ -1,5 +1,5 @@
 import { ask, textOf } from "./ask.ts";
-import type { ClusterKind, Seat } from "./cluster.ts";
+import type { ClusterKind, MemberSpec } from "./cluster.ts";
 
 /** Debian's Redis with replicas, each with an AOF that is synced every second. */
 export const redisReplicas: ClusterKind = {
@@ -18,7 +18,7 @@ export const redisReplicas: ClusterKind = {
 /** A single Redis that syncs every write before replying, on the same cores that a cluster gets. */
 export const redisAlone: ClusterKind = { ...redisReplicas, command: (seat) => redisServer(seat, "always") };
 
-function redisServer({ port, folder }: Seat, appendfsync: "always" | "everysec"): string[] {
+function redisServer({ port, folder }: MemberSpec, appendfsync: "always" | "everysec"): string[] {
   return [
     ...["redis-server", "--bind", "127.0.0.1", "--port", String(port), "--save", "", "--dir", folder],
     ...["--appendonly", "yes", "--appendfsync", appendfsync],

@@ -1,6 +1,6 @@
+import { format } from "../format.ts";
 import type { Chart, Results, RowResult } from "../results.ts";
 import { judge, type Verdict, verdictsOf } from "../verdict.ts";
-import { words } from "../words.ts";
 import { scripts, styles } from "./assets.ts";
 import { goalPlot } from "./goal-plot.ts";
 import { type Html, html, jsonForScript } from "./html.ts";
@@ -74,11 +74,11 @@ function goalLine(verdict: Verdict, index: number, all: readonly Verdict[]): Htm
   const { row, figure, outcome } = verdict;
   const isFirst = all[index - 1]?.row !== row;
   return html`<tr class="${isFirst ? "first" : ""}"><th scope="row">${isFirst ? html`<a href="#${row}">${row}</a>` : ""}</th><td>${figure.name}</td>
-${numbers(verdict, html`<td>${goalPlot(verdict)}</td>`)}<td class="number">${words.goal(figure.goal!, figure)}</td><td class="outcome ${outcome}">${marks[outcome]}</td></tr>`;
+${numbers(verdict, html`<td>${goalPlot(verdict)}</td>`)}<td class="number">${format.goal(figure.goal!, figure)}</td><td class="outcome ${outcome}">${marks[outcome]}</td></tr>`;
 }
 
 function numbers({ figure, ours, peer, ratio }: Verdict, between: Html | readonly Html[]): Html {
-  return html`<td class="number">${words.value(ours.median, figure.unit)}</td><td class="number">${peer === undefined ? "" : words.value(peer.median, figure.unit)}</td>${between}<td class="number">${ratio === undefined ? "" : words.ratioSpread(ratio)}</td>`;
+  return html`<td class="number">${format.value(ours.median, figure.unit)}</td><td class="number">${peer === undefined ? "" : format.value(peer.median, figure.unit)}</td>${between}<td class="number">${ratio === undefined ? "" : format.ratioSpread(ratio)}</td>`;
 }
 
 function rowSection(row: RowResult, chartsBefore: number): Html {

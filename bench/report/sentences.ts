@@ -1,8 +1,8 @@
+import { format } from "../format.ts";
 import { disturbedCores } from "../measure/disturbance.ts";
 import type { Machine } from "../measure/machine.ts";
 import type { RowResult } from "../results.ts";
 import type { Verdict } from "../verdict.ts";
-import { words } from "../words.ts";
 
 export const marks: Readonly<Record<Verdict["outcome"], string>> = {
   reached: "reached",
@@ -23,10 +23,10 @@ export function summarySentence(verdicts: readonly Verdict[]): string {
 /** "memory-p1 SET throughput: 0.91x (0.88–0.93), goal ≥ 0.95x: 4.2 % short" */
 export function missedSentence({ row, figure, ours, ratio, shortBy }: Verdict): string {
   const goal = figure.goal!;
-  const found = goal.on === "ratio" ? words.ratioSpread(ratio!) : words.value(ours.median, figure.unit);
+  const found = goal.on === "ratio" ? format.ratioSpread(ratio!) : format.value(ours.median, figure.unit);
   if (goal.limit === 0) return `${row} ${figure.name}: ${found}, and there must be none`;
-  const distance = `${words.percent(shortBy)} ${figure.better === "higher" ? "short" : "over"}`;
-  return `${row} ${figure.name}: ${found}, goal ${words.goal(goal, figure)}: ${distance}`;
+  const distance = `${format.percent(shortBy)} ${figure.better === "higher" ? "short" : "over"}`;
+  return `${row} ${figure.name}: ${found}, goal ${format.goal(goal, figure)}: ${distance}`;
 }
 
 /** Describes the machine in one sentence. */

@@ -1,8 +1,8 @@
 import Table from "cli-table3";
 import pc from "picocolors";
+import { format } from "../format.ts";
 import type { Results } from "../results.ts";
 import { type Verdict, verdictsOf } from "../verdict.ts";
-import { words } from "../words.ts";
 import { disturbanceSentence, marks, missedSentence, quickSentence, summarySentence } from "./sentences.ts";
 
 const head = ["row", "figure", "kvorum", "peer", "ratio (min–max)", "goal", ""];
@@ -33,10 +33,10 @@ function cellsOf({ figure, ours, peer, ratio, outcome }: Verdict, row: string): 
   return [
     row,
     figure.name,
-    words.value(ours.median, figure.unit),
-    peer === undefined ? "" : words.value(peer.median, figure.unit),
-    ratio === undefined ? "" : words.ratioSpread(ratio),
-    figure.goal === undefined ? "" : words.goal(figure.goal, figure),
+    format.value(ours.median, figure.unit),
+    peer === undefined ? "" : format.value(peer.median, figure.unit),
+    ratio === undefined ? "" : format.ratioSpread(ratio),
+    figure.goal === undefined ? "" : format.goal(figure.goal, figure),
     outcome === "missed" ? pc.red(mark) : pc.green(mark),
   ];
 }

@@ -1,3 +1,4 @@
+import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { Pipeline } from "../load/pipeline.ts";
 import { keyBytes, keyOf, valueBytes } from "../load/set-batch.ts";
@@ -7,7 +8,6 @@ import { ask, fieldOf, infoNumber } from "../peers/ask.ts";
 import type { Server } from "../peers/server.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
-import { words } from "../words.ts";
 
 const full = { zipfKeys: 500_000, requests: 1_000_000, cacheBytes: 1_000_000_000, newKeys: 500_000 };
 const quick = { zipfKeys: 200_000, requests: 400_000, cacheBytes: 50_000_000, newKeys: 200_000 };
@@ -67,7 +67,7 @@ async function measure(bench: Bench): Promise<Findings> {
     lower("longest wait while evicting", "ms", "longestMs", 5),
   );
   const remarks = [
-    `The hit rate is that of the second half of ${words.count(sizes.requests)} requests for ${words.count(sizes.zipfKeys)} keys. Redis records access times in whole seconds, which costs its LRU some hits in such a short run.`,
+    `The hit rate is that of the second half of ${format.count(sizes.requests)} requests for ${format.count(sizes.zipfKeys)} keys. Redis records access times in whole seconds, which costs its LRU some hits in such a short run.`,
     `New keys have ${keyBytes} B and values of ${valueBytes} B. A wait is the round trip of ${writesPerCall} writes, including any pause of the generator. Memory is used_memory of INFO.`,
   ];
   return { figures, charts: [], remarks };

@@ -1,3 +1,4 @@
+import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
@@ -6,7 +7,6 @@ import { loadCore, pinned, shown } from "../programs.ts";
 import type { Figure, Findings, Line } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { median } from "../statistics.ts";
-import { words } from "../words.ts";
 
 type Command = "set" | "get";
 
@@ -33,7 +33,7 @@ async function measure(bench: Bench): Promise<Findings> {
   const costs: Record<Command, Map<number, Pairs<number>>> = { set: new Map(), get: new Map() };
   let from = 0;
   for (const size of bench.isQuick ? quickSizes : sizes) {
-    bench.note(`filling up to ${words.count(size)} keys`);
+    bench.note(`filling up to ${format.count(size)} keys`);
     for (const server of [ours, peer]) await fill(server, { from, to: size });
     from = size;
     for (const command of ["set", "get"] as const) {
@@ -42,7 +42,7 @@ async function measure(bench: Bench): Promise<Findings> {
       // Warm up, since CPU caches and compiled code still reflect the previous size and command.
       for (const server of [ours, peer]) await redisBenchmark(server, { ...load, requests: quickRequests });
       const cost = await bench.inPairs(
-        `${command.toUpperCase()} over ${words.count(size)} keys`,
+        `${command.toUpperCase()} over ${format.count(size)} keys`,
         async () => (await redisBenchmark(ours, load)).cpuMicrosPerOp,
         async () => (await redisBenchmark(peer, load)).cpuMicrosPerOp,
       );
@@ -86,7 +86,7 @@ function findingsOf(costs: Readonly<Record<Command, Costs>>, peerName: string): 
 /** The cost at each size, and how much it grew from the smallest to the largest one. */
 function figuresOf(name: string, costs: Costs): Figure[] {
   const at = [...costs].map(([size, pairs]): Figure => {
-    return { name: `${name} at ${words.count(size)} keys`, unit: "µs/op", better: "lower", ...pairs };
+    return { name: `${name} at ${format.count(size)} keys`, unit: "µs/op", better: "lower", ...pairs };
   });
   const [first, last] = [at[0]!, at.at(-1)!];
   const growth = (side: "ours" | "peer"): number[] => last[side].map((cost, i) => cost / first[side][i]!);

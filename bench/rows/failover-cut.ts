@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { type LinkState, Links, PeerProxy } from "../../test/chaos/peer-proxy.ts";
-import { Cluster, type Seat } from "../peers/cluster.ts";
+import { Cluster, type MemberSpec } from "../peers/cluster.ts";
 import { kvorumBehind } from "../peers/kvorum-cluster.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
@@ -27,7 +27,7 @@ export const failoverCut: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   const links = new Links();
   const proxies: PeerProxy[] = [];
-  const prepare = async (seats: readonly Seat[]): Promise<void> => {
+  const prepare = async (seats: readonly MemberSpec[]): Promise<void> => {
     for (const { id, peerPort: port } of seats) {
       proxies.push(new PeerProxy(id, links, { host: proxyHost, port }, { host: "127.0.0.1", port }));
     }
@@ -62,7 +62,7 @@ async function measureCuts(bench: Bench, cluster: Cluster, links: Links): Promis
   };
 }
 
-function setAround(leader: Seat, { seats }: Cluster, links: Links, state: LinkState): void {
+function setAround(leader: MemberSpec, { seats }: Cluster, links: Links, state: LinkState): void {
   for (const other of seats) {
     if (other === leader) continue;
     links.set(leader.id, other.id, state);

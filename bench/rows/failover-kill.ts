@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
-import { chartsOf, figuresOf, type Strike, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
+import { chartsOf, type Fault, figuresOf, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
 
 const kills = { ours: 50, peer: 10 } as const;
 const quickKills = { ours: 3, peer: 2 } as const;
@@ -38,7 +38,7 @@ async function measure(bench: Bench): Promise<Findings> {
   };
 }
 
-function killing(count: number): Strike {
+function killing(count: number): Fault {
   return {
     count,
     strike: async (leader, cluster) => {

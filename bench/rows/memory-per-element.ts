@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
+import { format } from "../format.ts";
 import { Pipeline } from "../load/pipeline.ts";
 import { infoNumber } from "../peers/ask.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
-import { words } from "../words.ts";
 
 interface Kind {
   readonly name: string;
@@ -50,7 +50,7 @@ async function measure(bench: Bench): Promise<Findings> {
   });
   const figures: Figure[] = [];
   for (const each of cases) {
-    const name = `${each.kind.name} of ${words.count(each.size)}`;
+    const name = `${each.kind.name} of ${format.count(each.size)}`;
     // One pair is enough, since memory usage hardly depends on other load on the machine.
     const bytes = await bench.inPairs(
       name,

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { format } from "../format.ts";
 import { fill, fillCommand } from "../load/fill.ts";
 import { redisBenchmark } from "../load/redis-benchmark.ts";
 import { keyBytes, valueBytes } from "../load/set-batch.ts";
@@ -7,7 +8,6 @@ import { type Pairs, pick } from "../pairs.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { BarGroup, Figure, Findings, Goal, Line } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
-import { words } from "../words.ts";
 
 /** Memory measurements of a growing table. */
 interface Growth {
@@ -54,7 +54,7 @@ async function measure(bench: Bench): Promise<Findings> {
   for (const kind of kinds) {
     const grown = await growBoth(bench, kind);
     for (const [size, values] of bySize(grown)) {
-      const label = `${words.count(size)} keys${kind.label}`;
+      const label = `${format.count(size)} keys${kind.label}`;
       figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
       groups.push({ label, ...values });
     }
@@ -67,7 +67,7 @@ async function measure(bench: Bench): Promise<Findings> {
     Math.min(bench.pairs, fillsMax),
   );
   for (const [i, how] of ["in turn", "and at random"].entries()) {
-    const label = `${words.count(overwrittenKeys)} keys, overwritten ${how}`;
+    const label = `${format.count(overwrittenKeys)} keys, overwritten ${how}`;
     const values = pick(overwritten, (bytes) => bytes[i]!);
     figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
     groups.push({ label, ...values });

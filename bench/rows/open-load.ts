@@ -1,9 +1,9 @@
+import { format } from "../format.ts";
 import { type OpenLoad, type OpenLoopResult, openLoop, windowMs } from "../load/open-loop.ts";
 import { type Pairs, pick } from "../pairs.ts";
 import { ask, infoNumber } from "../peers/ask.ts";
 import type { Server } from "../peers/server.ts";
 import type { BarGroup, Chart, Figure, Line } from "../results.ts";
-import { words } from "../words.ts";
 
 /** A moderate rate, which uses a tenth to a third of a server's core. */
 export const requestsPerSecond = 10_000;
@@ -120,6 +120,6 @@ function lineOf(side: Line["side"], label: string, { worstMs }: OpenLoopResult):
 
 export function latenessRemark<Phase extends string>({ phases, topic, runs }: OpenLoads<Phase>): string {
   const late = [...runs.ours, ...runs.peer].map((run) => run.results[phases.at(-1)!].generatorLateMs);
-  const worst = (of: "p999" | "max"): string => words.value(Math.max(...late.map((each) => each[of])), "ms");
+  const worst = (of: "p999" | "max"): string => format.value(Math.max(...late.map((each) => each[of])), "ms");
   return `The generator itself sent 99.9 % of the requests ${topic} within ${worst("p999")} of their scheduled time, and the latest one ${worst("max")} late. Up to that much latency may be due to the generator.`;
 }

@@ -1,3 +1,4 @@
+import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { type OpenLoad, openLoop, openLoopCommand } from "../load/open-loop.ts";
 import { type Load, redisBenchmark } from "../load/redis-benchmark.ts";
@@ -7,7 +8,6 @@ import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
-import { words } from "../words.ts";
 import { connections, type OpenRun, openLoopAndDelay, requestsPerSecond } from "./open-load.ts";
 
 /**
@@ -28,7 +28,7 @@ const quick = { elements: 100_000, seconds: 2 };
  */
 export const pauseCollections: Row = {
   name: "pause-collections",
-  work: `Open-loop load of ${words.count(requestsPerSecond)} requests/s on a durable node, while a sorted set and a hash grow to a million elements each, while a snapshot saves them, and while they are deleted`,
+  work: `Open-loop load of ${format.count(requestsPerSecond)} requests/s on a durable node, while a sorted set and a hash grow to a million elements each, while a snapshot saves them, and while they are deleted`,
   peer: "Redis with appendfsync always",
   writesData: true,
   run: measure,

@@ -1,9 +1,9 @@
+import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { type OpenLoad, openLoop, openLoopCommand } from "../load/open-loop.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Start } from "../row.ts";
-import { words } from "../words.ts";
 import {
   chartsOf,
   connections,
@@ -52,7 +52,7 @@ export async function pauseGrowing(bench: Bench): Promise<Required<Findings>> {
     figures: figuresOf(loads),
     charts: chartsOf(loads),
     remarks: [
-      `A filler grows the table from ${words.count(sizes.keysFrom)} to ${words.count(sizes.keysTo)} keys, ${words.count(fillKeysPerSecond)} a second. Overwriting writes existing keys at the same rate, which separates the cost of growth from the cost of the writes.`,
+      `A filler grows the table from ${format.count(sizes.keysFrom)} to ${format.count(sizes.keysTo)} keys, ${format.count(fillKeysPerSecond)} a second. Overwriting writes existing keys at the same rate, which separates the cost of growth from the cost of the writes.`,
       latenessRemark(loads),
     ],
   };

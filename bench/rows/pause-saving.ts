@@ -1,3 +1,4 @@
+import { format } from "../format.ts";
 import { fill } from "../load/fill.ts";
 import { type OpenLoad, openLoop, openLoopCommand } from "../load/open-loop.ts";
 import type { Server } from "../peers/server.ts";
@@ -5,7 +6,6 @@ import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench } from "../row.ts";
 import { median } from "../statistics.ts";
-import { words } from "../words.ts";
 import {
   chartsOf,
   connections,
@@ -38,7 +38,7 @@ export async function pauseSaving(bench: Bench): Promise<Required<Findings>> {
   const quiet: OpenLoad = { requestsPerSecond, connections, keys, seconds: quietSeconds };
   const saving: OpenLoad = { ...quiet, seconds: 0, takesSnapshot: true };
   bench.started(shown(pinned(loadCore, openLoopCommand("PORT", saving))));
-  bench.note(`filling durable nodes with ${words.count(keys)} keys`);
+  bench.note(`filling durable nodes with ${format.count(keys)} keys`);
   for (const server of [ours, peer]) {
     await fill(server, { from: 0, to: keys });
     await openLoop(server, { ...quiet, seconds: warmUpSeconds });
@@ -69,5 +69,5 @@ export async function pauseSaving(bench: Bench): Promise<Required<Findings>> {
 function lengthRemark({ runs, peerName }: OpenLoads<Phase>, keys: number): string {
   const seconds = (side: "ours" | "peer"): string =>
     median(runs[side].map((run) => run.results.saving.seconds)).toFixed(1);
-  return `A snapshot of ${words.count(keys)} keys took kvorum ${seconds("ours")} s and ${peerName} ${seconds("peer")} s, each on one core, a child process of the server included.`;
+  return `A snapshot of ${format.count(keys)} keys took kvorum ${seconds("ours")} s and ${peerName} ${seconds("peer")} s, each on one core, a child process of the server included.`;
 }

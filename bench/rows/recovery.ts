@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { format } from "../format.ts";
 import { fill, fillCommand } from "../load/fill.ts";
 import { cpuMicros } from "../measure/cpu.ts";
 import { memoryOf } from "../measure/memory.ts";
@@ -9,7 +10,6 @@ import type { Storage } from "../peers/storage.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
-import { words } from "../words.ts";
 
 interface Sizes {
   readonly snapshotKeys: number;
@@ -30,7 +30,7 @@ const syncedMs = 2_000;
 
 export const recovery: Row = {
   name: "recovery",
-  work: `Restart with ${words.count(full.snapshotKeys)} keys in a snapshot and ${words.count(full.logEntries)} entries of one SET each in the log after it, until the first reply that is not LOADING; files in the page cache`,
+  work: `Restart with ${format.count(full.snapshotKeys)} keys in a snapshot and ${format.count(full.logEntries)} entries of one SET each in the log after it, until the first reply that is not LOADING; files in the page cache`,
   peer: "Redis, loading the same from its AOF with an RDB preamble",
   writesData: true,
   run: measure,
@@ -58,10 +58,10 @@ function logOf({ snapshotKeys, logEntries }: Sizes): Parameters<typeof fillComma
 async function prepare(bench: Bench, start: Start, sizes: Sizes): Promise<Storage> {
   const storage: Storage = { folder: bench.dataFolder(), fsync: "interval", cutsLog: false };
   await using server = await start(storage);
-  bench.note(`${server.name}: ${words.count(sizes.snapshotKeys)} keys for the snapshot`);
+  bench.note(`${server.name}: ${format.count(sizes.snapshotKeys)} keys for the snapshot`);
   await fill(server, { from: 0, to: sizes.snapshotKeys });
   await foldLog(server.port);
-  bench.note(`${server.name}: ${words.count(sizes.logEntries)} entries for the log`);
+  bench.note(`${server.name}: ${format.count(sizes.logEntries)} entries for the log`);
   await fill(server, logOf(sizes));
   await pause(syncedMs);
   return { ...storage, fsync: "always" };
@@ -101,7 +101,7 @@ function findingsOf(runs: Pairs<Restart>, { snapshotKeys, logEntries }: Sizes): 
         title: "Time to first reply",
         unit: "ms",
         groups: [
-          { label: `${words.count(snapshotKeys)} keys, ${words.count(logEntries)} entries`, ...ready },
+          { label: `${format.count(snapshotKeys)} keys, ${format.count(logEntries)} entries`, ...ready },
         ],
       },
       { kind: "bars", title: "Peak memory", unit: "B/key", groups: [{ label: "recovery", ...peak }] },

@@ -3,7 +3,7 @@ import type { Protocol } from "../load/write-lane.ts";
 import { type Waits, WriteLoad, writeLoadCommand } from "../load/write-load.ts";
 import type { Pairs } from "../pairs.ts";
 import { ask } from "../peers/ask.ts";
-import type { Cluster, Seat } from "../peers/cluster.ts";
+import type { Cluster, MemberSpec } from "../peers/cluster.ts";
 import { etcdCall } from "../peers/etcd-cluster.ts";
 import { pinned, sharedCores, shown } from "../programs.ts";
 import type { Chart, Figure, Goal } from "../results.ts";
@@ -20,12 +20,12 @@ const calmMs = 300;
 export const writesInWords: string = `${clients} clients spread over the members, each pausing ${paceMs} ms after an acknowledgement; a request times out after 500 ms and is retried on the next member`;
 
 /** A fault that is injected into a cluster `count` times. */
-export interface Strike {
+export interface Fault {
   readonly count: number;
   /** Injects the fault on the leader. The clients' waits are collected when this resolves. */
-  strike(leader: Seat, cluster: Cluster): Promise<void>;
+  strike(leader: MemberSpec, cluster: Cluster): Promise<void>;
   /** Repairs the fault and resolves when the cluster is healthy. */
-  heal?(leader: Seat, cluster: Cluster): Promise<void>;
+  heal?(leader: MemberSpec, cluster: Cluster): Promise<void>;
 }
 
 /** What a cluster's clients experienced across all faults. */
@@ -44,7 +44,7 @@ export async function writesUnder(
   bench: Bench,
   protocol: Protocol,
   cluster: Cluster,
-  { count, strike, heal }: Strike,
+  { count, strike, heal }: Fault,
 ): Promise<Seen> {
   const options = { protocol, ports: cluster.seats.map(({ port }) => port), clients, paceMs };
   bench.started(shown(pinned(sharedCores, writeLoadCommand("PORT,PORT,PORT", options))));

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { hasChanged, type Operation } from "../history/history.ts";
 import { Prng } from "../prng.ts";
 import { checkHistory } from "./history.ts";
-import { RightHistory } from "./right-history.ts";
+import { ValidHistory } from "./valid-history.ts";
 
 const tolerance = { drift: 0, lateMs: 0 };
 
@@ -28,7 +28,7 @@ function changed(
 
 test("right histories of every kind are accepted", () => {
   for (let seed = 1; seed <= 300; seed++) {
-    const { operations } = new RightHistory(seed, 150);
+    const { operations } = new ValidHistory(seed, 150);
     assert.deepEqual(textsOf(operations), [], `seed ${seed}`);
   }
 });
@@ -36,7 +36,7 @@ test("right histories of every kind are accepted", () => {
 test("a value that never was is found, in every mode of reading", () => {
   for (const mode of ["linearizable", "quorum", "stale"] as const) {
     for (let seed = 1; seed <= 30; seed++) {
-      const { operations } = new RightHistory(seed, 150);
+      const { operations } = new ValidHistory(seed, 150);
       const isRead = (one: Operation): boolean =>
         one.mode === mode && one.action.type === "get" && one.outcome === "known";
       const wrong = changed(operations, new Prng(seed), isRead, (one) => ({ ...one, reply: "never" }));
@@ -47,7 +47,7 @@ test("a value that never was is found, in every mode of reading", () => {
 
 test("a revision that two writes have, or that comes too early, is found", () => {
   for (let seed = 1; seed <= 30; seed++) {
-    const { operations } = new RightHistory(seed, 150);
+    const { operations } = new ValidHistory(seed, 150);
     const isLate = (one: Operation): boolean =>
       one.outcome === "known" && hasChanged(one) === true && one.start > 50_000;
     const wrong = changed(operations, new Prng(seed), isLate, (one) => ({ ...one, revision: 1 }));

@@ -17,7 +17,7 @@ export type DiskFaultKind = (typeof diskFaults)[number];
 const roomBytesMax = 300_000;
 
 /** Makes a disk fail, immediately or soon, and either once or permanently. */
-export function spoil(kind: DiskFaultKind, machine: SimMachine, random: Prng): void {
+export function injectDiskFault(kind: DiskFaultKind, machine: SimMachine, random: Prng): void {
   const { disk } = machine;
   // A transient error needs neither a repair nor a restart.
   machine.isSpoilt = kind !== "passing error";
@@ -87,7 +87,7 @@ export function makeRoom(machine: SimMachine): void {
  * Repairs the disk and restarts the process, as an operator has to, since a node never retries a failed
  * write.
  */
-export function mend(machine: SimMachine): void {
+export function repairDisk(machine: SimMachine): void {
   if (!machine.isSpoilt) return;
   if (machine.isUp) machine.crash("process", { isMachineOn: true });
   makeRoom(machine);

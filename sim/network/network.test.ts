@@ -7,7 +7,7 @@ import { Prng } from "../prng.ts";
 import { FaultCounts } from "../world/fault-counts.ts";
 import { Scheduler } from "../world/scheduler.ts";
 import { Trace } from "../world/trace.ts";
-import { calmNetwork, type NetworkWeather, SimNetwork } from "./network.ts";
+import { calmNetwork, type NetworkConditions, SimNetwork } from "./network.ts";
 
 /**
  * A node process that records what it receives: "7" for the message with that number, or notifications about
@@ -65,7 +65,7 @@ class Net {
   readonly network: SimNetwork;
   #seed: number;
 
-  constructor(weather: Partial<NetworkWeather> = {}, seed = 1) {
+  constructor(weather: Partial<NetworkConditions> = {}, seed = 1) {
     const trace = new Trace();
     this.#seed = seed;
     this.scheduler = new Scheduler(trace);

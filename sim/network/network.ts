@@ -12,7 +12,7 @@ import { Link } from "./link.ts";
 import type { Cut } from "./partition.ts";
 
 /** The network conditions of all links. Probabilities are per frame, from 0 to 1. */
-export interface NetworkWeather {
+export interface NetworkConditions {
   /** The one-way latency. */
   readonly delay: Delay;
   readonly lossChance: number;
@@ -35,7 +35,7 @@ export interface NetworkWeather {
 }
 
 /** A fault-free network within one data centre. */
-export const calmNetwork: NetworkWeather = {
+export const calmNetwork: NetworkConditions = {
   delay: { minMs: 0.1, meanMs: 0.3 },
   lossChance: 0,
   repeatChance: 0,
@@ -86,7 +86,7 @@ export interface Station {
  */
 export class SimNetwork {
   /** The network conditions, which may be changed at any time. */
-  weather: NetworkWeather;
+  weather: NetworkConditions;
   /** The fraction of nodes that start on an old release. They are upgraded when they restart. */
   oldReleases = 0.2;
   /** Returns which incarnation of the destination the sender means, as known from its handshakes. */
@@ -104,7 +104,7 @@ export class SimNetwork {
     random: Prng,
     trace: Trace,
     faults: FaultCounts,
-    weather: NetworkWeather = calmNetwork,
+    weather: NetworkConditions = calmNetwork,
   ) {
     this.scheduler = scheduler;
     this.random = random;

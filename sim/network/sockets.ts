@@ -11,7 +11,7 @@ const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
 const breaks: Delay = { minMs: 1, meanMs: 15_000 };
 
 /** A listening process. */
-interface Door {
+interface ListeningProcess {
   readonly process: SimProcess;
   readonly accept: ListenOptions["accept"];
   /** Whether its machine is off, so that connection attempts get no response. */
@@ -28,7 +28,7 @@ export class SimSockets {
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
   /** The listeners, by host. */
-  readonly #doors: Map<string, Door> = new Map();
+  readonly #doors: Map<string, ListeningProcess> = new Map();
   readonly #ends: Set<End> = new Set();
 
   constructor(scheduler: Scheduler, random: Prng) {
@@ -40,7 +40,7 @@ export class SimSockets {
   netOf(process: SimProcess): Net {
     return {
       listen: async ({ port, accept }: ListenOptions): Promise<Listener> => {
-        const door: Door = { process, accept, isSilent: false };
+        const door: ListeningProcess = { process, accept, isSilent: false };
         this.#doors.set(process.id, door);
         return {
           port,

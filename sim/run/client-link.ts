@@ -3,7 +3,7 @@ import type { Reply as Answer } from "../../src/protocol/reply.ts";
 import { type Delay, drawMs } from "../chance.ts";
 import type { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
-import type { NodeLife } from "./node.ts";
+import type { NodeProcess } from "./node.ts";
 import { type Call, type ConnectionEvents, NodeConnection } from "./node-connection.ts";
 
 /**
@@ -17,7 +17,7 @@ const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
  * node.
  */
 export class ClientLink {
-  readonly life: NodeLife;
+  readonly life: NodeProcess;
   isOpen = true;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
@@ -27,7 +27,7 @@ export class ClientLink {
   #answersMs = 0;
 
   /** The node must be serving or loading. */
-  constructor(life: NodeLife, scheduler: Scheduler, random: Prng, events: ConnectionEvents) {
+  constructor(life: NodeProcess, scheduler: Scheduler, random: Prng, events: ConnectionEvents) {
     this.life = life;
     this.#scheduler = scheduler;
     this.#random = random;

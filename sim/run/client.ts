@@ -7,10 +7,10 @@ import type { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import { ClientLink } from "./client-link.ts";
 import { ClientSession, type SessionWrite } from "./client-session.ts";
-import type { NodeLife, SimNode } from "./node.ts";
+import type { ClusterObserver } from "./cluster-observer.ts";
+import type { NodeProcess, SimNode } from "./node.ts";
 import type { Execution } from "./observed-engine.ts";
 import type { Pending, Recorder } from "./recorder.ts";
-import type { Watch } from "./watch.ts";
 import type { Numbers, WorkloadOptions } from "./workload.ts";
 
 type Asking = Action | Commands;
@@ -29,7 +29,7 @@ export interface ClientParts {
   readonly scheduler: Scheduler;
   readonly random: Prng;
   readonly recorder: Recorder;
-  readonly watch: Watch;
+  readonly watch: ClusterObserver;
   readonly workload: WorkloadOptions;
   readonly voters: number;
   readonly numbers: Numbers;
@@ -92,7 +92,7 @@ export class SimClient {
    * Handles the death of a node's process. `isTold` means that its machine reset the connection instead of
    * going silent.
    */
-  lost(life: NodeLife, isTold: boolean): void {
+  lost(life: NodeProcess, isTold: boolean): void {
     if (this.#link?.life === life && isTold)
       this.#parts.scheduler.after(0.3, () => {
         if (this.#link?.life === life) this.#drop();
@@ -137,7 +137,7 @@ export class SimClient {
   }
 
   /** Records that a node executed a command of this connection. */
-  #executed({ wire, revision, hasChanged, time }: Execution, life: NodeLife): void {
+  #executed({ wire, revision, hasChanged, time }: Execution, life: NodeProcess): void {
     const asked = this.#asked.find(({ pending }) => pending.wire === wire && pending.index === 0);
     if (asked === undefined) return;
     const { pending } = asked;

@@ -1,6 +1,6 @@
 import type { Engine } from "../../src/engine/engine.ts";
 import type { Clock } from "../../src/platform/clock.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import type { Replica } from "../../src/replica/contract.ts";
 import { Evictor } from "../../src/server/memory/evictor.ts";
 

@@ -1,7 +1,7 @@
 import type { Engine } from "../../src/engine/engine.ts";
 import type { Watched } from "../../src/engine/executor/transaction.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import { commandOf } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { BROKEN, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
@@ -16,7 +16,7 @@ import {
   type Unavailability,
 } from "../../src/replica/contract.ts";
 import type { Settlement } from "../checkers/settlement.ts";
-import type { NodeLife } from "./node.ts";
+import type { NodeProcess } from "./node.ts";
 import { outOfMemory } from "./node-cache.ts";
 import type { Execution } from "./observed-engine.ts";
 
@@ -49,7 +49,7 @@ export interface ConnectionEvents {
 export class NodeConnection implements Origin {
   readonly out: ReplyWriter;
   isGone = false;
-  readonly #life: NodeLife;
+  readonly #life: NodeProcess;
   readonly #replica: Replica;
   readonly #events: ConnectionEvents;
   readonly #decoder = new ReplyDecoder("bytes");
@@ -63,7 +63,7 @@ export class NodeConnection implements Origin {
   #isOffering = false;
   #watched: Watched[] = [];
 
-  constructor(life: NodeLife, events: ConnectionEvents) {
+  constructor(life: NodeProcess, events: ConnectionEvents) {
     this.#life = life;
     this.#replica = life.durable!.replica;
     this.#events = events;
@@ -173,7 +173,7 @@ export class NodeConnection implements Origin {
   }
 }
 
-function showCall({ id }: NodeLife, { args }: Call): string {
+function showCall({ id }: NodeProcess, { args }: Call): string {
   return `${JSON.stringify(args.bytes.toString("latin1", args.from, args.to))} on ${id}`;
 }
 

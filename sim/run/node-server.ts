@@ -3,13 +3,17 @@ import type { HostProcess } from "../../src/platform/process.ts";
 import { Server } from "../../src/server/server.ts";
 import type { ServerSettings } from "../../src/settings/settings.ts";
 import type { SimSockets } from "../network/sockets.ts";
-import type { NodeLife } from "./node.ts";
+import type { NodeProcess } from "./node.ts";
 
 /** The client port of every node. Each node has its own host. */
 export const clientPort = 6_379;
 
 /** Starts a node's production server, for clients that use simulated sockets. */
-export function serverOf(life: NodeLife, sockets: SimSockets, changes: Partial<ServerSettings> = {}): Server {
+export function serverOf(
+  life: NodeProcess,
+  sockets: SimSockets,
+  changes: Partial<ServerSettings> = {},
+): Server {
   const { clusterId } = life.node.options.identity;
   const server = new Server(
     {

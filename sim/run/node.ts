@@ -25,23 +25,23 @@ import { type CarriedOut, type Execution, ObservedEngine } from "./observed-engi
 /** Receives the events of all nodes. */
 export interface NodeObserver {
   /** Called when a node sends a message to another. */
-  sent(life: NodeLife, message: PeerMessage): void;
+  sent(life: NodeProcess, message: PeerMessage): void;
   /** Called just before a node processes a message from another. */
-  received(life: NodeLife, message: PeerMessage): void;
-  taken(life: NodeLife): void;
-  executed(life: NodeLife, execution: Execution): void;
-  partExecuted(life: NodeLife, execution: Execution): void;
-  carriedOut(life: NodeLife, write: CarriedOut): void;
+  received(life: NodeProcess, message: PeerMessage): void;
+  taken(life: NodeProcess): void;
+  executed(life: NodeProcess, execution: Execution): void;
+  partExecuted(life: NodeProcess, execution: Execution): void;
+  carriedOut(life: NodeProcess, write: CarriedOut): void;
   /** Called when keys of database 0 were evicted. */
-  evicted(life: NodeLife, revision: number, keys: readonly string[]): void;
+  evicted(life: NodeProcess, revision: number, keys: readonly string[]): void;
   /** Called between two entries, when the state reflects exactly the member's applied index. */
-  between(life: NodeLife): void;
+  between(life: NodeProcess): void;
   /** Called when a node refused or failed to start. */
-  refused(life: NodeLife, error: unknown): void;
-  began(life: NodeLife): void;
+  refused(life: NodeProcess, error: unknown): void;
+  began(life: NodeProcess): void;
   /** Called when a node has disconnected its clients during shutdown. */
-  closing(life: NodeLife): void;
-  died(life: NodeLife): void;
+  closing(life: NodeProcess): void;
+  died(life: NodeProcess): void;
 }
 
 export interface NodeOptions {
@@ -52,7 +52,7 @@ export interface NodeOptions {
    * Called when a process has created its engine and member, before they start. Returns its server, if it has
    * one.
    */
-  readonly opened: (life: NodeLife) => Server | undefined;
+  readonly opened: (life: NodeProcess) => Server | undefined;
 }
 
 /** An old copy of a data directory, with the boot number and the member ids at that time. */
@@ -66,7 +66,7 @@ export interface Copy {
 export interface Met {
   readonly incarnation: number;
   readonly boot: number;
-  readonly life: NodeLife;
+  readonly life: NodeProcess;
 }
 
 /** The paths of a node's data directory and of its vote file. */
@@ -78,7 +78,7 @@ export class SimNode {
   readonly id: string;
   machine!: SimMachine;
   /** The current or most recent process. */
-  life: NodeLife | undefined;
+  life: NodeProcess | undefined;
   /** Incremented whenever the node starts over with an empty disk. */
   incarnation = 1;
   /** Whether it has another node's disk, so that it must refuse to start. */
@@ -111,20 +111,20 @@ export class SimNode {
 
   /** The program that its machine runs at each process start. */
   start(platform: Platform): () => void {
-    const life = new NodeLife(this, platform, this.#observer);
+    const life = new NodeProcess(this, platform, this.#observer);
     this.life = life;
     void life.start();
     return () => life.died();
   }
 
   /** The current process, if it is alive. */
-  get alive(): NodeLife | undefined {
+  get alive(): NodeProcess | undefined {
     return this.life?.process.isAlive === true ? this.life : undefined;
   }
 }
 
 /** One process of a node. It opens the data directory and runs the production member. */
-export class NodeLife {
+export class NodeProcess {
   readonly node: SimNode;
   readonly process: SimProcess;
   readonly #platform: Platform;

@@ -4,7 +4,7 @@ import type { Slice } from "../../src/engine/executor/execution.ts";
 import { Executor } from "../../src/engine/executor/executor.ts";
 import type { Waiter } from "../../src/engine/state/waiters/waiter.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 
 /** A command that a node executed. */
@@ -69,11 +69,11 @@ class ObservedExecutor extends Executor {
   }
 
   override execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
-    if (command.carriesAt !== undefined) this.#outer = args;
+    if (command.wrappedCommandAt !== undefined) this.#outer = args;
     const before = this.#engine.revision;
     const slice = super.execute(command, args, db, out);
-    if (command.carriesAt !== undefined) this.#outer = undefined;
-    if (command.carriesAt === undefined && slice === undefined)
+    if (command.wrappedCommandAt !== undefined) this.#outer = undefined;
+    if (command.wrappedCommandAt === undefined && slice === undefined)
       for (const told of this.#engine.onCommand) told(command, args);
     if (this.#outer !== undefined) return slice;
     const wire = wireOf(args);

@@ -1,6 +1,6 @@
 import type { Change } from "../../src/raft/configuration.ts";
 import { drawMs } from "../chance.ts";
-import { type DiskFaultKind, makeRoom, mend, spoil } from "../disk/disk-faults.ts";
+import { type DiskFaultKind, injectDiskFault, makeRoom, repairDisk } from "../disk/disk-faults.ts";
 import type { SimMachine } from "../machine/machine.ts";
 import type { Cut } from "../network/partition.ts";
 import type { Prng } from "../prng.ts";
@@ -9,7 +9,7 @@ import type { Operator } from "../world/storm.ts";
 import type { SimWorld } from "../world/world.ts";
 import { drawChanges } from "./draw-changes.ts";
 import { LostDisks } from "./lost-disks.ts";
-import type { NodeLife, SimNode } from "./node.ts";
+import type { NodeProcess, SimNode } from "./node.ts";
 import { Orders } from "./orders.ts";
 
 /** A process that has not shut down within this time is killed. */
@@ -57,7 +57,7 @@ export class ClusterOperator implements Operator {
   end(): void {
     this.#isOver = true;
     this.#disks.end();
-    for (const { machine } of this.#nodes) mend(machine);
+    for (const { machine } of this.#nodes) repairDisk(machine);
     for (const { alive, machine } of this.#nodes) if (alive?.isClosing) this.#end(alive, machine);
   }
 
@@ -100,13 +100,13 @@ export class ClusterOperator implements Operator {
     if (!machine.isUp || machine.isSpoilt || machine.process!.isPaused) return;
     this.#world.faults.count(kind);
     this.#world.trace.note(`${machine.id} has a ${kind}`);
-    spoil(kind, machine, this.#random);
+    injectDiskFault(kind, machine, this.#random);
     const { scheduler, knobs } = this.#world;
     const forMs = drawMs(this.#random, knobs.faultFor);
     // A log that only ran out of space resumes when space is freed.
     if (this.#random.chance(0.5)) scheduler.after(forMs / 2, () => makeRoom(machine));
     scheduler.after(forMs, () => {
-      if (!this.#isOver) mend(machine);
+      if (!this.#isOver) repairDisk(machine);
     });
   }
 
@@ -170,7 +170,7 @@ export class ClusterOperator implements Operator {
     this.#change(life, first, () => this.#goOn(others, triesMax));
   }
 
-  #change(life: NodeLife, change: Change, then: () => void): void {
+  #change(life: NodeProcess, change: Change, then: () => void): void {
     const { type, id } = change;
     this.#orders.give(life, type, id, async () => {
       // The request may arrive late, after a disk was lost: see lost-disks.ts.
@@ -246,7 +246,7 @@ export class ClusterOperator implements Operator {
     scheduler.after(patienceMs, end);
   }
 
-  #end(life: NodeLife, machine: SimMachine): void {
+  #end(life: NodeProcess, machine: SimMachine): void {
     if (!life.process.isAlive) return;
     machine.crash("process", { isMachineOn: true });
     const { scheduler, knobs } = this.#world;

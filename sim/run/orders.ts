@@ -1,7 +1,7 @@
 import type { Change } from "../../src/raft/configuration.ts";
 import type { Prng } from "../prng.ts";
 import type { SimWorld } from "../world/world.ts";
-import type { NodeLife, SimNode } from "./node.ts";
+import type { NodeProcess, SimNode } from "./node.ts";
 
 /** Sends administrative requests to nodes, and picks their recipients. */
 export class Orders {
@@ -16,7 +16,7 @@ export class Orders {
   }
 
   /** Delivers a request as soon as the node's process runs. Its result is not relied on. */
-  give(life: NodeLife, kind: string, what: string, order: () => Promise<void>): void {
+  give(life: NodeProcess, kind: string, what: string, order: () => Promise<void>): void {
     const { faults, trace } = this.#world;
     faults.count(kind);
     trace.note(`${life.id} is told: ${kind} ${what}`);
@@ -29,29 +29,29 @@ export class Orders {
     });
   }
 
-  change(life: NodeLife, change: Change): void {
+  change(life: NodeProcess, change: Change): void {
     this.give(life, change.type, change.id, () => life.member!.changeMembers(change));
   }
 
   /** The leader with the highest term. */
-  get leader(): NodeLife | undefined {
+  get leader(): NodeProcess | undefined {
     return this.#leaders.sort((a, b) => b.member!.status.term - a.member!.status.term)[0];
   }
 
   /** A node that considers itself leader or, occasionally, any node. */
-  get leaderOrAnybody(): NodeLife | undefined {
+  get leaderOrAnybody(): NodeProcess | undefined {
     const leaders = this.#leaders;
     const some = leaders.length > 0 && this.#random.chance(0.9) ? leaders : this.#lives;
     return some.length > 0 ? this.#random.pick(some) : undefined;
   }
 
-  get #lives(): NodeLife[] {
+  get #lives(): NodeProcess[] {
     return this.#nodes.flatMap(({ alive }) =>
       alive?.member?.status === undefined || alive.isStray ? [] : [alive],
     );
   }
 
-  get #leaders(): NodeLife[] {
+  get #leaders(): NodeProcess[] {
     return this.#lives.filter(({ member }) => member!.status.role === "leader");
   }
 }

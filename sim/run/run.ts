@@ -15,15 +15,15 @@ import { Storm } from "../world/storm.ts";
 import { SimWorld } from "../world/world.ts";
 import { entriesOf } from "./ask-engine.ts";
 import { SimClient } from "./client.ts";
+import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
-import { votersOf } from "./hearing.ts";
-import { type NodeLife, SimNode } from "./node.ts";
+import { type NodeProcess, SimNode } from "./node.ts";
 import { ClusterOperator } from "./operator.ts";
 import { limited, type RunOptions } from "./options.ts";
 import { drawPrograms, Programs } from "./programs/programs.ts";
 import { Progress, StandStill } from "./progress.ts";
+import { votersOf } from "./raft-observer.ts";
 import { Recorder } from "./recorder.ts";
-import { Watch } from "./watch.ts";
 import { ActionSource, describeWorkload, drawWorkload, Numbers, type WorkloadOptions } from "./workload.ts";
 
 export interface RunResult {
@@ -77,7 +77,7 @@ export class SimRun {
   readonly #seconds: number;
   readonly #nodes: SimNode[] = [];
   readonly #clients: SimClient[] = [];
-  readonly #watch: Watch;
+  readonly #watch: ClusterObserver;
   readonly recorder: Recorder;
   readonly #workload: WorkloadOptions;
   readonly #operator: ClusterOperator;
@@ -99,7 +99,7 @@ export class SimRun {
     this.#seconds = seconds;
     this.#workload = workload;
     const first = firstMembers(own);
-    this.#watch = new Watch(this.world, this.#nodes, () => this.recorder, {
+    this.#watch = new ClusterObserver(this.world, this.#nodes, () => this.recorder, {
       first: { members: first },
       convergeWithinUs: convergeMsMax * 1000,
     });
@@ -342,7 +342,7 @@ export class SimRun {
     };
     for (const { id } of [...members, ...spares]) {
       const first = { members: members.some((one) => one.id === id) ? members : [] };
-      const opened = (life: NodeLife) => this.#programs?.opened(life);
+      const opened = (life: NodeProcess) => this.#programs?.opened(life);
       const node = new SimNode(id, { knobs, identity, first, opened }, this.#watch);
       node.machine = this.world.add(id, (platform) => node.start(platform));
       this.#nodes.push(node);
@@ -368,12 +368,12 @@ export class SimRun {
     }
   }
 
-  #died(life: NodeLife): void {
+  #died(life: NodeProcess): void {
     if (!life.process.isAlive) this.#programs?.died(life);
     for (const client of this.#clients) client.lost(life, true);
   }
 
-  #refused(life: NodeLife, error: unknown): void {
+  #refused(life: NodeProcess, error: unknown): void {
     if (life.node.isForeign && String(error).includes("belongs to node")) {
       this.world.faults.count("foreign directory refused");
       return;

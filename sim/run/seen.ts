@@ -1,11 +1,11 @@
 import type { Configuration } from "../../src/raft/configuration.ts";
 import type { NodeStatus } from "../../src/raft/raw-node.ts";
 import type { HardState, LogIndex, NodeId } from "../../src/raft/types.ts";
-import type { NodeLife } from "./node.ts";
+import type { NodeProcess } from "./node.ts";
 
 /** A node's state when it was last shown to the checkers, and the step count of its process. */
 export class Seen {
-  life: NodeLife | undefined;
+  life: NodeProcess | undefined;
   steps = -1;
   /**
    * Whether a snapshot has replaced its log but not yet its engine state, so the last observation is
@@ -24,7 +24,7 @@ export class Seen {
   readonly numbers: Float64Array = new Float64Array(7);
 
   /** Whether anything has changed since the last call. */
-  differs({ log, member, saved }: NodeLife, { role, term, vote, applyIndex }: NodeStatus): boolean {
+  differs({ log, member, saved }: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): boolean {
     const { firstIndex, stableIndex, lastIndex, lastTerm } = log!;
     const { numbers } = this;
     const isSame =

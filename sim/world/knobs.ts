@@ -3,7 +3,7 @@ import type { Delay } from "../chance.ts";
 import { type DiskFaultKind, diskFaults } from "../disk/disk-faults.ts";
 import type { SimClockOptions } from "../machine/clock.ts";
 import type { DiskPaceOptions } from "../machine/disk-pace.ts";
-import { calmNetwork, type NetworkWeather } from "../network/network.ts";
+import { calmNetwork, type NetworkConditions } from "../network/network.ts";
 import type { Prng } from "../prng.ts";
 import type { CacheOptions } from "../run/node-cache.ts";
 
@@ -72,7 +72,7 @@ export interface Knobs {
   readonly writeTimeoutMs: number;
   /** The number of voters that must store each write. 0 means a majority. */
   readonly writeQuorum: number;
-  readonly network: NetworkWeather;
+  readonly network: NetworkConditions;
   readonly disk: DiskPaceOptions;
   readonly clock: SimClockOptions;
   /** The maximum initial offset of wall clocks, in either direction. */
@@ -162,7 +162,7 @@ function drawTimes(random: Prng): Pick<Knobs, "tickMs" | "raft"> {
   return { tickMs, raft };
 }
 
-function drawNetwork(random: Prng): NetworkWeather {
+function drawNetwork(random: Prng): NetworkConditions {
   const minMs = random.pick([0.05, 0.3, 5]);
   return {
     ...calmNetwork,

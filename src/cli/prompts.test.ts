@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import pc from "picocolors";
-import { topCommands } from "../protocol/commands/table.ts";
+import { topLevelCommands } from "../protocol/commands/table.ts";
 import { complete } from "./shell/completion.ts";
 import { help } from "./shell/help.ts";
 import { hintFor } from "./shell/hint.ts";
@@ -45,11 +45,11 @@ test("Tab completes commands, subcommands and options, in the case that was type
   ];
   for (const [line, found] of cases) assert.deepEqual(complete(line)[0], found, line);
   assert.equal(complete("set a b ke")[1], "ke");
-  assert.ok(complete("")[0].length > topCommands.length);
+  assert.ok(complete("")[0].length > topLevelCommands.length);
 });
 
 test("help explains every command, and its subcommands", () => {
-  for (const command of topCommands) {
+  for (const command of topLevelCommands) {
     const text = help([command.name], 80, plain);
     assert.ok(text.startsWith(command.name.toUpperCase()) && text.includes(command.summary), command.name);
     for (const child of command.children) assert.ok(text.includes(child.summary), child.fullName);
@@ -63,7 +63,7 @@ test("help alone lists every command within the terminal's width", () => {
     const listed = text.split("\n").filter((line) => line.startsWith("    "));
     assert.ok(listed.every((line) => line.length <= columns));
     const words = new Set(listed.join(" ").split(/\s+/));
-    for (const { name } of topCommands) assert.ok(words.has(name.toUpperCase()), name);
+    for (const { name } of topLevelCommands) assert.ok(words.has(name.toUpperCase()), name);
   }
 });
 

@@ -1,6 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
-import { topCommands } from "./commands/table.ts";
+import { topLevelCommands } from "./commands/table.ts";
 import { InlineSplitter } from "./inline.ts";
 import { textWords } from "./text.ts";
 
@@ -90,7 +90,7 @@ const textOnly: ReadonlySet<string> = new Set(
   [...textWords, "POST", "HOST:"].filter((word) => !common.has(word)),
 );
 const redisOnly: ReadonlySet<string> = new Set(
-  topCommands.map(({ name }) => name.toUpperCase()).filter((name) => !common.has(name)),
+  topLevelCommands.map(({ name }) => name.toUpperCase()).filter((name) => !common.has(name)),
 );
 
 /** The first word of a line in upper case, and whether another one follows. */

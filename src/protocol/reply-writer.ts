@@ -1,7 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { copyBytes, copyRange, viewOf } from "../base/words.ts";
 import type { Arguments } from "./arguments.ts";
-import type { Command } from "./commands/row.ts";
+import type { Command } from "./commands/definition.ts";
 import type { PushMessage } from "./push-message.ts";
 import { writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 

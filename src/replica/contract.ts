@@ -6,7 +6,7 @@ import type { StoredSettings } from "../engine/state/stored-settings.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/encodings.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { Change } from "../raft/configuration.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";

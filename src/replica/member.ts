@@ -102,7 +102,7 @@ export class Member implements Replica, Administration {
     request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
     if (this.#reads.isBusyWith(origin) || this.#writes.refuses(origin)) return FULL;
-    const isWrite = command.becomesItem || mayWait(command, args);
+    const isWrite = command.isLogged || mayWait(command, args);
     return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
   }
 

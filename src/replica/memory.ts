@@ -68,7 +68,7 @@ export class MemoryReplica implements Replica {
     if (this.#longReads.has(origin)) return FULL;
     if (this.#longWrite.isRunning) return this.#submitDuringLongWrite(request);
     if (!this.#isTimeFresh) this.#refreshTime();
-    if (command.becomesItem && !this.#engine.executor.hasRoomFor(command, args)) {
+    if (command.isLogged && !this.#engine.executor.hasRoomFor(command, args)) {
       origin.out.error(outOfMemory);
       return DONE;
     }
@@ -76,11 +76,11 @@ export class MemoryReplica implements Replica {
     if (command.route === "read" || command.route === "write") {
       const slice = this.#engine.executor.execute(command, args, db, origin.out);
       if (slice === undefined) return DONE;
-      if (command.becomesItem) this.#longWrite.begin(origin, slice);
+      if (command.isLogged) this.#longWrite.begin(origin, slice);
       else this.#longReads.add(origin, slice);
       return LATER;
     }
-    if (command.becomesItem)
+    if (command.isLogged)
       applyTransaction(this.#engine.executor, args, origin.out, (c, a) => origin.perform(c, a));
     else origin.perform(command, args);
     return DONE;

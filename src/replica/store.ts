@@ -11,7 +11,7 @@ import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/encodings.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { KeyspaceView, Store, ValueFacts } from "./contract.ts";

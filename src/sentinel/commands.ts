@@ -1,6 +1,6 @@
 import { version } from "../base/version.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
 import { noAuth } from "../server/admission.ts";
 import { clientHandlers } from "../server/commands/client/client.ts";

@@ -1,8 +1,8 @@
 import { overMaxmemory } from "../engine/scripts/script-client.ts";
 import { Arguments } from "../protocol/arguments.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../protocol/commands/families/session.ts";
-import type { Command } from "../protocol/commands/row.ts";
-import { committing, findCommand } from "../protocol/commands/table.ts";
+import { execCommand, findCommand } from "../protocol/commands/table.ts";
 import type { Reply } from "../protocol/reply.ts";
 import { type CallArgument, type CallTarget, call } from "../replica/caller.ts";
 import { FULL } from "../replica/contract.ts";
@@ -134,7 +134,8 @@ export class Admission {
       this.#unavailable(command) ||
       this.#awaitsUsers(client, command);
     if (refusal !== "") return refusal;
-    if (command.carriesAt !== undefined) return this.#refusalOfCarried(client, args, command.carriesAt);
+    if (command.wrappedCommandAt !== undefined)
+      return this.#refusalOfCarried(client, args, command.wrappedCommandAt);
     const { transaction } = client.state;
     return (
       redirection(client, command, args) ||
@@ -154,7 +155,7 @@ export class Admission {
         ? malformedRequest(top, command, carried) || this.#refusalOf(command!, carried, client)
         : `ERR '${command.fullName}' is no write of keys: only those can be numbered`;
     carried.clear();
-    if (refusal !== "" || command !== committing) return refusal;
+    if (refusal !== "" || command !== execCommand) return refusal;
     return client.state.transaction?.hasLocalCommands ? notOfKeys : "";
   }
 
@@ -199,7 +200,7 @@ export class Admission {
 
 /** Whether the command, or the one that SESSION ID carries, passes a pause. */
 function ignoresPause(command: Command, args: Arguments): boolean {
-  const at = command.carriesAt;
+  const at = command.wrappedCommandAt;
   if (at === undefined) return command.ignoresPause === true;
   const { children } = findCommand(args, at)!;
   return children.some((child) => child.ignoresPause === true && args.is(at + 1, child.name));
@@ -207,11 +208,11 @@ function ignoresPause(command: Command, args: Arguments): boolean {
 
 /** Whether a command may allocate memory, or executes others that may. */
 function mayTakeMemory(command: Command, transaction: Transaction | undefined): boolean {
-  if (command === committing) return transaction?.mayWrite === true;
-  return command.denyOom || command.carriesAt !== undefined || isScript(command);
+  if (command === execCommand) return transaction?.mayWrite === true;
+  return command.denyOom || command.wrappedCommandAt !== undefined || isScript(command);
 }
 
-export function isScript({ group, becomesItem }: Command): boolean {
+export function isScript({ group, isLogged: becomesItem }: Command): boolean {
   return group === "scripting" && becomesItem;
 }
 

@@ -6,7 +6,7 @@ import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { TlsFacts } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import type { PushMessage } from "../protocol/push-message.ts";
 import type { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { PubSubHub } from "../pubsub/hub.ts";

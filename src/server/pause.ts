@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import type { Store } from "../replica/contract.ts";
 import { longTimer } from "./long-timer.ts";
 

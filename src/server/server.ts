@@ -6,7 +6,7 @@ import type { Logger } from "../platform/logger.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
 import type { LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
-import type { Command } from "../protocol/commands/row.ts";
+import type { Command } from "../protocol/commands/definition.ts";
 import { commands } from "../protocol/commands/table.ts";
 import { OutputPool } from "../protocol/reply-writer.ts";
 import { PubSubHub } from "../pubsub/hub.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Redis, type RedisOptions } from "ioredis";
-import { topCommands } from "../../src/protocol/commands/table.ts";
+import { topLevelCommands } from "../../src/protocol/commands/table.ts";
 import { local } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -192,7 +192,7 @@ for (const protocol of [3, 2] as const) {
       assert.equal((await redis.time()).length, 2);
       assert.equal(await redis.wait(0, 10), 0);
       assert.equal(((await redis.role()) as unknown[])[0], "master");
-      assert.equal(await redis.command("COUNT"), topCommands.length);
+      assert.equal(await redis.command("COUNT"), topLevelCommands.length);
     });
 
     test("a client that leaves with quit is answered first", async () => {

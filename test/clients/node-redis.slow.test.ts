@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { createClient, createClientPool, ErrorReply, RESP_TYPES, WatchError } from "redis";
-import { topCommands } from "../../src/protocol/commands/table.ts";
+import { topLevelCommands } from "../../src/protocol/commands/table.ts";
 import { local } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -186,7 +186,7 @@ for (const RESP of [3, 2] as const) {
       assert.ok((await client.memoryUsage("scan:1"))! > 0);
       const [get] = await client.commandInfo(["get"]);
       assert.deepEqual([get?.name, get?.arity, get?.firstKeyIndex], ["get", 2, 1]);
-      assert.equal(await client.commandCount(), topCommands.length);
+      assert.equal(await client.commandCount(), topLevelCommands.length);
       assert.equal((await client.role())?.role, "master");
       assert.equal(await client.lcsLen("scan:1", "scan:21"), 1);
       const lists = await client.clientList();

@@ -1,4 +1,4 @@
-import { commandRows } from "../../src/protocol/commands/rows.ts";
+import { commandDefinitions } from "../../src/protocol/commands/definitions.ts";
 import type { Word } from "./conversation.ts";
 import { keyCommands } from "./key-commands.ts";
 import { stringCommands } from "./string-commands.ts";
@@ -63,7 +63,7 @@ function memoryOptions(w: Words): (() => readonly Word[])[] {
 }
 
 /** Names of commands that Redis 7.0 has as well. */
-const names: readonly string[] = commandRows
+const names: readonly string[] = commandDefinitions
   .filter(({ since }) => since !== "kvorum" && since < "7.0.1")
   .map(({ name }) => name);
 

@@ -21,7 +21,7 @@ function isAccepted(args: Arguments): boolean {
   const command = commandOf(args);
   if (!arityFits(command, args.count) || args.count > limits.argumentsMax || args.to > limits.itemBytesMax)
     return false;
-  const innerAt = command.fullName === "kvorum|wait" ? 4 : command.carriesAt;
+  const innerAt = command.fullName === "kvorum|wait" ? 4 : command.wrappedCommandAt;
   if (innerAt !== undefined) {
     const inner = new Arguments();
     inner.takeRest(args, innerAt);

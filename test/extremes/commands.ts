@@ -1,6 +1,6 @@
 import type { Prng } from "../../sim/prng.ts";
 import { commandsById } from "../../src/engine/commands/index.ts";
-import type { Command, CommandGroup } from "../../src/protocol/commands/row.ts";
+import type { Command, CommandGroup } from "../../src/protocol/commands/definition.ts";
 import { parseSyntax, type SyntaxArgument } from "../../src/protocol/commands/syntax.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
 import { keysOf } from "./datasets.ts";
@@ -11,7 +11,7 @@ import { float, glob, integer, size, text, times } from "./values.ts";
 /** Every command of the command table that the engine executes for clients. */
 export const engineCommands: readonly Command[] = commands.filter(
   (command) =>
-    commandsById[command.id] !== undefined && !command.isOfMembers && command.carriesAt === undefined,
+    commandsById[command.id] !== undefined && !command.isInternal && command.wrappedCommandAt === undefined,
 );
 
 /** Generates `command` from its syntax with extreme arguments, and executes it alone, in MULTI, in a script or in a session. */

@@ -1,5 +1,5 @@
 import type { Prng } from "../../sim/prng.ts";
-import type { CommandGroup } from "../../src/protocol/commands/row.ts";
+import type { CommandGroup } from "../../src/protocol/commands/definition.ts";
 import { type Step, single, stepOf } from "./step.ts";
 import { filled, size, text, times } from "./values.ts";
 

@@ -9,7 +9,7 @@ import { Image } from "../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import { asRead, commandOf } from "../../src/protocol/commands/table.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { admit } from "./admission.ts";

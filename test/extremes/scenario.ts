@@ -1,5 +1,5 @@
 import { Prng } from "../../sim/prng.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import { commandStep, engineCommands } from "./commands.ts";
 import { dataGroups, dataset, keysOf } from "./datasets.ts";
 import { etcdDataset, etcdRead, etcdStep } from "./etcd.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
@@ -149,7 +149,7 @@ function withLongKey(command: Command, at: number): Buffer[] {
 }
 
 const writesWithKeys = commands.filter(
-  ({ isWrite, firstKey, isOfMembers }) => isWrite && firstKey > 0 && !isOfMembers,
+  ({ isWrite, firstKey, isInternal: isOfMembers }) => isWrite && firstKey > 0 && !isOfMembers,
 );
 const tooLong = `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
 

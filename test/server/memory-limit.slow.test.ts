@@ -149,7 +149,7 @@ test("a replica without free space refuses commands that may grow, whatever maxm
 test("every command that may grow is refused, and no other", async () => {
   await using live = await LiveServer.start({ maxmemoryBytes: 1 });
   live.server.stats.emptyProcessBytes = 1_000_000;
-  for (const { name, fullName, arity, denyOom, route, children, isOfMembers } of commands) {
+  for (const { name, fullName, arity, denyOom, route, children, isInternal: isOfMembers } of commands) {
     if (route === "local" || children.length > 0 || isOfMembers) continue;
     using client = await RawClient.connect(live.port);
     const words = [...fullName.split("|"), ...Array<string>(10).fill("1")].slice(0, Math.abs(arity));

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { DataFolders } from "../../bench/data-folders.ts";
 import { memoryOf } from "../../bench/measure/memory.ts";
-import { Cluster, type ClusterKind, type Seat } from "../../bench/peers/cluster.ts";
+import { Cluster, type ClusterKind, type MemberSpec } from "../../bench/peers/cluster.ts";
 import { kvorumForEtcd } from "../../bench/peers/kvorum-cluster.ts";
 import { median } from "../../bench/statistics.ts";
 import { MixedLoad } from "./mixed-load.ts";
@@ -69,7 +69,7 @@ export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions
   return [...growthOf(taken), ...load.complaints];
 }
 
-async function restart(cluster: Cluster, seat: Seat): Promise<void> {
+async function restart(cluster: Cluster, seat: MemberSpec): Promise<void> {
   await cluster.kill(seat);
   cluster.start(seat);
   await cluster.serves(seat);

@@ -1,7 +1,7 @@
 import { assert } from "../../src/base/assert.ts";
 import type { Clock } from "../../src/platform/clock.ts";
 import { Arguments } from "../../src/protocol/arguments.ts";
-import type { Command } from "../../src/protocol/commands/row.ts";
+import type { Command } from "../../src/protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import type { NodeStatus } from "../../src/raft/raw-node.ts";
 import {

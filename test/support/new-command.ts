@@ -3,15 +3,15 @@ import { putBytes } from "../../src/engine/commands/shared/values.ts";
 import { stringCommands } from "../../src/engine/commands/string/strings.ts";
 import type { Execution } from "../../src/engine/executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../src/engine/storage/memory/record.ts";
-import { stringRows } from "../../src/protocol/commands/families/string.ts";
-import type { CommandRow } from "../../src/protocol/commands/row.ts";
+import type { CommandDefinition } from "../../src/protocol/commands/definition.ts";
+import { stringDefinitions } from "../../src/protocol/commands/families/string.ts";
 
 /**
  * SHOUT key: converts the value to upper case. This example shows all that a new command needs: a definition
  * and a handler, which would each go in the file of its family. Import this file before the rest of the
  * program, since the command tables are built at load time.
  */
-export const row: CommandRow = {
+export const row: CommandDefinition = {
   name: "shout",
   arity: 2,
   flags: ["write", "denyoom", "fast"],
@@ -41,7 +41,7 @@ function shout(x: Execution): void {
   x.out.integer(capitals.length);
 }
 
-(stringRows as CommandRow[]).push(row);
+(stringDefinitions as CommandDefinition[]).push(row);
 Object.assign(stringCommands, {
   shout: { run: shout, since: 4, allocates: "value", event: ["string", "shout"] },
 });

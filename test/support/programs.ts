@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { noRight } from "../../scripts/test-report.ts";
+import { missingPrivilegePrefix } from "../../scripts/test-report.ts";
 
 /** The external programs that tests use, each with the Debian package that provides it. */
 const debianPackages = {
@@ -54,7 +54,7 @@ export function requireProgram(name: ProgramName): Program {
  * that cover the same behaviour.
  */
 export function requireRight(isThere: boolean, what: string, instead: string): { skip: string | false } {
-  return { skip: isThere ? false : `${noRight} ${what}; ${instead}` };
+  return { skip: isThere ? false : `${missingPrivilegePrefix} ${what}; ${instead}` };
 }
 
 /** Like `requireProgram`, for a module of Debian's Python. The result's `path` is the Python interpreter. */

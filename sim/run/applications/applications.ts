@@ -10,7 +10,7 @@ import { WaitChecker } from "../../checkers/applications/waits.ts";
 import type { Violation } from "../../checkers/checker.ts";
 import type { Knobs } from "../../world/knobs.ts";
 import { askEngine, entriesOf } from "../ask-engine.ts";
-import type { NodeLife } from "../node.ts";
+import type { NodeProcess } from "../node.ts";
 import { areClocksRight } from "../programs/clocks.ts";
 import type { Program, ProgramParts } from "../programs/program.ts";
 import type { Team } from "../programs/programs.ts";
@@ -49,7 +49,7 @@ export class Applications implements Team {
   }
 
   /** Reports when commands block and unblock, from the first member that applies each entry. */
-  follow({ engine }: NodeLife): void {
+  follow({ engine }: NodeProcess): void {
     const { waiters } = engine!;
     engine!.onCommand.push(({ fullName }) => {
       if (fullName !== "kvorum|wait") return;

@@ -4,7 +4,7 @@ import type { Arguments } from "../../../src/protocol/arguments.ts";
 import type { Changed, ChangeLog, LoggedChange } from "../../checkers/coordination/change-log.ts";
 import type { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import type { WatchChecker } from "../../checkers/coordination/watches.ts";
-import type { NodeLife } from "../node.ts";
+import type { NodeProcess } from "../node.ts";
 import type { ObservedEngine } from "../observed-engine.ts";
 
 export interface ChangeFeedParts {
@@ -25,7 +25,7 @@ export class ChangeFeed {
     this.#parts = parts;
   }
 
-  follow({ engine }: NodeLife): void {
+  follow({ engine }: NodeProcess): void {
     engine!.changes.listen((changes) => this.#changed(engine!, changes));
     engine!.onCommand.push(({ fullName }, args) => {
       this.#parts.leases.passed(engine!.now);

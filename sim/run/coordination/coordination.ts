@@ -4,7 +4,7 @@ import { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import { TurnChecker } from "../../checkers/coordination/turns.ts";
 import { WatchChecker } from "../../checkers/coordination/watches.ts";
 import type { Knobs } from "../../world/knobs.ts";
-import type { NodeLife, SimNode } from "../node.ts";
+import type { NodeProcess, SimNode } from "../node.ts";
 import { areClocksRight } from "../programs/clocks.ts";
 import type { Program, ProgramParts } from "../programs/program.ts";
 import type { Team } from "../programs/programs.ts";
@@ -39,7 +39,7 @@ export class Coordination implements Team {
     });
   }
 
-  follow(life: NodeLife): void {
+  follow(life: NodeProcess): void {
     this.#feed.follow(life);
   }
 

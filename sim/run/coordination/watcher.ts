@@ -3,7 +3,7 @@ import { type Delay, drawMs } from "../../chance.ts";
 import { type WatchChecker, WatchStream } from "../../checkers/coordination/watches.ts";
 import type { Prng } from "../../prng.ts";
 import type { Scheduler } from "../../world/scheduler.ts";
-import type { NodeLife, SimNode } from "../node.ts";
+import type { NodeProcess, SimNode } from "../node.ts";
 
 export interface WatcherParts {
   readonly name: string;
@@ -121,7 +121,7 @@ export class SimWatcher {
 
 /** A watch on one member. It ends with a close that both sides see, or when the member's process dies. */
 class Session implements Watcher {
-  readonly #life: NodeLife;
+  readonly #life: NodeProcess;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
   readonly #tell: (message: Message) => void;
@@ -131,7 +131,7 @@ class Session implements Watcher {
   /** The arrival time of the last message, which keeps deliveries in order. */
   #arrivesMs = 0;
 
-  constructor(life: NodeLife, scheduler: Scheduler, random: Prng, tell: (message: Message) => void) {
+  constructor(life: NodeProcess, scheduler: Scheduler, random: Prng, tell: (message: Message) => void) {
     this.#life = life;
     this.#scheduler = scheduler;
     this.#random = random;

@@ -7,7 +7,7 @@ import type { SimWorld } from "../../world/world.ts";
 import { Applications } from "../applications/applications.ts";
 import { Coordination } from "../coordination/coordination.ts";
 import type { SimWatcher } from "../coordination/watcher.ts";
-import type { NodeLife, SimNode } from "../node.ts";
+import type { NodeProcess, SimNode } from "../node.ts";
 import { serverOf } from "../node-server.ts";
 import type { Program, ProgramParts } from "./program.ts";
 
@@ -23,7 +23,7 @@ export interface ProgramCounts {
 export interface Team {
   programOf(i: number, parts: ProgramParts): Program | SimWatcher;
   /** Called when a node's process has created its engine and has not executed anything yet. */
-  follow(life: NodeLife): void;
+  follow(life: NodeProcess): void;
   /** Why the run cannot end yet although all programs have ended, or undefined if it can. */
   readonly waitsFor: string | undefined;
   /**
@@ -83,12 +83,12 @@ export class Programs {
   }
 
   /** Creates the server of a node's process that has just created its engine. */
-  opened(life: NodeLife): Server {
+  opened(life: NodeProcess): Server {
     for (const [team, count] of this.#teams) if (count > 0 && !life.isStray) team.follow(life);
     return serverOf(life, this.#sockets, { historyBytesMax: this.#historyBytesMax });
   }
 
-  died(life: NodeLife): void {
+  died(life: NodeProcess): void {
     this.#sockets.left(life.process);
   }
 

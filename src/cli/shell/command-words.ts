@@ -1,5 +1,5 @@
-import type { Command } from "../../protocol/commands/row.ts";
-import { commandNamed, topCommands } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { commandNamed, topLevelCommands } from "../../protocol/commands/table.ts";
 
 /** The command at the beginning of a line, and how many words its name has. */
 export interface NamedCommand {
@@ -26,7 +26,7 @@ export function titleOf(command: Command): string {
   return command.fullName.replace("|", " ").toUpperCase();
 }
 
-export const topNames: readonly string[] = topCommands.map((command) => command.name.toUpperCase());
+export const topNames: readonly string[] = topLevelCommands.map((command) => command.name.toUpperCase());
 
 /** Splits a command's syntax string into single words and whole bracketed groups. */
 export function syntaxParts(syntax: string): string[] {

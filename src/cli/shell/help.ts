@@ -1,7 +1,7 @@
 import type { Colors } from "picocolors/types.js";
 import { nearestName } from "../../base/nearest-name.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { topCommands } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { topLevelCommands } from "../../protocol/commands/table.ts";
 import { findNamed, titleOf, topNames } from "./command-words.ts";
 
 /** The text for `help`, `help SET` or `help CONFIG GET`. */
@@ -38,7 +38,7 @@ function overview(columns: number, colors: Colors): string {
 
 function groupsOf(): Map<string, string[]> {
   const groups = new Map<string, string[]>();
-  for (const { group, name } of topCommands) {
+  for (const { group, name } of topLevelCommands) {
     groups.set(group, [...(groups.get(group) ?? []), name.toUpperCase()]);
   }
   return groups;

@@ -1,5 +1,5 @@
+import type { Command as Row } from "../../protocol/commands/definition.ts";
 import { mayBeNumbered } from "../../protocol/commands/families/session.ts";
-import type { Command as Row } from "../../protocol/commands/row.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
@@ -65,7 +65,7 @@ const redisOnly: readonly string[] = ["asking", "sync", "psync"];
 export function blocks(words: readonly RequestArgument[]): boolean {
   const row = definitionOf(words);
   if (row === undefined) return false;
-  const { blocksConnection, flags, waitsWith, keysBehind, carriesAt } = row;
+  const { blocksConnection, flags, waitsWith, keysAfter: keysBehind, wrappedCommandAt: carriesAt } = row;
   if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
   if (waitsWith === undefined) return flags.includes("blocking") || blocksConnection === true;
   const keysWord = keysBehind?.word.toLowerCase();

@@ -1,4 +1,4 @@
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import type { EngineCommand, EngineCommands, KeyspaceEvent } from "../executor/engine-command.ts";
 import type { CommandTable, Handler } from "../executor/execution.ts";

@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import { firstKeyOf, keysAfter } from "../../protocol/commands/keys.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { firstKeyOf, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { isLarge } from "../executor/long/runner.ts";
 import type { State } from "../state/state.ts";
 import { countOf, isTree } from "../storage/trees/head.ts";
@@ -28,7 +28,9 @@ export function isLongRead(state: State, command: Command, args: Arguments, db: 
   const first = firstKeyOf(command, args);
   if (first === 0) return false;
   const last =
-    keyCount === undefined ? lastKey + (lastKey < 0 ? args.count : 0) : keyCount + keysAfter(args, keyCount);
+    keyCount === undefined
+      ? lastKey + (lastKey < 0 ? args.count : 0)
+      : keyCount + parseKeyCount(args, keyCount);
   const counts: number[] = [];
   for (let key = first; key <= last; key++) {
     const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);

@@ -34,7 +34,7 @@ const first = new Set(
 test("each command missing from the first release declares the engine version that introduces it", () => {
   const versions: readonly number[] = Object.values(broughtBy);
   for (const command of commands) {
-    const isLogged = command.becomesItem || !command.flags.includes("no_multi");
+    const isLogged = command.isLogged || !command.flags.includes("no_multi");
     if (first.has(command.fullName)) assert.equal(sinceOf(command), 1, command.fullName);
     else if (isLogged)
       assert.ok(

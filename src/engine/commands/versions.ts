@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { forEachWithin } from "../executor/within.ts";
 import { commandsById } from "./index.ts";
 

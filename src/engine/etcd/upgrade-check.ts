@@ -1,6 +1,6 @@
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
 import { forEachWithin } from "../executor/within.ts";
 import type { State } from "../state/state.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { State } from "../state/state.ts";
 import type { Executor } from "./executor.ts";

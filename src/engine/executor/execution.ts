@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ChangeNames } from "../state/changes.ts";
 import type { State } from "../state/state.ts";

@@ -1,8 +1,8 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
-import type { Command } from "../../protocol/commands/row.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { State } from "../state/state.ts";
@@ -234,9 +234,9 @@ export class Executor implements NestedExecutor {
    */
   staysInBounds(command: Command, args: Arguments): boolean {
     if (this.state.version >= broughtBy.boundedTransactions) return true;
-    if (command.carriesAt !== undefined) {
+    if (command.wrappedCommandAt !== undefined) {
       const inner = new Arguments();
-      inner.takeRest(args, command.carriesAt);
+      inner.takeRest(args, command.wrappedCommandAt);
       return this.staysInBounds(commandOf(inner), inner);
     }
     if (command.route !== "transaction") return true;

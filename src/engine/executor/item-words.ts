@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 
 /**
  * The keywords that identify log items which contain other commands:
@@ -19,5 +19,5 @@ export function isTransactionAt(args: Arguments, index: number): boolean {
 
 /** Whether the command is prefixed with a session's sequence number. */
 export function isNumbered(args: Arguments): boolean {
-  return args.count > numberArguments && args.is(0, "session");
+  return args.count > sessionPrefixLength && args.is(0, "session");
 }

@@ -1,5 +1,5 @@
 import { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { batchHeaderBytes } from "./batch.ts";
 import { isNumbered, isTransactionAt, transactionWord } from "./item-words.ts";
@@ -23,7 +23,8 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
     const db = payload[at]!;
     at = readWholeCommand(payload, at + 1, args);
     if (isTransactionAt(args, 0)) yield* transaction(db, args);
-    else if (isNumbered(args) && isTransactionAt(args, numberArguments)) yield* numberedTransaction(db, args);
+    else if (isNumbered(args) && isTransactionAt(args, sessionPrefixLength))
+      yield* numberedTransaction(db, args);
     else yield { db, words: wordsOf(args), watched: [] };
   }
 }
@@ -31,8 +32,8 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
 /** Lists a numbered transaction. SESSION ID with its numbers is shown before MULTI. */
 function* numberedTransaction(db: number, args: Arguments): Generator<LoggedCommand> {
   const item = new Arguments();
-  item.takeRest(args, numberArguments);
-  const number = wordsOf(args).slice(0, numberArguments);
+  item.takeRest(args, sessionPrefixLength);
+  const number = wordsOf(args).slice(0, sessionPrefixLength);
   for (const command of transaction(db, item)) {
     const isFirst = command.words[0] === multi;
     yield isFirst ? { ...command, words: [...number, multi] } : command;

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { findCommand } from "../../protocol/commands/table.ts";
 import type { State } from "../state/state.ts";
 import { isTransactionAt } from "./item-words.ts";
@@ -25,7 +25,7 @@ export function skipCommand({ sessions }: State, args: Arguments): void {
 /** The name of the command that the client sent, in upper case. Arguments are omitted because they may contain secrets. */
 export function loggedName(args: Arguments): string {
   let at = afterMemberPrefix(args);
-  if (isNumberedAt(args, at)) at += numberArguments;
+  if (isNumberedAt(args, at)) at += sessionPrefixLength;
   if (isTransactionAt(args, at)) return "MULTI/EXEC";
   const command = findCommand(args, at);
   const isWrappedScript = args.is(at, "kvorum") && command?.scriptAt !== undefined;
@@ -42,5 +42,5 @@ function afterMemberPrefix(args: Arguments): number {
 }
 
 function isNumberedAt(args: Arguments, at: number): boolean {
-  return args.count > at + numberArguments && args.is(at, "session") && args.is(at + 1, "id");
+  return args.count > at + sessionPrefixLength && args.is(at, "session") && args.is(at + 1, "id");
 }

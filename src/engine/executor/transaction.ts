@@ -1,6 +1,6 @@
 import { copyBytes } from "../../base/words.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";

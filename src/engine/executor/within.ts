@@ -1,5 +1,5 @@
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { forEachQueued } from "./transaction.ts";
 
@@ -17,9 +17,9 @@ export function forEachWithin(
       visit(queued, its);
       return true;
     });
-  } else if (command.carriesAt !== undefined) {
+  } else if (command.wrappedCommandAt !== undefined) {
     const inner = new Arguments();
-    inner.takeRest(args, command.carriesAt);
+    inner.takeRest(args, command.wrappedCommandAt);
     forEachWithin(commandOf(inner), inner, visit);
   } else visit(command, args);
 }

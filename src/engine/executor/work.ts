@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import { keysAfter, keysWithIds } from "../../protocol/commands/keys.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Execution } from "./execution.ts";
 
@@ -14,9 +14,12 @@ export function requestWork(command: Command, args: Arguments): number {
   );
 }
 
-function keysOf({ firstKey, lastKey, keyStep, keyCount, keysBehind }: Command, args: Arguments): number {
+function keysOf(
+  { firstKey, lastKey, keyStep, keyCount, keysAfter: keysBehind }: Command,
+  args: Arguments,
+): number {
   if (keysBehind !== undefined) return keysWithIds(args)[1];
-  const counted = keyCount === undefined ? 0 : keysAfter(args, keyCount);
+  const counted = keyCount === undefined ? 0 : parseKeyCount(args, keyCount);
   if (firstKey === 0) return counted;
   const last = lastKey < 0 ? args.count + lastKey : lastKey;
   return Math.floor((last - firstKey) / keyStep) + 1 + counted;

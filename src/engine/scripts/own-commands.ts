@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import { spend } from "../../lua/budget.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { stepsPerMessage } from "../costs.ts";
 import { requestWork } from "../executor/work.ts";

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commands, findCommand, routed } from "../../protocol/commands/table.ts";
 import type { State } from "../state/state.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 
 /** What a data structure needs of the running command. An Execution is one. */

@@ -1,6 +1,6 @@
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Stream } from "../../platform/net/net.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import type { OutputPool } from "../../protocol/reply-writer.ts";
 import { decode, encode } from "../messages/codec.ts";

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { type OutputPool, ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber } from "../../protocol/text-bytes.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";

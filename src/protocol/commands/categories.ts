@@ -1,4 +1,4 @@
-import type { AclCategory, Command } from "./row.ts";
+import type { AclCategory, Command } from "./definition.ts";
 
 /**
  * Returns the ACL categories of a command, in Redis' order. They are derived from its flags, group and route.

@@ -1,19 +1,19 @@
-import type { CommandGroup, CommandRow } from "./row.ts";
+import type { CommandDefinition, CommandGroup } from "./definition.ts";
 
 /**
  * A command definition as written in a family's file, where the fields that `family` derives are optional.
  */
-export interface FamilyRow extends Omit<CommandRow, "group" | "route" | "subcommands"> {
+export interface FamilyDefinition extends Omit<CommandDefinition, "group" | "route" | "subcommands"> {
   /** Defaults to the group of the family. */
   readonly group?: CommandGroup;
   /** Defaults to "write" with the flag `write`, to "read" with the flag `readonly`, and to "local" otherwise. */
-  readonly route?: CommandRow["route"];
-  readonly subcommands?: readonly FamilyRow[];
+  readonly route?: CommandDefinition["route"];
+  readonly subcommands?: readonly FamilyDefinition[];
 }
 
 /** Completes the definitions of one command family, and of their subcommands, with group and route. */
-export function family(group: CommandGroup, rows: readonly FamilyRow[]): CommandRow[] {
-  return rows.map(({ subcommands, ...row }) => ({
+export function family(group: CommandGroup, definitions: readonly FamilyDefinition[]): CommandDefinition[] {
+  return definitions.map(({ subcommands, ...row }) => ({
     group,
     route: defaultRoute(row.flags),
     ...row,
@@ -21,7 +21,7 @@ export function family(group: CommandGroup, rows: readonly FamilyRow[]): Command
   }));
 }
 
-function defaultRoute(flags: CommandRow["flags"]): CommandRow["route"] {
+function defaultRoute(flags: CommandDefinition["flags"]): CommandDefinition["route"] {
   if (flags.includes("write")) return "write";
   return flags.includes("readonly") ? "read" : "local";
 }

@@ -1,5 +1,5 @@
 import type { Arguments } from "../arguments.ts";
-import type { KeyUse } from "./row.ts";
+import type { KeyUse } from "./definition.ts";
 
 /**
  * Determines from a command's options how it uses its key, by the same rules as Redis. `from` is the index of

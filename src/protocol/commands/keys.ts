@@ -1,6 +1,6 @@
 import { parseInt64 } from "../../base/int64.ts";
 import type { Arguments } from "../arguments.ts";
-import type { Command, KeyUse } from "./row.ts";
+import type { Command, KeyUse } from "./definition.ts";
 
 /** Positions of some keys of a command, and what the command does with them. Redis calls this a key specification. */
 export interface KeySpec {
@@ -12,7 +12,7 @@ export interface KeySpec {
   /** Whether the argument at `first` is the number of keys that follow it. If so, `last` is unused. */
   readonly isCounted: boolean;
   /** The keyword that precedes the key. It may appear anywhere from `first` on, and `last` is unused. */
-  readonly behind?: string;
+  readonly keyword?: string;
   /** The keyword is followed by several keys and then one id for each key, as in XREAD. */
   readonly hasIds?: true;
   readonly use: KeyUse;
@@ -35,15 +35,15 @@ function readSpecs(command: Command): readonly KeySpec[] {
     lastKey: last,
     keyStep: step,
     keyCount,
-    keysBehind,
-    storeWords = [],
+    keysAfter: keysBehind,
+    storeOptions: storeWords = [],
     unknownKeys = [],
   } = command;
   const uses = command.keyUse ?? [command.isWrite ? "RW update" : "RO access"];
   const counted = { last: 0, step: 1, use: uses.at(-1)!, isCounted: true };
   if (keysBehind !== undefined) {
     const { word, from } = keysBehind;
-    return [{ first: from, last: -1, step: 1, use: uses[0]!, isCounted: false, behind: word, hasIds: true }];
+    return [{ first: from, last: -1, step: 1, use: uses[0]!, isCounted: false, keyword: word, hasIds: true }];
   }
   const specs = keyCount === undefined ? [] : [{ ...counted, first: keyCount }];
   if (first === 0) return specs;
@@ -69,16 +69,16 @@ function readSpecs(command: Command): readonly KeySpec[] {
  * undefined if the argument that should hold the number of keys is invalid.
  */
 export function keyPositions(spec: KeySpec, args: Arguments, from: number): number[] | undefined {
-  const { first, isCounted, behind, isUnknown, hasIds } = spec;
+  const { first, isCounted, keyword: behind, isUnknown, hasIds } = spec;
   if (hasIds) {
     const [begin, count] = keysWithIds(args, from);
     return count === 0 ? undefined : Array.from({ length: count }, (_, i) => begin - from + i);
   }
   if (behind !== undefined) {
-    const find = isUnknown === true ? keyBehindLast : keyBehind;
+    const find = isUnknown === true ? keyAfterLastKeyword : keyAfterKeyword;
     return find(behind.toLowerCase(), args, from + first).map((at) => at - from);
   }
-  const count = isCounted ? keysAfter(args, from + first) : 0;
+  const count = isCounted ? parseKeyCount(args, from + first) : 0;
   if (isCounted && count === 0) return undefined;
   const [begin, last] = isCounted ? [first + 1, first + count] : [first, spec.last];
   const end = last < 0 ? args.count - from + last : last;
@@ -109,7 +109,7 @@ export function keysWithIds(args: Arguments, from: number = 0): readonly [first:
  * Returns the index of the key after the first `word` at or after index `at`, or an empty array if there is
  * none.
  */
-function keyBehind(word: string, args: Arguments, at: number): number[] {
+function keyAfterKeyword(word: string, args: Arguments, at: number): number[] {
   if (word === "") return [];
   for (let i = at; i + 1 < args.count; i++) if (args.is(i, word)) return [i + 1];
   return [];
@@ -119,7 +119,7 @@ function keyBehind(word: string, args: Arguments, at: number): number[] {
  * Returns the index of the key after the last `word`, or an empty array if there is none. SORT uses its last
  * STORE option, and the operands of BY and GET are skipped because a pattern may be "store".
  */
-function keyBehindLast(word: string, args: Arguments, at: number): number[] {
+function keyAfterLastKeyword(word: string, args: Arguments, at: number): number[] {
   let found: number[] = [];
   for (let i = at; word !== "" && i + 1 < args.count; i++) {
     if (args.is(i, word)) found = [i + 1];
@@ -132,15 +132,15 @@ function keyBehindLast(word: string, args: Arguments, at: number): number[] {
 /**
  * Parses the key count at index `at`. Returns 0 if it is not a positive integer or too few arguments follow.
  */
-export function keysAfter(args: Arguments, at: number): number {
+export function parseKeyCount(args: Arguments, at: number): number {
   if (at >= args.count) return 0;
   const count = Number(parseInt64(args.bytes, args.start[at]!, args.end[at]!) ?? 0);
   return count > 0 && at + count < args.count ? count : 0;
 }
 
 /** Position of a command's first key; 0 if it has none. */
-export function firstKeyOf({ firstKey, keyCount, keysBehind }: Command, args: Arguments): number {
+export function firstKeyOf({ firstKey, keyCount, keysAfter: keysBehind }: Command, args: Arguments): number {
   if (keysBehind !== undefined) return keysWithIds(args)[0];
   if (firstKey > 0) return firstKey < args.count ? firstKey : 0;
-  return keyCount !== undefined && keysAfter(args, keyCount) > 0 ? keyCount + 1 : 0;
+  return keyCount !== undefined && parseKeyCount(args, keyCount) > 0 ? keyCount + 1 : 0;
 }

@@ -68,7 +68,7 @@ test("the syntax of every command agrees with its arity", () => {
 });
 
 test("the keys in every command's syntax are at the positions that its definition declares", () => {
-  for (const { fullName, syntax, firstKey, keyCount, keysBehind, keyUse } of commands) {
+  for (const { fullName, syntax, firstKey, keyCount, keysAfter: keysBehind, keyUse } of commands) {
     if (keyUse?.includes("not_key")) continue;
     if (keysBehind !== undefined) {
       assert.match(

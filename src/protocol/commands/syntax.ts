@@ -68,7 +68,7 @@ class SyntaxParser {
   #repeats(found: SyntaxArgument[]): boolean {
     const dots = this.#words.indexOf("...", this.#at);
     const words = this.#words.slice(this.#at, dots);
-    if (dots < 0 || words.some(isSign)) return false;
+    if (dots < 0 || words.some(isPunctuation)) return false;
     this.#at = dots + 1;
     this.#expect("]");
     const names = words.filter((word) => !isToken(word));
@@ -97,7 +97,7 @@ class SyntaxParser {
       assert(first !== undefined, `nothing between brackets in: ${this.#syntax}`);
       return found.length === 1 ? first : group("block", found);
     }
-    const name = signNames.get(token) ?? token.toLowerCase();
+    const name = symbolNames.get(token) ?? token.toLowerCase();
     if (first === undefined) return { ...plain(name, "pure-token"), token };
     if (found.length > 1 || first.optional) return { ...group("block", found), name, token };
     return { ...first, name: first.type === "oneof" ? name : first.name, token };
@@ -134,18 +134,18 @@ function group(type: "oneof" | "block", parts: readonly SyntaxArgument[]): Synta
 }
 
 function isToken(word: string): boolean {
-  return /^[A-Z][A-Z-]*$/.test(word) || signNames.has(word);
+  return /^[A-Z][A-Z-]*$/.test(word) || symbolNames.has(word);
 }
 
 /** Maps the symbols that are literal tokens to their argument names. */
-const signNames: ReadonlyMap<string, string> = new Map([
+const symbolNames: ReadonlyMap<string, string> = new Map([
   ["=", "equal"],
   ["~", "approximately"],
   ["*", "auto_id"],
   ["$", "new_id"],
 ]);
 
-function isSign(word: string): boolean {
+function isPunctuation(word: string): boolean {
   return /^[[\]<>|]$/.test(word);
 }
 

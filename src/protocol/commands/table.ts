@@ -1,16 +1,16 @@
 import { assert } from "../../base/assert.ts";
 import { type Arguments, lower } from "../arguments.ts";
-import type { Command, CommandRow } from "./row.ts";
-import { commandRows } from "./rows.ts";
+import type { Command, CommandDefinition } from "./definition.ts";
+import { commandDefinitions } from "./definitions.ts";
 
 /** All commands by id. Subcommands follow their parents. */
-export const commands: readonly Command[] = buildTable(commandRows);
+export const commands: readonly Command[] = buildTable(commandDefinitions);
 
 /** All commands except subcommands, in definition order. */
-export const topCommands: readonly Command[] = commands.filter((c) => !c.fullName.includes("|"));
+export const topLevelCommands: readonly Command[] = commands.filter((c) => !c.fullName.includes("|"));
 
 /** The command that executes a transaction: EXEC. */
-export const committing: Command = commands.find(({ insideMulti }) => insideMulti === "commit")!;
+export const execCommand: Command = commands.find(({ insideMulti }) => insideMulti === "commit")!;
 
 const byFullName: ReadonlyMap<string, Command> = new Map(commands.map((c) => [c.fullName, c]));
 const slotCount = 1024;
@@ -55,7 +55,7 @@ export function commandOf(args: Arguments): Command {
  * without STORE. The read needs neither the log nor the disk. Other commands are returned unchanged.
  */
 export function asRead(command: Command, args: Arguments): Command {
-  const reading = readings[command.id];
+  const reading = readVariants[command.id];
   if (reading === undefined) return command;
   for (let i = -command.arity; i < args.count; i++)
     if (reading.storeWords.some((word) => args.is(i, word))) return command;
@@ -64,10 +64,13 @@ export function asRead(command: Command, args: Arguments): Command {
 
 /** Whether a command may block on a key: BLPOP, also when wrapped in SESSION ID, and XREAD with BLOCK. */
 export function mayWait(command: Command, args: Arguments): boolean {
-  return !command.isPlain && waitsByWords(command, args);
+  return !command.isPlain && waitsByArguments(command, args);
 }
 
-function waitsByWords({ waits, carriesAt, waitsWith }: Command, args: Arguments): boolean {
+function waitsByArguments(
+  { waits, wrappedCommandAt: carriesAt, waitsWith }: Command,
+  args: Arguments,
+): boolean {
   if (!waits) return carriesAt !== undefined && findCommand(args, carriesAt)?.waits === true;
   if (waitsWith === undefined) return true;
   // The names of streams follow the options.
@@ -77,16 +80,18 @@ function waitsByWords({ waits, carriesAt, waitsWith }: Command, args: Arguments)
 
 /** Returns a copy of a command that is routed as a read or as a write. */
 export function routed(command: Command, route: "read" | "write"): Command {
-  return toCommand({ ...command, route } as CommandRow, command.id, command.fullName, [...command.children]);
+  return toCommand({ ...command, route } as CommandDefinition, command.id, command.fullName, [
+    ...command.children,
+  ]);
 }
 
-interface Reading {
+interface ReadVariant {
   readonly command: Command;
   readonly storeWords: readonly string[];
 }
 
-const readings: readonly (Reading | undefined)[] = commands.map((command) => {
-  const { storeWords = [], unknownKeys = [] } = command;
+const readVariants: readonly (ReadVariant | undefined)[] = commands.map((command) => {
+  const { storeOptions: storeWords = [], unknownKeys = [] } = command;
   const behind = unknownKeys.map(([use, word]) => (use.startsWith("OW") && word) || "").filter(Boolean);
   const words = [...storeWords, ...behind].map((word) => word.toLowerCase());
   if (words.length === 0) return undefined;
@@ -103,12 +108,12 @@ export function arityFits(command: Command, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
 }
 
-function buildTable(rows: readonly CommandRow[]): Command[] {
+function buildTable(rows: readonly CommandDefinition[]): Command[] {
   const table: Command[] = [];
   for (const row of rows) {
     const children: Command[] = [];
     table.push(toCommand(row, table.length, row.name, children));
-    const { categories, parsesWords } = row;
+    const { categories, parsesSubcommand: parsesWords } = row;
     const inherited = { ...(categories && { categories }), ...(parsesWords && { parsesWords }) };
     for (const sub of row.subcommands ?? []) {
       const child = toCommand({ ...inherited, ...sub }, table.length, `${row.name}|${sub.name}`, []);
@@ -123,19 +128,19 @@ function buildTable(rows: readonly CommandRow[]): Command[] {
  * Lists every field explicitly, so that all commands share one V8 hidden class and field access stays
  * monomorphic. With object spread, each command would have its own hidden class.
  */
-function toCommand(row: CommandRow, id: number, fullName: string, children: Command[]): Command {
+function toCommand(row: CommandDefinition, id: number, fullName: string, children: Command[]): Command {
   const [firstKey, lastKey, keyStep] = row.keys ?? [0, 0, 0];
-  const isOfEngine = row.route === "read" || row.route === "write";
-  const waits = isOfEngine && row.flags.includes("blocking");
-  const { carriesAt, storeWords, unknownKeys } = row;
-  const accessesData = isOfEngine || row.flags.includes("readonly") || row.flags.includes("write");
+  const isEngineCommand = row.route === "read" || row.route === "write";
+  const waits = isEngineCommand && row.flags.includes("blocking");
+  const { wrappedCommandAt: carriesAt, storeOptions: storeWords, unknownKeys } = row;
+  const accessesData = isEngineCommand || row.flags.includes("readonly") || row.flags.includes("write");
   const namesAllKeys =
-    (row.keys ?? row.keyCount ?? row.keysBehind) !== undefined && (storeWords ?? unknownKeys) === undefined;
+    (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined && (storeWords ?? unknownKeys) === undefined;
   assert(
     !accessesData || namesAllKeys || row.reaches !== undefined,
     `${fullName} states which keys it reaches`,
   );
-  const looksAtWords = waits || (carriesAt ?? storeWords ?? unknownKeys) !== undefined;
+  const dependsOnArguments = waits || (carriesAt ?? storeWords ?? unknownKeys) !== undefined;
   return {
     id,
     fullName,
@@ -143,11 +148,15 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     arity: row.arity,
     route: row.route,
     isWrite: row.route === "write",
-    becomesItem: row.route === "write" || row.insideMulti === "commit",
+    isLogged: row.route === "write" || row.insideMulti === "commit",
     denyOom: row.flags.includes("denyoom"),
     waits,
     isPlain:
-      isOfEngine && firstKey === 1 && lastKey === 1 && !looksAtWords && !row.flags.includes("movablekeys"),
+      isEngineCommand &&
+      firstKey === 1 &&
+      lastKey === 1 &&
+      !dependsOnArguments &&
+      !row.flags.includes("movablekeys"),
     firstKey,
     lastKey,
     keyStep,
@@ -155,10 +164,10 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     flags: row.flags,
     group: row.group,
     insideMulti: row.insideMulti,
-    carriesAt: row.carriesAt,
+    wrappedCommandAt: row.wrappedCommandAt,
     session: row.session,
     whileSubscribed: row.whileSubscribed,
-    isOfMembers: row.isOfMembers,
+    isInternal: row.isInternal,
     script: row.script,
     scriptAt: row.scriptAt,
     publishes: row.publishes,
@@ -174,8 +183,8 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     queuedSince: row.queuedSince,
     keys: row.keys,
     keyCount: row.keyCount,
-    keysBehind: row.keysBehind,
-    storeWords: row.storeWords,
+    keysAfter: row.keysAfter,
+    storeOptions: row.storeOptions,
     unknownKeys: row.unknownKeys,
     keyUse: row.keyUse,
     keyUseByOptions: row.keyUseByOptions,
@@ -184,7 +193,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
     complexity: row.complexity,
     syntax: row.syntax,
     secret: row.secret,
-    parsesWords: row.parsesWords,
+    parsesSubcommand: row.parsesSubcommand,
     categories: row.categories,
     subcommands: row.subcommands,
   };
@@ -192,7 +201,7 @@ function toCommand(row: CommandRow, id: number, fullName: string, children: Comm
 
 function buildSlots(): (Command | undefined)[] {
   const table = new Array<Command | undefined>(slotCount).fill(undefined);
-  for (const command of topCommands) {
+  for (const command of topLevelCommands) {
     const name = Buffer.from(command.name, "latin1");
     let slot = nameHash(name, 0, name.length);
     while (table[slot] !== undefined) slot = (slot + 1) & (slotCount - 1);

@@ -3,7 +3,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";

@@ -3,7 +3,7 @@ import { copyRange, viewOf } from "../../base/words.ts";
 import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/executor/batch.ts";
 import { isNumbered } from "../../engine/executor/item-words.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/commands/families/session.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import type { Origin, ReadMode } from "../contract.ts";
 
 const none: Buffer = Buffer.alloc(0);
@@ -292,5 +292,5 @@ function pagesAtMost(args: Arguments): number {
  * four.
  */
 function isShortNumbered(args: Arguments): boolean {
-  return args.count <= numberArguments + 3 && isNumbered(args);
+  return args.count <= sessionPrefixLength + 3 && isNumbered(args);
 }

@@ -3,8 +3,8 @@ import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { reservedBytes } from "../../engine/state/long-arguments/joined-command.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { commandOf, committing } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { FULL, LATER, type Origin, type Request, type Verdict } from "../contract.ts";
 import { partLost } from "../errors.ts";
@@ -191,7 +191,7 @@ const partMemory: Buffer = Buffer.allocUnsafeSlow(limits.partBytes + 4_096);
 export function longestOf(command: Command, args: Arguments): number {
   if (args.to - args.from <= limits.wholeArgumentBytesMax || command.route !== "write") return 0;
   // A transaction is a single item in the log and cannot be split.
-  if (command.carriesAt !== undefined && args.is(command.carriesAt, committing.name)) return 0;
+  if (command.wrappedCommandAt !== undefined && args.is(command.wrappedCommandAt, execCommand.name)) return 0;
   let longest = 0;
   for (let i = 1; i < args.count; i++) if (args.lengthOf(i) > args.lengthOf(longest)) longest = i;
   return args.lengthOf(longest) > limits.wholeArgumentBytesMax ? longest : 0;
@@ -199,10 +199,10 @@ export function longestOf(command: Command, args: Arguments): number {
 
 /** Returns the index of the command's first key. */
 function keyOf(command: Command, args: Arguments): number {
-  if (command.carriesAt === undefined) return command.firstKey;
+  if (command.wrappedCommandAt === undefined) return command.firstKey;
   const inner = new Arguments();
-  inner.takeRest(args, command.carriesAt);
-  return command.carriesAt + commandOf(inner).firstKey;
+  inner.takeRest(args, command.wrappedCommandAt);
+  return command.wrappedCommandAt + commandOf(inner).firstKey;
 }
 
 function buffersOf(...words: readonly string[]): Buffer[] {

@@ -2,7 +2,7 @@ import { newestWithin, sinceOf } from "../../engine/commands/versions.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import { olderMember, releaseUnknown, versionNotRaised } from "../errors.ts";
 

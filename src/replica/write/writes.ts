@@ -5,7 +5,7 @@ import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
 import { broughtBy, engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
 import type { Condition } from "../condition.ts";
 import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";

@@ -7,7 +7,7 @@ import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { describeClient } from "../commands/client/list.ts";
@@ -214,7 +214,7 @@ export class AccessControl {
    * commands are returned unchanged, and so are the scripts of unrestricted users unless memory is full.
    */
   named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
-    const at = command.carriesAt ?? 0;
+    const at = command.wrappedCommandAt ?? 0;
     if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;

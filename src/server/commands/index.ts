@@ -1,4 +1,4 @@
-import { topCommands } from "../../protocol/commands/table.ts";
+import { topLevelCommands } from "../../protocol/commands/table.ts";
 import { discard, multi, refuseExec, unwatch, watch } from "../connection/transactions.ts";
 import type { LocalHandler } from "../context.ts";
 import { aclHandlers } from "./acl.ts";
@@ -43,7 +43,7 @@ export const promptHandlers: LocalHandlers = {
 
 /** HELP of every command that has subcommands. */
 const helpHandlers: LocalHandlers = Object.fromEntries(
-  topCommands
+  topLevelCommands
     .filter(({ children }) => children.length > 0)
     .map((command): [string, LocalHandler] => [`${command.name}|help`, ({ out }) => writeHelp(out, command)]),
 );

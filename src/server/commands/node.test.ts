@@ -107,7 +107,7 @@ test("HELP of every container lists its subcommands", async () => {
     for (const child of children) {
       assert.equal(
         lines.some((line) => line.split(" ")[0] === child.name.toUpperCase()),
-        child.isOfMembers !== true,
+        child.isInternal !== true,
         `${name} ${child.name}`,
       );
     }

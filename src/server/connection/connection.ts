@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { User } from "../../engine/state/users/user.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
 import type { PushMessage } from "../../protocol/push-message.ts";
 import { BROKEN, COMMAND, PARTIAL } from "../../protocol/request-decoder.ts";

@@ -1,7 +1,7 @@
 import { denialOf } from "../../engine/state/users/user.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { arityFits, asRead, commandOf, committing, findCommand } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { arityFits, asRead, commandOf, execCommand, findCommand } from "../../protocol/commands/table.ts";
 import { ADMIT, HOLD, isQueued, isScript } from "../admission.ts";
 import type { Connection } from "./connection.ts";
 import { withSessionOwner } from "./own-sessions.ts";
@@ -69,7 +69,7 @@ function admitAndRoute(connection: Connection, top: Command | undefined, args: A
 
 function route(connection: Connection, command: Command, args: Arguments): boolean {
   const { server, state, request } = connection;
-  if (command.carriesAt !== undefined && args.is(command.carriesAt, committing.name))
+  if (command.wrappedCommandAt !== undefined && args.is(command.wrappedCommandAt, execCommand.name))
     return exec(connection, command, args);
   if (state.transaction !== undefined && isQueued(command))
     return queueCommand(connection, state.transaction, command, args);
@@ -80,7 +80,8 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   if (command.route === "transaction") return executeTransactionCommand(connection, command, args);
   // A script may turn out only to read or delete, so its commands are refused individually as it runs. A
   // cache evicts for it now.
-  const carried = command.carriesAt === undefined ? command : findCommand(args, command.carriesAt)!;
+  const carried =
+    command.wrappedCommandAt === undefined ? command : findCommand(args, command.wrappedCommandAt)!;
   const isMemoryFull = isScript(carried) && server.admission.isOverMemory(carried, args);
   const named = server.access.named(
     state.user,
@@ -115,7 +116,10 @@ function refuse(
 ): void {
   const { server, state, out } = connection;
   if (command !== undefined) server.stats.rejected[command.id]!++;
-  if (command === committing || (command?.carriesAt && args.is(command.carriesAt, committing.name))) {
+  if (
+    command === execCommand ||
+    (command?.wrappedCommandAt && args.is(command.wrappedCommandAt, execCommand.name))
+  ) {
     // EXECABORT would claim that nothing was applied, and hide where or whether to retry.
     if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
     else abort(connection, refusal);

@@ -1,6 +1,6 @@
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { integerAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
 

@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { firstKeyOf } from "../../protocol/commands/keys.ts";
-import type { Command } from "../../protocol/commands/row.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { topologyOf } from "../cluster/topology.ts";
 import type { ClientContext } from "../context.ts";
@@ -17,8 +17,7 @@ export function redirection(client: ClientContext, command: Command, args: Argum
   if (command.group === "pubsub") return "";
   const slot = command.insideMulti === "commit" ? (state.transaction?.slot ?? -1) : slotOf(command, args);
   if (slot < 0) return "";
-  if (!command.becomesItem && state.transaction === undefined && request.readMode !== "linearizable")
-    return "";
+  if (!command.isLogged && state.transaction === undefined && request.readMode !== "linearizable") return "";
   const { leader, self } = topologyOf(server) ?? {};
   if (leader?.client === undefined || leader === self) return "";
   return `MOVED ${slot} ${leader.client.host}:${leader.client.port}`;

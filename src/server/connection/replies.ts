@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { committing } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { execCommand } from "../../protocol/commands/table.ts";
 import type { PushMessage } from "../../protocol/push-message.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Monitors } from "../monitors.ts";
@@ -207,9 +207,9 @@ export class ClientReplies extends ReplyWriter {
 
   override endsTransaction(item: Arguments): void {
     this.#isInTransaction = false;
-    this.#stats.calls[committing.id]!++;
-    this.#note(committing, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
-    this.#show(committing, execAlone);
+    this.#stats.calls[execCommand.id]!++;
+    this.#note(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
+    this.#show(execCommand, execAlone);
     if (this.#held.length > 0) this.#release();
   }
 

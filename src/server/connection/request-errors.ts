@@ -1,5 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, findSubcommand } from "../../protocol/commands/table.ts";
 
 /** The subcommand that the client named, or the command itself if it has none. Undefined for an unknown subcommand. */
@@ -14,9 +14,9 @@ export function malformedRequest(
   args: Arguments,
 ): string {
   if (top === undefined) return unknownCommand(args);
-  if (command === undefined || command.isOfMembers) return unknownSubcommand(top, args);
+  if (command === undefined || command.isInternal) return unknownSubcommand(top, args);
   if (arityFits(command, args.count)) return "";
-  return command.parsesWords && command !== top
+  return command.parsesSubcommand && command !== top
     ? wrongSubcommand(top.name, args)
     : wrongArity(command.fullName);
 }
@@ -40,7 +40,7 @@ function unknownCommand(args: Arguments): string {
 }
 
 export function unknownSubcommand(parent: Command, args: Arguments): string {
-  if (parent.parsesWords) return wrongSubcommand(parent.name, args);
+  if (parent.parsesSubcommand) return wrongSubcommand(parent.name, args);
   const name = parent.name.toUpperCase();
   return `ERR unknown subcommand '${args.quoted(1).slice(0, 128)}'. Try ${name} HELP.`;
 }

@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import { requestWork } from "../../engine/executor/work.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
-import type { Command } from "../../protocol/commands/row.ts";
 
 /** Whether a request is too short to exceed any limit of `oversizedRequest`. */
 export function isShort(args: Arguments): boolean {

@@ -1,9 +1,9 @@
 import { limits } from "../../base/limits.ts";
 import { encodeTransaction, type Queued } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import { numberArguments } from "../../protocol/commands/families/session.ts";
-import type { Command } from "../../protocol/commands/row.ts";
-import { committing } from "../../protocol/commands/table.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
+import { execCommand } from "../../protocol/commands/table.ts";
 import { readConditions } from "../../protocol/conditions.ts";
 import { databaseAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
@@ -20,7 +20,7 @@ export function executeTransactionCommand(
   command: Command,
   args: Arguments,
 ): boolean {
-  if (command === committing) return exec(connection, command, args);
+  if (command === execCommand) return exec(connection, command, args);
   // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is refused at once.
   if (command.firstKey > 0 && connection.state.transaction === undefined)
     return submitWatch(connection, command, args);
@@ -98,9 +98,9 @@ function branchRefusal(transaction: Transaction, { name, insideMulti }: Command,
 export function exec(connection: Connection, command: Command, args: Arguments): boolean {
   const { state } = connection;
   const { transaction, watched } = state;
-  if (transaction === undefined) return connection.local.performInOrder(committing, args);
+  if (transaction === undefined) return connection.local.performInOrder(execCommand, args);
   if (transaction.isBroken) {
-    if (!connection.local.performInOrder(committing, args)) return false;
+    if (!connection.local.performInOrder(execCommand, args)) return false;
   } else {
     const queued = connection.server.access.admit(connection, transaction.queued);
     if (typeof queued === "string") {
@@ -108,7 +108,7 @@ export function exec(connection: Connection, command: Command, args: Arguments):
       abort(connection, queued);
       return true;
     }
-    const number = command === committing ? [] : args.copiesOf(numberArguments);
+    const number = command === execCommand ? [] : args.copiesOf(sessionPrefixLength);
     if (!propose(connection, transaction, command, queued, number)) return false;
   }
   state.transaction = undefined;

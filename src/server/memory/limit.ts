@@ -1,6 +1,6 @@
 import { commandsById } from "../../engine/commands/index.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 
 /**
  * Checks whether memory is over maxmemory. Computing the memory in use takes longer than a small write, so

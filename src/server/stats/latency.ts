@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 
 export interface LatencySample {
   /** Unix time in seconds. */

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import type { ClientState } from "../connection/client-state.ts";
 
 /** An entry of the slow log. Its strings are latin1. */

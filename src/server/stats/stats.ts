@@ -1,7 +1,7 @@
 import { Histogram } from "../../base/histogram.ts";
 import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Command } from "../../protocol/commands/row.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
 import { commands } from "../../protocol/commands/table.ts";
 import type { Store } from "../../replica/contract.ts";
 import type { EtcdStats } from "./etcd-stats.ts";

@@ -3,7 +3,7 @@ import { Engine } from "../../../src/engine/engine.ts";
 import { encodeArguments } from "../../../src/engine/executor/transaction.ts";
 import { engineVersionMax } from "../../../src/engine/version.ts";
 import type { Arguments } from "../../../src/protocol/arguments.ts";
-import type { Command } from "../../../src/protocol/commands/row.ts";
+import type { Command } from "../../../src/protocol/commands/definition.ts";
 import { arityFits, commandNamed } from "../../../src/protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../../src/protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";

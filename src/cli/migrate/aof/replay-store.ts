@@ -5,8 +5,8 @@ import { engineVersionMax } from "../../../engine/version.ts";
 import { systemClock } from "../../../platform/clock.ts";
 import { systemRandom } from "../../../platform/random.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
 import { arityFits, findCommand, findSubcommand } from "../../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../protocol/reply-decoder.ts";
@@ -124,7 +124,7 @@ export class ReplayStore implements KeySource {
   /** Checks what the engine expects its caller to check. Returns an error, or "". */
   #refusalOf(command: Command): string {
     const args = this.#args;
-    if (command.isOfMembers) return "ERR kvorum does not support it";
+    if (command.isInternal) return "ERR kvorum does not support it";
     if (!arityFits(command, args.count)) return "ERR wrong number of arguments";
     if (!command.isWrite) return "";
     if (!this.#engine.executor.hasRoomFor(command, args)) return "OOM the database is full";

@@ -56,5 +56,7 @@ function namesAbsentCommand(rule: string): boolean {
   if (!/^[+-]/.test(rule) || selector.apply(rule) !== "" || unknownIn(selector) === "") return false;
   // A command that parses its subcommand itself may execute one that has no name in ACL rules.
   const parent = commandNamed(rule.slice(1).split("|")[0]!.toLowerCase());
-  return rule.startsWith("+") || parent === undefined || (parent.children.length > 0 && !parent.parsesWords);
+  return (
+    rule.startsWith("+") || parent === undefined || (parent.children.length > 0 && !parent.parsesSubcommand)
+  );
 }

@@ -117,7 +117,7 @@ function nextNumber(operation: Operation, old: Int64): Int64 | undefined {
   const least = !isSigned ? 0 : typeof most === "number" ? -most - 1 : -most - 1n;
   if (wanted <= most && wanted >= least) return wanted;
   if (overflow === "fail") return undefined;
-  if (overflow === "sat") return toInt64(BigInt(isOver(operation, wanted, most) ? most : least));
+  if (overflow === "sat") return toInt64(BigInt(saturatesToMax(operation, wanted, most) ? most : least));
   return toInt64((isSigned ? BigInt.asIntN : BigInt.asUintN)(width, BigInt(wanted)));
 }
 
@@ -136,7 +136,7 @@ function largest(bits: number): Int64 {
  * the range of an unsigned field, or so far below that of a signed field that the difference needs more than
  * 63 bits.
  */
-function isOver({ kind, isSigned, width }: Operation, wanted: Int64, most: Int64): boolean {
+function saturatesToMax({ kind, isSigned, width }: Operation, wanted: Int64, most: Int64): boolean {
   if (wanted > most) return true;
   if (kind !== "set") return false;
   return !isSigned || (width < 64 && BigInt(most) - BigInt(wanted) >= 2n ** 63n);

@@ -19,11 +19,17 @@ import type { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
-import { inOrder } from "../shared/key-order.ts";
+import { withOrderedIndex } from "../shared/key-order.ts";
 
 /** RANGE, which reads keys in byte order. */
 export const rangeCommands: EngineCommands = {
-  range: { run: inOrder(countedRange), since: 5, allocates: "none", event: "none", needsOrder: true },
+  range: {
+    run: withOrderedIndex(countedRange),
+    since: 5,
+    allocates: "none",
+    event: "none",
+    needsOrder: true,
+  },
 };
 
 interface RangeOptions {

@@ -36,7 +36,7 @@ export const dumpCommands: EngineCommands = {
  * stored in a client session, which is replicated state. So changing these versions, or the encodings that
  * the `rdb` module chooses, requires a new engine version.
  */
-const usualVersion = 9;
+const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
 /**
  * DUMP writes streams in the format of Redis 7.0, the first that records how many entries a group has read.
@@ -53,7 +53,7 @@ function dump(x: Execution): void {
     dumpStream(x);
     return;
   }
-  const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : usualVersion;
+  const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : defaultRdbVersion;
   try {
     const payload = encodeDump(version, (value) => {
       // Only the reply of a transaction or script can become replicated state, so only there must it match
@@ -102,7 +102,7 @@ function restore(x: Execution): void {
       const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
-      if (x.changed) noteUse(x);
+      if (x.changed) recordAccess(x);
       x.out.ok();
       return;
     }
@@ -166,7 +166,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
   }
   // Nothing was stored if the key's TTL, or that of all fields of a hash, has already passed.
   if (!x.changed && old !== 0) removeRecord(x, old);
-  if (x.changed) noteUse(x);
+  if (x.changed) recordAccess(x);
   x.out.ok();
 }
 
@@ -177,7 +177,7 @@ function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typ
   const value = new GatheredValue(x);
   decodeDump(args.bytes, args.start[3]!, args.end[3]!, value, undefined, roundsIntegers(x));
   yield* value.store(budget, deadline);
-  noteUse(x, given);
+  recordAccess(x, given);
   x.out.ok();
 }
 
@@ -185,7 +185,7 @@ function* putInSlices(x: Execution, budget: Budget, deadline: number, given: typ
 const options = {
   replaces: false,
   /** ABSTTL: the TTL argument is a Unix time. */
-  isPoint: false,
+  isAbsolute: false,
   /** IDLETIME and FREQ are -1 if they are not given. */
   idleSeconds: -1,
   frequency: -1,
@@ -195,13 +195,13 @@ const options = {
 function parseOptions(x: Execution): boolean {
   const { args } = x;
   options.replaces = false;
-  options.isPoint = false;
+  options.isAbsolute = false;
   options.idleSeconds = -1;
   options.frequency = -1;
   for (let i = 4; i < args.count; i++) {
     const hasNext = i + 1 < args.count;
     if (args.is(i, "replace")) options.replaces = true;
-    else if (args.is(i, "absttl")) options.isPoint = true;
+    else if (args.is(i, "absttl")) options.isAbsolute = true;
     else if (args.is(i, "idletime") && hasNext && options.frequency < 0) {
       const seconds = readInteger(x, ++i);
       if (seconds === undefined) return false;
@@ -235,16 +235,16 @@ function readDeadline(x: Execution): number | undefined {
     return undefined;
   }
   if (time === 0) return 0;
-  const endMs = Number(time) + (options.isPoint ? 0 : x.now);
+  const endMs = Number(time) + (options.isAbsolute ? 0 : x.now);
   if (endMs > limits.deadlineMsMax) {
     refuseTime(x);
     return undefined;
   }
-  return options.isPoint ? absoluteDeadline(endMs, x.state.version) : endMs;
+  return options.isAbsolute ? absoluteDeadline(endMs, x.state.version) : endMs;
 }
 
 /** Records IDLETIME or FREQ for the eviction policy. */
-function noteUse(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
+function recordAccess(x: Execution, { idleSeconds, frequency }: typeof options = options): void {
   const { accesses } = x.state;
   if (accesses.kind === undefined || (idleSeconds < 0 && frequency < 0)) return;
   const handle = findKey(x, 1);

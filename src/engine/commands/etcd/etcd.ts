@@ -11,7 +11,7 @@ import { EtcdTransaction } from "../../etcd/transaction.ts";
 import { EtcdWrites } from "../../etcd/writes.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Slice } from "../../executor/execution.ts";
-import { inOrder } from "../shared/key-order.ts";
+import { withOrderedIndex } from "../shared/key-order.ts";
 
 /**
  * Executes etcd API requests as clients sent them, in Protocol Buffers. The reply is one bulk string: the
@@ -20,29 +20,29 @@ import { inOrder } from "../shared/key-order.ts";
  */
 export const etcdCommands: EngineCommands = {
   "etcd|range": {
-    run: inOrder(answering(range), countedBefore),
+    run: withOrderedIndex(replying(range), countedBefore),
     since: 5,
     allocates: "none",
     event: "none",
     needsOrder: true,
   },
-  "etcd|put": { run: answering(put), since: 5, allocates: "value", event: ["string", "set"] },
-  "etcd|deleterange": { run: answering(deleteRange), since: 5, allocates: "none", event: ["string", "set"] },
-  "etcd|txn": { run: answering(transaction), since: 5, allocates: "value", event: ["string", "set"] },
+  "etcd|put": { run: replying(put), since: 5, allocates: "value", event: ["string", "set"] },
+  "etcd|deleterange": { run: replying(deleteRange), since: 5, allocates: "none", event: ["string", "set"] },
+  "etcd|txn": { run: replying(transaction), since: 5, allocates: "value", event: ["string", "set"] },
   "etcd|txndelete": {
-    run: answering(deletingTransaction),
+    run: replying(deletingTransaction),
     since: 5,
     allocates: "none",
     event: ["string", "set"],
   },
-  "etcd|compact": { run: answering(compact), since: 5, allocates: "none", event: "none" },
-  "etcd|keep": { run: answering(keep), since: 5, allocates: "request", event: "none" },
-  "etcd|leasegrant": { run: answering(grantLease), since: 5, allocates: "request", event: "none" },
-  "etcd|leasecopy": { run: answering(copyLease), since: 5, allocates: "request", event: "none" },
-  "etcd|leaserevoke": { run: answering(revokeLease), since: 5, allocates: "none", event: "none" },
-  "etcd|leasekeepalive": { run: answering(keepAlive), since: 5, allocates: "request", event: "none" },
-  "etcd|leasetimetolive": { run: answering(timeToLive), since: 5, allocates: "none", event: "none" },
-  "etcd|leases": { run: answering(listLeases), since: 5, allocates: "none", event: "none" },
+  "etcd|compact": { run: replying(compact), since: 5, allocates: "none", event: "none" },
+  "etcd|keep": { run: replying(keep), since: 5, allocates: "request", event: "none" },
+  "etcd|leasegrant": { run: replying(grantLease), since: 5, allocates: "request", event: "none" },
+  "etcd|leasecopy": { run: replying(copyLease), since: 5, allocates: "request", event: "none" },
+  "etcd|leaserevoke": { run: replying(revokeLease), since: 5, allocates: "none", event: "none" },
+  "etcd|leasekeepalive": { run: replying(keepAlive), since: 5, allocates: "request", event: "none" },
+  "etcd|leasetimetolive": { run: replying(timeToLive), since: 5, allocates: "none", event: "none" },
+  "etcd|leases": { run: replying(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
 /** Decodes a request, executes it, and writes the fields of its response. */
@@ -53,7 +53,7 @@ const writer = new ProtobufWriter();
 /** A response buffer that has grown beyond this size is not reused. */
 const writerBytesKept = 1 << 20;
 
-function answering(serve: Service): (x: Execution) => void {
+function replying(serve: Service): (x: Execution) => void {
   return (x) => {
     const { args, out, state } = x;
     writer.clear();

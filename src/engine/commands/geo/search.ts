@@ -103,7 +103,7 @@ class SearchTask implements RetryJob {
     const order = yield* found.byDistance(direction, budget);
     const chosen = order.subarray(0, Math.min(count, order.length));
     if (storeKey > 0) yield* this.#store(x, chosen, budget);
-    else yield* this.#answer(x, chosen, budget);
+    else yield* this.#reply(x, chosen, budget);
   }
 
   /** Finds the members within the area. With ANY, stops at the requested count. */
@@ -145,12 +145,12 @@ class SearchTask implements RetryJob {
     x.out.integer(stored.count);
   }
 
-  *#answer(x: Execution, order: Uint32Array, budget: Budget): Steps {
+  *#reply(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { out, command } = x;
     const { hasDistance, hasHash, hasCoordinates: hasPlace, unit } = this.#asked;
     const found = this.#found;
     const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasPlace);
-    if (found.bytes + order.length * bytesPerPlace > limits.listingBytesMax) {
+    if (found.bytes + order.length * bytesPerMatch > limits.listingBytesMax) {
       out.error(tooLong(command.name, "search a smaller area or with COUNT"));
       return;
     }
@@ -199,4 +199,4 @@ class Matches extends ScoredMembers {
 }
 
 /** The maximum bytes that a reply adds per member: RESP framing and the output of all WITH options. */
-const bytesPerPlace = 150;
+const bytesPerMatch = 150;

@@ -11,13 +11,13 @@ import { refuseTime } from "../string/options.ts";
  */
 export interface TimeUnit {
   readonly ms: number;
-  readonly isPoint: boolean;
+  readonly isAbsolute: boolean;
 }
 
-export const seconds: TimeUnit = { ms: 1000, isPoint: false };
-export const milliseconds: TimeUnit = { ms: 1, isPoint: false };
-export const atSecond: TimeUnit = { ms: 1000, isPoint: true };
-export const atMillisecond: TimeUnit = { ms: 1, isPoint: true };
+export const seconds: TimeUnit = { ms: 1000, isAbsolute: false };
+export const milliseconds: TimeUnit = { ms: 1, isAbsolute: false };
+export const atSecond: TimeUnit = { ms: 1000, isAbsolute: true };
+export const atMillisecond: TimeUnit = { ms: 1, isAbsolute: true };
 
 /**
  * Returns the time format of the option EX, PX, EXAT or PXAT in argument `index`, or undefined for any other
@@ -34,7 +34,11 @@ export function unitAt({ args }: Execution, index: number): TimeUnit | undefined
  * Reads the expiry time of a hash field, which may be in the past. Replies with an error and returns 0 on
  * invalid input.
  */
-export function readFieldDeadline(x: Execution, index: number, { ms, isPoint }: TimeUnit): number {
+export function readFieldDeadline(
+  x: Execution,
+  index: number,
+  { ms, isAbsolute: isPoint }: TimeUnit,
+): number {
   const time = readInteger(x, index);
   if (time === undefined) return 0;
   if (time < 0) {

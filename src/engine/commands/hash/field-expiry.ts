@@ -49,8 +49,8 @@ const value = new Span();
 
 /** The reply codes of Redis for a field: absent, no TTL, condition not met, changed, deleted. */
 const absent = -2;
-const endless = -1;
-const forbidden = 0;
+const noTtl = -1;
+const conditionNotMet = 0;
 const done = 1;
 const deleted = 2;
 
@@ -86,7 +86,7 @@ function expireField(
   isOver: boolean,
 ): number {
   if (!hash.find(readArgument(x, index, field))) return absent;
-  if (!isAllowed(x, condition, hash.deadline, deadline)) return forbidden;
+  if (!isAllowed(x, condition, hash.deadline, deadline)) return conditionNotMet;
   if (isOver) hash.remove(field);
   else setDeadline(x, deadline);
   return isOver ? deleted : done;
@@ -103,7 +103,7 @@ function setDeadline(x: Execution, deadline: number): void {
 }
 
 /** Replies with the TTL or the expiry time of each field, by wall time. Seconds are rounded up. */
-function replyTimes(x: Execution, { ms, isPoint }: TimeUnit): void {
+function replyTimes(x: Execution, { ms, isAbsolute: isPoint }: TimeUnit): void {
   if (!openToRead(x, hash)) return;
   const first = readFields(x, 2);
   if (first === 0) return;
@@ -113,7 +113,7 @@ function replyTimes(x: Execution, { ms, isPoint }: TimeUnit): void {
   for (let i = first; i < x.args.count; i++) {
     const isThere = hash.find(readArgument(x, i, field));
     const deadline = isThere ? hash.deadline : 0;
-    if (deadline === 0) x.out.integer(isThere ? endless : absent);
+    if (deadline === 0) x.out.integer(isThere ? noTtl : absent);
     else x.out.integer(Math.ceil((wallTimeOf(deadline, wallAheadMs) - sinceMs) / ms));
   }
 }
@@ -131,7 +131,7 @@ function persist(x: Execution): void {
 
 function persistField(x: Execution, index: number): number {
   if (!hash.find(readArgument(x, index, field))) return absent;
-  if (hash.deadline === 0) return endless;
+  if (hash.deadline === 0) return noTtl;
   setDeadline(x, 0);
   return done;
 }

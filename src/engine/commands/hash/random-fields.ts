@@ -10,7 +10,7 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { openToRead } from "../shared/lookup.ts";
-import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+import { drawBelow, drawDistinct, readDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 
 /** The command that chooses fields of a hash at random. */
@@ -72,11 +72,11 @@ function drawSeveral(x: Execution): void {
     isolation: "snapshot",
     collection: hash,
     elements: drawn + expired,
-    steps: (own, budget, { elements }) => answerDrawn(own, budget, elements, draws),
+    steps: (own, budget, { elements }) => replyRandomFields(own, budget, elements, draws),
   });
 }
 
-function* answerDrawn(x: Execution, budget: Budget, elements: Elements, draws: Draws): Steps {
+function* replyRandomFields(x: Execution, budget: Budget, elements: Elements, draws: Draws): Steps {
   const { drawn, areDifferent, isOver } = draws;
   const hasValues = x.args.count === 4;
   const isNested = hasValues && x.out.protocol > 2;
@@ -120,7 +120,7 @@ function* drawRanks(
   elements: Elements,
   { drawn, expired, isOver }: Draws,
 ): Steps<ArrayLike<number>> {
-  const ranks = yield* drawDifferent(x, budget, drawn + expired, elements.count);
+  const ranks = yield* drawDistinct(x, budget, drawn + expired, elements.count);
   if (expired === 0) return ranks;
   const live: number[] = [];
   for (const rank of ranks) {

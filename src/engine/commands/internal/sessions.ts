@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import { reached } from "../../../base/reached.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
-import { mayBeNumbered, numberArguments } from "../../../protocol/commands/families/session.ts";
+import { mayBeNumbered, sessionPrefixLength } from "../../../protocol/commands/families/session.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -75,11 +75,11 @@ function numbered(x: Execution): void {
     return;
   }
   sessions.use(session, low);
-  answer(x, session, sequence);
+  applyOrReplay(x, session, sequence);
 }
 
 /** Applies the write with this sequence number, or returns its stored reply if it was applied before. */
-function answer(x: Execution, session: Session, sequence: number): void {
+function applyOrReplay(x: Execution, session: Session, sequence: number): void {
   const { replies } = session;
   if (replies.has(sequence)) {
     repeat(x, replies.get(sequence));
@@ -108,7 +108,7 @@ function answer(x: Execution, session: Session, sequence: number): void {
  */
 function applyOnce(x: Execution, session: Session, sequence: number): void {
   const { state, out } = x;
-  inner.takeRest(x.args, numberArguments);
+  inner.takeRest(x.args, sessionPrefixLength);
   const command = commandOf(inner);
   const { waiters } = state;
   if (waiters.caller !== undefined) waiters.caller = { ...waiters.caller, session: session.id, sequence };

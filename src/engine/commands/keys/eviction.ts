@@ -32,7 +32,7 @@ function evict(x: Execution): void {
     removeRecord(x, handle);
     removed++;
   }
-  if (!state.isInTransaction) for (let i = 0; i < removed * tidyStepsPerKey; i++) keyspace.defragment();
+  if (!state.isInTransaction) for (let i = 0; i < removed * defragStepsPerKey; i++) keyspace.defragment();
   state.evictedKeys += removed;
   x.out.integer(removed);
 }
@@ -41,7 +41,7 @@ function evict(x: Execution): void {
  * Defragmentation steps to run per evicted key. New keys of another size cannot reuse the freed slot, and
  * compacting nearly full pages takes many record moves.
  */
-const tidyStepsPerKey = 12;
+const defragStepsPerKey = 12;
 
 /** KVORUM USED: records which keys were read on one cluster member, for the eviction policy. */
 function used({ args, state, out, now }: Execution): void {

@@ -37,10 +37,10 @@ const XX = 2;
 const GT = 4;
 const LT = 8;
 
-function expire(x: Execution, unitMs: number, isPoint: boolean): void {
+function expire(x: Execution, unitMs: number, isAbsolute: boolean): void {
   const conditions = x.args.count === 3 ? 0 : parseConditions(x);
   if (conditions < 0) return;
-  const deadline = readEnd(x, unitMs, isPoint);
+  const deadline = readExpiryTime(x, unitMs, isAbsolute);
   if (deadline === undefined) return;
   const handle = findKey(x, 1);
   const allowed = handle !== 0 && isAllowed(x, conditions, deadlineOf(x.keyspace.arena, handle), deadline);
@@ -98,17 +98,17 @@ function refuse(x: Execution, text: string): number {
  * Reads the time of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT as a deadline, which may be long past. Replies
  * with an error and returns undefined on invalid input.
  */
-function readEnd(x: Execution, unitMs: number, isPoint: boolean): number | undefined {
+function readExpiryTime(x: Execution, unitMs: number, isAbsolute: boolean): number | undefined {
   const time = readInteger(x, 2);
   if (time === undefined) return undefined;
-  const endMs = Number(time) * unitMs + (isPoint ? 0 : x.now);
+  const endMs = Number(time) * unitMs + (isAbsolute ? 0 : x.now);
   if (endMs > limits.deadlineMsMax || (unitMs !== 1 && time < secondsMin)) {
     refuseTime(x);
     return undefined;
   }
   // A time at or before 0 becomes 1, which is also in the past, because 0 means no deadline.
   const pastOrLaterMs = Math.max(1, endMs);
-  return isPoint ? absoluteDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
+  return isAbsolute ? absoluteDeadline(pastOrLaterMs, x.state.version) : pastOrLaterMs;
 }
 
 /** The lowest number of seconds that Redis accepts: as milliseconds, it still fits into 64 bits. */

@@ -47,9 +47,9 @@ export class KeyWalk {
     const visit = (handle: number): void => this.#visit(handle);
     let left = keys;
     do {
-      this.cursor = this.#keyspace.scan(this.cursor, Math.min(left, pieceKeys), visit);
-      left -= pieceKeys;
-      this.#keysPassed += pieceKeys;
+      this.cursor = this.#keyspace.scan(this.cursor, Math.min(left, keysPerCheck), visit);
+      left -= keysPerCheck;
+      this.#keysPassed += keysPerCheck;
     } while (this.cursor !== 0 && left > 0 && this.bytes < bytesMax && this.#steps < stepsMax);
     return this.cursor === 0;
   }
@@ -117,4 +117,4 @@ export const patternTooCostly: string = `TOO_LARGE the pattern takes more than $
  * The number of keys visited between two checks of the limits. They take under 10 ms even with a worst-case
  * pattern and keys.
  */
-const pieceKeys = 4;
+const keysPerCheck = 4;

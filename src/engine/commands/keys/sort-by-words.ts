@@ -36,7 +36,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
     const place = runs.pop()!;
     const to = runs.pop()!;
     const from = runs.pop()!;
-    if (to - from <= few) {
+    if (to - from <= insertionSortMax) {
       // Insertion sort.
       for (let i = from + 1; i < to; i++) {
         const moving = order[i]!;
@@ -133,4 +133,4 @@ function compare(items: SortKeys, one: number, other: number, from: number): num
 }
 
 /** Runs of up to this many items use insertion sort, since the radix sort has a higher fixed cost. */
-const few = 16;
+const insertionSortMax = 16;

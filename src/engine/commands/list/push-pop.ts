@@ -89,11 +89,11 @@ function take(x: Execution, end: End, most: number, key: number): void {
     elements: count,
     from: end === "left" ? 0 : list.count - count,
     event: end === "left" ? "lpop" : "rpop",
-    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, end, count, key),
+    steps: (own, budget, opened) => replyAndRemove(own, budget, opened, end, count, key),
   });
 }
 
-function* answerAndRemove(
+function* replyAndRemove(
   x: Execution,
   budget: Budget,
   opened: List,
@@ -141,14 +141,14 @@ export function readListPop(x: Execution, at: number): ListPop | undefined {
   const firstKey = at + 1;
   const endKey = firstKey + keys;
   const end = endKey < x.args.count ? readEnd(x, endKey) : refuse(x);
-  const most = end && readMost(x, endKey + 1);
+  const most = end && readCountOption(x, endKey + 1);
   return most === undefined || end === undefined ? undefined : { firstKey, endKey, end, most };
 }
 
 /**
  * Reads COUNT of LMPOP, which may be left out. Replies with an error and returns undefined on invalid input.
  */
-function readMost(x: Execution, at: number): number | undefined {
+function readCountOption(x: Execution, at: number): number | undefined {
   const { args } = x;
   if (at === args.count) return 1;
   if (at + 1 === args.count || !args.is(at, "count")) return refuse(x);

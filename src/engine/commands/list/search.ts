@@ -26,7 +26,7 @@ const element = new Span();
  * equal to argument `index`. For a long list it probes the first elements: in a queue the match is usually
  * near an end, and then the command need not run in time slices.
  */
-function reachOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
+function searchLengthOf(x: Execution, index: number, matches: number, isFromEnd: boolean): number {
   const { count } = list;
   if (!runsInSlices(x, count, 0) || matches > limits.elementsPerSlice) return count;
   readArgument(x, index, element);
@@ -63,7 +63,7 @@ function linsert(x: Execution): void {
     runJob(x, {
       isolation: "write",
       collection: list,
-      elements: reachOf(x, 3, 1, false),
+      elements: searchLengthOf(x, 3, 1, false),
       steps: insertAtPivot,
     });
 }
@@ -88,7 +88,7 @@ function lrem(x: Execution): void {
   runJob(x, {
     isolation: "write",
     collection: list,
-    elements: reachOf(x, 3, most, wanted < 0),
+    elements: searchLengthOf(x, 3, most, wanted < 0),
     steps: (own, budget, opened) => removeEqual(own, budget, opened, most, wanted < 0),
   });
 }
@@ -129,16 +129,16 @@ function lpos(x: Execution): void {
   const search = readSearch(x);
   if (search === undefined || !openToRead(x, list)) return;
   const { rank, count = 1, most } = search;
-  const reach = reachOf(x, 2, Math.abs(rank) - 1 + (count || list.count), rank < 0);
+  const reach = searchLengthOf(x, 2, Math.abs(rank) - 1 + (count || list.count), rank < 0);
   runJob(x, {
     isolation: "snapshot",
     collection: list,
     elements: Math.min(reach, most || reach),
-    steps: (own, budget, opened) => answerMatches(own, budget, opened, search),
+    steps: (own, budget, opened) => replyMatches(own, budget, opened, search),
   });
 }
 
-function* answerMatches(x: Execution, budget: Budget, opened: List, search: Search): Steps {
+function* replyMatches(x: Execution, budget: Budget, opened: List, search: Search): Steps {
   const { out } = x;
   const found = yield* findMatches(x, budget, opened, search);
   // In RESP, each index takes its digits plus a colon and CRLF.

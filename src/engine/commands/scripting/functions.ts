@@ -22,7 +22,7 @@ import type { FunctionInfo, Library } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
-import { payToCompile } from "./scripts.ts";
+import { chargeCompilation } from "./scripts.ts";
 
 /** FCALL and the FUNCTION commands. See src/engine/scripts/README.md. */
 export const functionCommands: EngineCommands = {
@@ -62,7 +62,7 @@ function call(x: Execution, mayWrite: boolean): void {
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
-  payToCompile(x, `#${known.library.name}`, known.library.bytes);
+  chargeCompilation(x, `#${known.library.name}`, known.library.bytes);
   // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
   // slices.
   x.maySlice = false;

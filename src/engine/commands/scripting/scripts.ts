@@ -66,7 +66,7 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
   }
   const rules = rulesOf(x.state);
   const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
-  payToCompile(x, name, program.bytes);
+  chargeCompilation(x, name, program.bytes);
   if (isInTransaction) scripts.use(name);
   run(x, name, program, keys, mayWrite);
 }
@@ -92,7 +92,7 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
  * Counts the work of compiling a script or a library, so that the work limit caps how many a transaction can
  * compile.
  */
-export function payToCompile(x: Execution, name: string, bytes: number): void {
+export function chargeCompilation(x: Execution, name: string, bytes: number): void {
   const { state } = x;
   if (state.isInTransaction && !rulesOf(state).isLegacy)
     x.work += state.scriptTime.stepsToCompile(name, bytes);
@@ -109,7 +109,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
   const rules = rulesOf(x.state);
   try {
     const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
-    payToCompile(x, name, program.bytes);
+    chargeCompilation(x, name, program.bytes);
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;

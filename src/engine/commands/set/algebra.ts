@@ -44,14 +44,14 @@ const difference: Operation = { elements: workOfDifference, gather: subtract };
 /** Commands that combine several sets. */
 export const setAlgebraCommands: EngineCommands = {
   sinter: {
-    run: answering(intersection),
+    run: replying(intersection),
     since: 4,
     allocates: "none",
     event: "none",
     isLong: workOfIntersection,
   },
-  sunion: { run: answering(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
-  sdiff: { run: answering(difference), since: 4, allocates: "none", event: "none", isLong: workOfDifference },
+  sunion: { run: replying(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
+  sdiff: { run: replying(difference), since: 4, allocates: "none", event: "none", isLong: workOfDifference },
   sinterstore: { run: storing(intersection), since: 4, allocates: "result", event: ["set", "sinterstore"] },
   sunionstore: { run: storing(union), since: 4, allocates: "result", event: ["set", "sunionstore"] },
   sdiffstore: { run: storing(difference), since: 4, allocates: "result", event: ["set", "sdiffstore"] },
@@ -62,7 +62,7 @@ export const setAlgebraCommands: EngineCommands = {
 let spare: SetTask | undefined;
 const member = new Span();
 
-function answering(operation: Operation): Handler {
+function replying(operation: Operation): Handler {
   return function run(x) {
     begin(x, run, 1, x.args.count - 1, operation);
   };

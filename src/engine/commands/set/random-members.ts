@@ -10,7 +10,7 @@ import { readCount, readInteger } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
-import { drawBelow, drawDifferent, seedWrite } from "../shared/random.ts";
+import { drawBelow, drawDistinct, seedWrite } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 
 /** Commands that choose members of a set at random. */
@@ -42,11 +42,11 @@ function spop(x: Execution): void {
     isolation: "write",
     collection: set,
     elements: drawn,
-    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, drawn),
+    steps: (own, budget, opened) => replyAndRemove(own, budget, opened, drawn),
   });
 }
 
-function* answerAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn: number): Steps {
+function* replyAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn: number): Steps {
   const { elements, count } = opened;
   seedWrite(x);
   const reply = beginReply(x);
@@ -55,7 +55,7 @@ function* answerAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn
     if ((yield* replyAll(budget, opened, reply)) && count > 0) elements.empty();
     return;
   }
-  const ranks = yield* drawDifferent(x, budget, drawn, count);
+  const ranks = yield* drawDistinct(x, budget, drawn, count);
   for (let i = 0; i < drawn; i++) {
     if (budget.isSpent()) yield;
     if (!reply.write(opened.readAt(ranks[i]!, member))) return;
@@ -110,11 +110,11 @@ function drawSeveral(x: Execution): void {
     isolation: "snapshot",
     collection: set,
     elements: drawn,
-    steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, given > 0),
+    steps: (own, budget, opened) => replyRandomMembers(own, budget, opened, drawn, given > 0),
   });
 }
 
-function* answerDrawn(
+function* replyRandomMembers(
   x: Execution,
   budget: Budget,
   opened: MemberSet,
@@ -128,7 +128,7 @@ function* answerDrawn(
     yield* replyAll(budget, opened, reply);
     return;
   }
-  const ranks = areDifferent ? yield* drawDifferent(x, budget, drawn, count) : undefined;
+  const ranks = areDifferent ? yield* drawDistinct(x, budget, drawn, count) : undefined;
   for (let i = 0; i < drawn; i++) {
     if (budget.isSpent()) yield;
     if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;

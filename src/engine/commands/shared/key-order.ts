@@ -8,7 +8,7 @@ import { runJob } from "../../executor/long/runner.ts";
  * transaction builds it in one go. `prepare` may return more work that a read must do first, as a function
  * that runs one slice and returns true after the last.
  */
-export function inOrder(run: Handler, prepare: (x: Execution) => Slice = nothingToPrepare): Handler {
+export function withOrderedIndex(run: Handler, prepare: (x: Execution) => Slice = nothingToPrepare): Handler {
   function* steps(x: Execution): Steps {
     const isPrepared = prepare(x);
     while (!x.keyspace.orderKeys().build(keysOrderedPerSlice) || !isPrepared()) yield;

@@ -35,12 +35,7 @@ export function drawBelow(x: Execution, end: number): number {
  * Returns `count` distinct random integers below `end` in ascending order. Every subset is equally likely
  * (Floyd's algorithm).
  */
-export function* drawDifferent(
-  x: Execution,
-  budget: Budget,
-  count: number,
-  end: number,
-): Steps<Float64Array> {
+export function* drawDistinct(x: Execution, budget: Budget, count: number, end: number): Steps<Float64Array> {
   if (count > limits.elementsPerSlice) return yield* drawMany(x, budget, count, end);
   const drawn = new Set<number>();
   for (let last = end - count; last < end; last++) {

@@ -39,7 +39,7 @@ export function* storeSet(
       return add(made.elements, item);
     });
     made.put(x, key, encodings.set, deadline);
-  } else if (begins(x, key, set, count, deadline)) {
+  } else if (openNewOrDelete(x, key, set, count, deadline)) {
     set.elements.expect(members.bytes + count);
     for (let i = 0; i < count; i++) set.add(members.read(i, member));
   }
@@ -74,7 +74,7 @@ export function* storeSortedSet(
       return add(made.members, item);
     });
     made.put(x, key, encodings.zset, deadline);
-  } else if (begins(x, key, sorted, count, deadline)) {
+  } else if (openNewOrDelete(x, key, sorted, count, deadline)) {
     sorted.elements.expect(members.bytes + count * 9);
     for (const i of order) sorted.append(members.read(i, member), scores[i]!);
   }
@@ -123,7 +123,7 @@ export function* storeList(
       return add(made.elements, item);
     });
     made.put(x, key, encodings.list, deadline);
-  } else if (begins(x, key, list, count, deadline)) {
+  } else if (openNewOrDelete(x, key, list, count, deadline)) {
     for (let i = 0; i < count; i++) {
       read(i, member);
       list.insert(i, member);
@@ -139,14 +139,14 @@ function add(tree: TreeBuilder, added: Item): number {
 
 /** Whether a result has too many elements or bytes for the compact encodings of Redis. */
 function isLargeResult(count: number, bytes: number): boolean {
-  return count > few || bytes > few * shortBytes;
+  return count > compactElementsMax || bytes > compactElementsMax * compactElementBytesMax;
 }
 
 /**
  * Creates an empty collection under the key in argument `key`, for the caller to fill with `count` elements.
  * If `count` is 0, deletes the key instead and returns false.
  */
-function begins(
+function openNewOrDelete(
   x: Execution,
   key: number,
   { elements }: List | MemberSet | SortedSet,
@@ -161,9 +161,9 @@ function begins(
 }
 
 /** The maximum number of elements in a compact encoding. It equals the Redis limit for an intset. */
-const few = 512;
+const compactElementsMax = 512;
 /** The maximum length in bytes of an element that Redis keeps in a compact encoding. */
-const shortBytes = 64;
+const compactElementBytesMax = 64;
 /** The encodings (head.ts) that OBJECT ENCODING reports for large collections. */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 

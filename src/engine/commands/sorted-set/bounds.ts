@@ -24,13 +24,13 @@ export function readRanks(x: Execution, first: number, isReversed: boolean): Bou
   const stop = readInteger(x, first + 1);
   if (stop === undefined) return undefined;
   return ({ count }) => {
-    const from = Math.max(0, placeOf(start, count));
-    const to = Math.min(placeOf(stop, count) + 1, count);
+    const from = Math.max(0, absoluteRank(start, count));
+    const to = Math.min(absoluteRank(stop, count) + 1, count);
     return isReversed ? partOf(count - to, count - from) : partOf(from, to);
   };
 }
 
-function placeOf(rank: Int64, count: number): number {
+function absoluteRank(rank: Int64, count: number): number {
   return Number(rank) + (rank < 0 ? count : 0);
 }
 

@@ -9,7 +9,7 @@ import { Item, Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { type Scanned, scanElements } from "../shared/element-scan.ts";
 import { openToRead } from "../shared/lookup.ts";
-import { drawBelow, drawDifferent, readDraws } from "../shared/random.ts";
+import { drawBelow, drawDistinct, readDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
@@ -51,11 +51,11 @@ function drawSeveral(x: Execution): void {
     isolation: "snapshot",
     collection: zset,
     elements: drawn,
-    steps: (own, budget, opened) => answerDrawn(own, budget, opened, drawn, count > 0),
+    steps: (own, budget, opened) => replyRandomMembers(own, budget, opened, drawn, count > 0),
   });
 }
 
-function* answerDrawn(
+function* replyRandomMembers(
   x: Execution,
   budget: Budget,
   opened: SortedSet,
@@ -64,7 +64,7 @@ function* answerDrawn(
 ): Steps {
   const reply = new MemberReply();
   reply.begin(x, drawn, x.args.count === 4);
-  const ranks = areDifferent ? yield* drawDifferent(x, budget, drawn, opened.count) : undefined;
+  const ranks = areDifferent ? yield* drawDistinct(x, budget, drawn, opened.count) : undefined;
   for (let i = 0; i < drawn; i++) {
     if (budget.spend(stepsPerDraw)) yield;
     opened.elements.seekRank(ranks?.[i] ?? drawBelow(x, opened.count));

@@ -48,7 +48,7 @@ export class MemberReply {
   write({ bytes, from, to, view }: Span, score: number): boolean {
     const x = this.#x;
     const { out } = x;
-    this.#bytes += to - from + bytesBeside;
+    this.#bytes += to - from + framingBytes;
     if (this.#bytes > limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + to - from + (this.#hasScores ? stepsPerScore : 0);
     if (givesUp(x, this.#start)) return false;
@@ -67,7 +67,7 @@ export class MemberReply {
 }
 
 /** Replies with a large range of a sorted set in time slices, in the same format as `MemberReply`. */
-export function answerMembersInSlices(
+export function replyMembersInSlices(
   x: Execution,
   elements: Elements,
   { from, to }: Part,
@@ -97,7 +97,7 @@ export function answerMembersInSlices(
  * A command that streams its reply in time slices must check this first.
  */
 export function isTooLong({ out, command }: Execution, bytes: number, count: number): boolean {
-  if (bytes + count * bytesBeside <= limits.listingBytesMax) return false;
+  if (bytes + count * framingBytes <= limits.listingBytesMax) return false;
   out.error(tooLong(command.name));
   return true;
 }
@@ -109,4 +109,4 @@ function tooLong(name: string): string {
 const advice = "ask for fewer members";
 
 /** The maximum bytes that a reply adds per member: RESP framing and the score. */
-const bytesBeside = 50;
+const framingBytes = 50;

@@ -92,7 +92,7 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
 }
 
 /** What is popped from one sorted set, and the shape of the reply. */
-interface Taking extends Pick<MemberPop, "most" | "isMax"> {
+interface PopRequest extends Pick<MemberPop, "most" | "isMax"> {
   /** Whether each member is written as a [member, score] pair. */
   readonly isNested: boolean;
   /** The argument index of the key to write before the members, or 0 for none. */
@@ -100,7 +100,7 @@ interface Taking extends Pick<MemberPop, "most" | "isMax"> {
 }
 
 /** Pops members from the open sorted set, and replies with the members and their scores. */
-function take(x: Execution, taking: Taking): void {
+function take(x: Execution, taking: PopRequest): void {
   const elements = Math.min(taking.most, zset.count);
   runJob(x, {
     isolation: "write",
@@ -108,15 +108,15 @@ function take(x: Execution, taking: Taking): void {
     elements,
     from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",
-    steps: (own, budget, opened) => answerAndRemove(own, budget, opened, taking),
+    steps: (own, budget, opened) => replyAndRemove(own, budget, opened, taking),
   });
 }
 
-function* answerAndRemove(
+function* replyAndRemove(
   x: Execution,
   budget: Budget,
   opened: SortedSet,
-  { most, isMax, isNested, key }: Taking,
+  { most, isMax, isNested, key }: PopRequest,
 ): Steps {
   const count = Math.min(most, opened.count);
   const start = x.out.length;

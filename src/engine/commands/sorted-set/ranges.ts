@@ -12,7 +12,7 @@ import { countBetweenRanks } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import { type Bounds, type Part, readMembers, readRanks, readScores } from "./bounds.ts";
-import { answerMembersInSlices, MemberReply } from "./member-reply.ts";
+import { MemberReply, replyMembersInSlices } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
 
@@ -91,7 +91,7 @@ function range(x: Execution, order: Order | undefined, isReversed: boolean): voi
   if (asked === undefined || !openToRead(x, zset)) return;
   const { from, to } = partOf(asked);
   if (runsRangeInSlices(x, zset.elements, from, to - from)) {
-    answerMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
+    replyMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
     return;
   }
   reply.begin(x, to - from, asked.hasScores);

@@ -54,7 +54,7 @@ const plus = 43;
 const bracket = 40;
 
 /** The id and options of XADD. */
-export interface Addition {
+export interface AddOptions {
   readonly id: StreamId;
   /** Which part of the id the server generates: all of it, the sequence, or nothing. */
   open: "id" | "sequence" | "nothing";
@@ -68,7 +68,7 @@ export function readTrim(x: Execution, trim: Trim): boolean {
 }
 
 /** Reads options and id of XADD. Returns the index after the id, or 0 after replying with an error. */
-export function readAddition(x: Execution, trim: Trim, addition: Addition): number {
+export function readAddOptions(x: Execution, trim: Trim, addition: AddOptions): number {
   addition.open = "nothing";
   addition.mustExist = false;
   return readOptions(x, trim, addition);
@@ -78,7 +78,7 @@ export function readAddition(x: Execution, trim: Trim, addition: Addition): numb
  * Reads the options of XTRIM, or with `addition` those of XADD. Returns the index after them, or 0 after
  * replying with an error.
  */
-function readOptions(x: Execution, trim: Trim, addition: Addition | undefined): number {
+function readOptions(x: Execution, trim: Trim, addition: AddOptions | undefined): number {
   const { args } = x;
   trim.by = "nothing";
   trim.isApproximate = false;
@@ -140,7 +140,7 @@ function readBound(x: Execution, index: number, trim: Trim): number {
 }
 
 /** Reads the id of a new entry, which may be `ms-*`. */
-function readNewId(x: Execution, index: number, addition: Addition): boolean {
+function readNewId(x: Execution, index: number, addition: AddOptions): boolean {
   const { bytes, start, end } = x.args;
   const [from, to] = [start[index]!, end[index]!];
   const isOpen = bytes[to - 1] === star && bytes[to - 2] === minus && to - from > 2;
@@ -160,21 +160,21 @@ function checkTrim(x: Execution, trim: Trim, hasLimit: boolean, isAddition: bool
     if (trim.limit !== 0)
       refuse(x, "syntax error, LIMIT cannot be used without specifying a trimming strategy");
     else if (!isAddition) refuse(x, "syntax error, XTRIM must be called with a trimming strategy");
-    else if (hasLimit) refuse(x, withoutMark);
+    else if (hasLimit) refuse(x, limitWithoutTilde);
     else return true;
     return false;
   }
   if (hasLimit && !trim.isApproximate) {
-    refuse(x, withoutMark);
+    refuse(x, limitWithoutTilde);
     return false;
   }
-  if (!hasLimit && trim.isApproximate) trim.limit = usualLimit;
+  if (!hasLimit && trim.isApproximate) trim.limit = defaultTrimLimit;
   return true;
 }
 
-const withoutMark = "syntax error, LIMIT cannot be used without the special ~ option";
+const limitWithoutTilde = "syntax error, LIMIT cannot be used without the special ~ option";
 /** The default LIMIT of approximate trimming (`~`): the number of entries in 100 full blocks. */
-const usualLimit = 10_000;
+const defaultTrimLimit = 10_000;
 
 function refuse({ out }: Execution, problem: string): 0 {
   out.error(`ERR ${problem}`);

@@ -75,7 +75,7 @@ function xclaim(x: Execution): void {
       if (pending.find(stream, group.number, id)) pending.remove(stream);
       continue;
     }
-    const taken = take(x, id, out);
+    const taken = claimEntry(x, id, out);
     if (taken > 0) count++;
     x.work += taken;
   }
@@ -168,7 +168,7 @@ function endClaim(): void {
  * Assigns an entry to the consumer and writes it to `out`. Returns the bytes written, or 0 if the entry is
  * not claimed.
  */
-function take(x: Execution, id: StreamId, out: ReplyWriter): number {
+function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
   const { now } = x;
   const isPending = pending.find(stream, group.number, id);
   if (!isPending && !claim.isForced) return 0;
@@ -204,7 +204,7 @@ const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
 function xautoclaim(x: Execution): void {
   const { out, now, scratch } = x;
   if (!readIdle(x) || !readEnd(x, 5, next, "start")) return;
-  const most = readMost(x);
+  const most = readAutoclaimOptions(x);
   if (most === undefined || !openGroup(x)) return;
   Object.assign(claim, { deliveredAt: now, deliveries: -1, isForced: false });
   beginClaim(x);
@@ -222,7 +222,7 @@ function xautoclaim(x: Execution): void {
       if (pending.find(stream, group.number, next)) pending.remove(stream);
       deleted.push(new StreamId().assign(next));
     } else {
-      const taken = take(x, next, scratch);
+      const taken = claimEntry(x, next, scratch);
       if (taken > 0) count++;
       bytes += taken;
       x.work += taken;
@@ -256,14 +256,14 @@ function seekPending(): boolean {
 }
 
 /** Reads COUNT and JUSTID of XAUTOCLAIM. Replies with an error and returns undefined on invalid input. */
-function readMost(x: Execution): number | undefined {
+function readAutoclaimOptions(x: Execution): number | undefined {
   const { args, out } = x;
   let most = 100;
   claim.isIdOnly = false;
   for (let i = 6; i < args.count; i++) {
     if (i + 1 < args.count && args.is(i, "count")) {
       const value = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
-      if (value === undefined || value < 1 || value > countLargest) {
+      if (value === undefined || value < 1 || value > autoclaimCountMax) {
         out.error("ERR COUNT must be > 0");
         return undefined;
       }
@@ -278,4 +278,4 @@ function readMost(x: Execution): number | undefined {
 }
 
 /** The largest COUNT that XAUTOCLAIM accepts, as in Redis. */
-const countLargest: number = 2 ** 59 - 1;
+const autoclaimCountMax: number = 2 ** 59 - 1;

@@ -50,7 +50,7 @@ let lastEvent: "xack" | "xdel" | undefined;
 
 function xdelex(x: Execution): void {
   if (!openToWrite(x, stream) || !readOptions(x, 2)) return;
-  answerEach(x, (id, groups) =>
+  replyForEachId(x, (id, groups) =>
     request.references === "acked" && isNeeded(stream, id, groups) ? outcomes.kept : remove(x, id, groups),
   );
 }
@@ -58,7 +58,7 @@ function xdelex(x: Execution): void {
 function xackdel(x: Execution): void {
   if (!openToWrite(x, stream) || !readOptions(x, 3)) return;
   readArgument(x, 2, name);
-  answerEach(x, (id, groups) => {
+  replyForEachId(x, (id, groups) => {
     if (!acknowledge(x, group.number, id)) return outcomes.absent;
     if (request.references === "acked" && isNeeded(stream, id, groups)) return outcomes.kept;
     remove(x, id, groups);
@@ -103,7 +103,7 @@ function readOptions(x: Execution, first: number): boolean {
 }
 
 /** Calls `each` for every ID in the request, and replies with the array of outcomes. */
-function answerEach(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
+function replyForEachId(x: Execution, each: (id: StreamId, groups: readonly Reader[]) => Outcome): void {
   const { out } = x;
   const { firstId, ids: count } = request;
   // If the stream, or the group of XACKDEL, does not exist, Redis does not validate the ids.

@@ -61,7 +61,7 @@ function xreadgroup(x: Execution): void {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, options.group + 1, consumerName);
-  if (!mayRepeat(x, options, after)) return;
+  if (!canRedeliver(x, options, after)) return;
   let served = 0;
   for (const [i, from] of after.entries()) {
     openConsumer(x, options.firstKey + i);
@@ -72,7 +72,7 @@ function xreadgroup(x: Execution): void {
       const most = options.most || Number.POSITIVE_INFINITY;
       const share = Math.ceil(limits.deliveredMax / after.length);
       if (from === undefined) deliver(x, Math.min(most, share), options.isAcknowledged);
-      else repeat(x, from, most);
+      else redeliver(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
     stream.save();
@@ -216,7 +216,7 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   let bytes = 0;
   do {
     group.advance(stream, walk.id, firstId);
-    keepId(count++, walk.id);
+    collectId(count++, walk.id);
     const size = replyEntry(out, walk.block);
     bytes += size;
     x.work += size + stepsPerChange;
@@ -241,7 +241,7 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
  * Checks that all pending entries that the consumer requests fit in one reply. If not, replies with an error
  * and returns false, because the consumer would mistake a truncated reply for a complete one.
  */
-function mayRepeat(
+function canRedeliver(
   x: Execution,
   options: Readonly<ReadOptions>,
   after: readonly (StreamId | undefined)[],
@@ -254,11 +254,14 @@ function mayRepeat(
     stream.open(x, options.firstKey + i);
     group.find(stream, groupName);
     if (!consumer.find(stream, group.number, consumerName)) continue;
-    const count = keepPending(from, Math.min(options.most || Number.POSITIVE_INFINITY, streamListingMax + 1));
+    const count = collectPendingIds(
+      from,
+      Math.min(options.most || Number.POSITIVE_INFINITY, streamListingMax + 1),
+    );
     entries += count;
     x.work += count * stepsPerChange;
     if (entries <= streamListingMax && !isOutOfWork(x)) {
-      const size = replyKept(nowhere, count, () => {});
+      const size = replyCollected(discardingWriter, count, () => {});
       bytes += size;
       x.work += size;
     }
@@ -272,16 +275,16 @@ function mayRepeat(
 }
 
 /** A writer that discards its output, used to measure the size of a reply. */
-const nowhere = new ReplyWriter();
-nowhere.muted = true;
+const discardingWriter = new ReplyWriter();
+discardingWriter.muted = true;
 
 /**
  * Redelivers up to `most` of the consumer's pending entries after the ID `from`. `canRedeliver` has already
  * counted the work.
  */
-function repeat(x: Execution, from: StreamId, most: number): void {
+function redeliver(x: Execution, from: StreamId, most: number): void {
   const present: number[] = [];
-  replyKept(x.out, keepPending(from, most), (place) => present.push(place));
+  replyCollected(x.out, collectPendingIds(from, most), (place) => present.push(place));
   for (const place of present) {
     pending.find(stream, group.number, id.read(idsView, place * streamIdBytes));
     pending.deliveredAt = x.now;
@@ -291,14 +294,14 @@ function repeat(x: Execution, from: StreamId, most: number): void {
 }
 
 /** Collects in `ids` up to `most` pending ids of the consumer after `from`. Returns how many. */
-function keepPending(from: StreamId, most: number): number {
+function collectPendingIds(from: StreamId, most: number): number {
   let count = 0;
   id.assign(from).forward();
   stream.seek(consumer.number, idKey.of(id));
   for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward()) {
     const { leaf } = stream.tree;
     leaf.readKey(leaf.at, pendingKey);
-    keepId(count++, id.read(pendingKey.view, pendingKey.from));
+    collectId(count++, id.read(pendingKey.view, pendingKey.from));
   }
   return count;
 }
@@ -307,7 +310,7 @@ function keepPending(from: StreamId, most: number): number {
  * Writes the first `count` entries whose IDs are in `ids`, and returns their size in bytes. Calls `found`
  * with the index of each entry that has not been deleted.
  */
-function replyKept(out: ReplyWriter, count: number, found: (place: number) => void): number {
+function replyCollected(out: ReplyWriter, count: number, found: (place: number) => void): number {
   let bytes = 0;
   let isThere = false;
   out.array(count);
@@ -333,7 +336,7 @@ function replyKept(out: ReplyWriter, count: number, found: (place: number) => vo
 let ids: Buffer = Buffer.alloc(100 * streamIdBytes);
 let idsView: DataView = viewOf(ids);
 
-function keepId(place: number, which: StreamId): void {
+function collectId(place: number, which: StreamId): void {
   if (place * streamIdBytes === ids.length) {
     ids = Buffer.concat([ids, ids]);
     idsView = viewOf(ids);

@@ -28,7 +28,7 @@ export const streamInfoCommands: EngineCommands = {
 
 const stream = new Stream();
 /** A second cursor on the stream, for single lookups while `stream` iterates over rows. */
-const aside = new Stream();
+const lookupCursor = new Stream();
 const group = new Group();
 const consumer = new Consumer();
 const pending = new Pending();
@@ -47,8 +47,8 @@ function open(x: Execution): boolean {
     x.out.error("ERR no such key");
     return false;
   }
-  aside.open(x, 2);
-  readFirstId(aside, firstId);
+  lookupCursor.open(x, 2);
+  readFirstId(lookupCursor, firstId);
   return true;
 }
 
@@ -63,7 +63,7 @@ function groups(x: Execution): void {
     out.bulkText("consumers");
     out.integer(rowsOf(-group.number));
     out.bulkText("pending");
-    out.integer(pendingOf(aside, group.number));
+    out.integer(pendingOf(lookupCursor, group.number));
     out.bulkText("last-delivered-id");
     replyId(out, group.lastId);
     replyProgress(x);
@@ -77,7 +77,7 @@ function replyProgress(x: Execution): void {
   if (group.entriesRead === unknown) out.null();
   else replyInteger(x, group.entriesRead);
   out.bulkText("lag");
-  const lag = group.lag(aside, firstId);
+  const lag = group.lag(lookupCursor, firstId);
   if (lag === undefined) out.null();
   else replyInteger(x, lag);
   x.work += 4 * stepsPerElement;
@@ -96,7 +96,7 @@ function consumers(x: Execution): void {
     out.bulkText("name");
     replySpan(x, consumer.name);
     out.bulkText("pending");
-    out.integer(pendingOf(aside, consumer.number));
+    out.integer(pendingOf(lookupCursor, consumer.number));
     out.bulkText("idle");
     out.integer(Math.max(0, now - consumer.seenAt));
     out.bulkText("inactive");
@@ -110,7 +110,7 @@ function consumers(x: Execution): void {
  * the consumers of a group.
  */
 function rowsOf(part: number): number {
-  return aside.rowsBefore(part + 1) - aside.rowsBefore(part);
+  return lookupCursor.rowsBefore(part + 1) - lookupCursor.rowsBefore(part);
 }
 
 /** Visits all groups in name order. If `visit` moves the cursor `stream`, it must restore the position. */
@@ -133,7 +133,7 @@ function forEachConsumer(visit: () => void): void {
 function info(x: Execution): void {
   const { args, out } = x;
   if (!open(x)) return;
-  const most = args.count === 3 ? undefined : readMost(x);
+  const most = args.count === 3 ? undefined : readFullCount(x);
   if (args.count > 3 && most === undefined) return;
   const { length, lastId, deletedId, added } = stream.facts;
   const blocks = rowsOf(blocksPart);
@@ -179,30 +179,30 @@ function mayList(x: Execution): boolean {
  * Reads `FULL [COUNT count]` and returns the count. Replies with an error and returns undefined on invalid
  * input.
  */
-function readMost(x: Execution): number | undefined {
+function readFullCount(x: Execution): number | undefined {
   const { args } = x;
   const isRight = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));
   if (!isRight) {
     refuseSyntax(x);
     return undefined;
   }
-  const most = args.count === 4 ? usualMost : readInteger(x, 5);
+  const most = args.count === 4 ? defaultFullCount : readInteger(x, 5);
   if (most === undefined) return undefined;
   if (most === 0) return Number.POSITIVE_INFINITY;
-  return most < 0 ? usualMost : Number(most);
+  return most < 0 ? defaultFullCount : Number(most);
 }
 
-const usualMost = 10;
+const defaultFullCount = 10;
 
 function replyEnds(x: Execution): void {
   const { out } = x;
   out.bulkText("groups");
   out.integer(rowsOf(groupsPart));
   out.bulkText("first-entry");
-  if (walk.seek(aside, least)) x.work += replyEntry(out, walk.block);
+  if (walk.seek(lookupCursor, least)) x.work += replyEntry(out, walk.block);
   else out.null();
   out.bulkText("last-entry");
-  if (walk.seekBack(aside, greatest)) x.work += replyEntry(out, walk.block);
+  if (walk.seekBack(lookupCursor, greatest)) x.work += replyEntry(out, walk.block);
   else out.null();
 }
 
@@ -213,7 +213,7 @@ function replyAll(x: Execution, most: number): void {
   const start = out.length;
   let count = 0;
   for (
-    let isThere = walk.seek(aside, least);
+    let isThere = walk.seek(lookupCursor, least);
     isThere && count < most && mayList(x);
     isThere = walk.next(), count++
   )
@@ -254,17 +254,17 @@ function replyGroup(x: Execution, most: number): void {
 function replyPending(x: Execution, owner: number, most: number): void {
   const { out } = x;
   out.bulkText("pel-count");
-  out.integer(pendingOf(aside, owner));
+  out.integer(pendingOf(lookupCursor, owner));
   out.bulkText("pending");
   const start = out.length;
   const isOfGroup = owner === group.number;
   let count = 0;
   least.fill(0);
   for (let isThere = seekPending(owner, least); isThere && count < most && mayList(x); count++) {
-    pending.find(aside, group.number, id);
+    pending.find(lookupCursor, group.number, id);
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
-    if (isOfGroup) replyNameOf(x, aside, pending.consumer);
+    if (isOfGroup) replyNameOf(x, lookupCursor, pending.consumer);
     out.integer(pending.deliveredAt + x.state.wallAheadMs);
     replyInteger(x, pending.deliveries);
     isThere = id.forward() && seekPending(owner, id);
@@ -274,9 +274,9 @@ function replyPending(x: Execution, owner: number, most: number): void {
 
 /** Finds the next pending entry of a group or a consumer, and reads its id. */
 function seekPending(owner: number, from: StreamId): boolean {
-  aside.seek(owner, idKey.of(from));
-  if (!aside.isAt(owner)) return false;
-  const { leaf } = aside.tree;
+  lookupCursor.seek(owner, idKey.of(from));
+  if (!lookupCursor.isAt(owner)) return false;
+  const { leaf } = lookupCursor.tree;
   leaf.readKey(leaf.at, key);
   id.read(key.view, key.from);
   return true;

@@ -24,7 +24,7 @@ export const streamPendingCommands: EngineCommands = {
 
 const stream = new Stream();
 /** A second cursor on the stream, for single lookups while `stream` iterates over rows. */
-const aside = new Stream();
+const lookupCursor = new Stream();
 const group = new Group();
 const consumer = new Consumer();
 const pending = new Pending();
@@ -46,7 +46,7 @@ function xpending(x: Execution): void {
     out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
     return;
   }
-  aside.open(x, 1);
+  lookupCursor.open(x, 1);
   if (args.count === 3) replySummary(x);
   else replyRange(x);
 }
@@ -98,7 +98,7 @@ function replySummary(x: Execution): void {
   stream.seek(-group.number);
   for (; stream.isAt(-group.number); stream.tree.leaf.forward()) {
     consumer.read(stream);
-    const own = pendingOf(aside, consumer.number);
+    const own = pendingOf(lookupCursor, consumer.number);
     x.work += stepsPerElement;
     if (own === 0) continue;
     consumers++;
@@ -127,7 +127,7 @@ function replyRange(x: Execution): void {
   for (; count < range.most && !isOutOfWork(x) && stream.isAt(owner); stream.tree.leaf.forward()) {
     if (readId().compare(range.last) > 0) break;
     x.work += stepsPerElement;
-    if (isOfOne) pending.find(aside, group.number, id);
+    if (isOfOne) pending.find(lookupCursor, group.number, id);
     else pending.read(stream);
     const idle = Math.max(0, now - pending.deliveredAt);
     if (idle < range.minIdle) continue;
@@ -135,7 +135,7 @@ function replyRange(x: Execution): void {
     x.work += 4 * stepsPerElement;
     out.array(4);
     replyId(out, id);
-    replyNameOf(x, aside, pending.consumer);
+    replyNameOf(x, lookupCursor, pending.consumer);
     out.integer(idle);
     replyInteger(x, pending.deliveries);
     if (isTooLong(x, start, "ask for fewer entries")) return;

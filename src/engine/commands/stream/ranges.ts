@@ -29,7 +29,7 @@ const last = new StreamId();
 function range(x: Execution, isReversed: boolean): void {
   const [from, to] = isReversed ? [3, 2] : [2, 3];
   if (!readEnd(x, from, first, "start") || !readEnd(x, to, last, "end")) return;
-  const most = readMost(x);
+  const most = readCountOption(x);
   if (most === undefined || !openToReadStream(x, stream)) return;
   if (!stream.exists) x.out.array(0);
   else if (most === 0) x.out.nullArray();
@@ -37,7 +37,7 @@ function range(x: Execution, isReversed: boolean): void {
 }
 
 /** Reads COUNT, which may be left out. Replies with an error and returns undefined on invalid input. */
-function readMost(x: Execution): number | undefined {
+function readCountOption(x: Execution): number | undefined {
   const { args } = x;
   let most = Number.POSITIVE_INFINITY;
   for (let i = 4; i < args.count; i += 2) {

@@ -10,7 +10,7 @@ import { Stream } from "../../structures/streams/stream.ts";
 import { Trim, trimStream } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { openToReadStream, openToWrite } from "../shared/lookup.ts";
-import { type Addition, readAddition, readId, readIds, readTrim } from "./arguments.ts";
+import { type AddOptions, readAddOptions, readId, readIds, readTrim } from "./arguments.ts";
 import { replyId } from "./reply.ts";
 
 /** Commands that change a stream, and XLEN. Those for consumer groups are in groups.ts. */
@@ -25,12 +25,12 @@ export const streamCommands: EngineCommands = {
 const stream = new Stream();
 const walk = new EntryWalk();
 const trim = new Trim();
-const addition: Addition = { id: new StreamId(), open: "id", mustExist: false };
+const addition: AddOptions = { id: new StreamId(), open: "id", mustExist: false };
 const greatest = new StreamId().fill(-1);
 
 function xadd(x: Execution): void {
   const { args, out } = x;
-  const first = readAddition(x, trim, addition);
+  const first = readAddOptions(x, trim, addition);
   if (first === 0) return;
   const texts = args.count - first;
   const { id, open } = addition;
@@ -49,7 +49,7 @@ function xadd(x: Execution): void {
   }
   if (!chooseId(x)) return;
   addEntry(stream, { id, texts: args, first, fields: texts / 2 });
-  if (cut(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
+  if (applyTrim(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
   replyId(out, id);
 }
 
@@ -77,7 +77,7 @@ function chooseId({ out, now, state }: Execution): boolean {
 }
 
 /** Trims the stream according to `trim`, and counts the work. Returns the number of removed entries. */
-function cut(x: Execution): number {
+function applyTrim(x: Execution): number {
   const removed =
     trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
   if (removed === 0) return 0;
@@ -102,16 +102,16 @@ function xdel(x: Execution): void {
 }
 
 function xtrim(x: Execution): void {
-  if (readTrim(x, trim) && openToWrite(x, stream)) x.out.integer(cut(x));
+  if (readTrim(x, trim) && openToWrite(x, stream)) x.out.integer(applyTrim(x));
 }
 
 /** The arguments of XSETID. */
 const wanted = { id: new StreamId(), added: -1 as Int64, deletedId: new StreamId() };
 
 function xsetid(x: Execution): void {
-  const problem = readSettings(x);
-  if (problem === answered || (problem === "" && !openToWrite(x, stream))) return;
-  const refusal = problem || refusalOfSettings();
+  const problem = readSetIdArguments(x);
+  if (problem === alreadyReplied || (problem === "" && !openToWrite(x, stream))) return;
+  const refusal = problem || validateSetId();
   if (refusal !== "") {
     x.out.error(`ERR ${refusal}`);
     return;
@@ -126,23 +126,23 @@ function xsetid(x: Execution): void {
 }
 
 /** Returned by `readSetIdArguments` when it has already written the error reply. */
-const answered = "answered";
+const alreadyReplied = "answered";
 
 /** Reads the arguments of XSETID into `wanted`. Returns an error message, or "" if they are valid. */
-function readSettings(x: Execution): string {
+function readSetIdArguments(x: Execution): string {
   const { args } = x;
   wanted.added = -1;
   wanted.deletedId.fill(0);
-  if (!readId(x, 2, wanted.id)) return answered;
+  if (!readId(x, 2, wanted.id)) return alreadyReplied;
   for (let i = 3; i < args.count; i += 2) {
     const hasNext = i + 1 < args.count;
     if (hasNext && args.is(i, "entriesadded")) {
       const added = readInteger(x, i + 1);
-      if (added === undefined) return answered;
+      if (added === undefined) return alreadyReplied;
       if (added < 0) return "entries_added must be positive";
       wanted.added = added;
     } else if (hasNext && args.is(i, "maxdeletedid")) {
-      if (!readId(x, i + 1, wanted.deletedId)) return answered;
+      if (!readId(x, i + 1, wanted.deletedId)) return alreadyReplied;
       if (wanted.id.compare(wanted.deletedId) < 0)
         return "The ID specified in XSETID is smaller than the provided max_deleted_entry_id";
     } else return "syntax error";
@@ -151,7 +151,7 @@ function readSettings(x: Execution): string {
 }
 
 /** Returns why XSETID cannot be applied to the open stream, or "". */
-function refusalOfSettings(): string {
+function validateSetId(): string {
   const { facts, exists } = stream;
   if (!exists) return "no such key";
   if (wanted.id.compare(facts.deletedId) < 0)

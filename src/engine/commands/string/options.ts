@@ -61,14 +61,14 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     if ((option & comparisons) !== 0) options.comparison = i;
     else options.time = i;
   }
-  return (options.flags & IFREV) === 0 || takesRevision(x);
+  return (options.flags & IFREV) === 0 || parseRevisionOption(x);
 }
 
 /**
  * Parses the argument of IFREV, and replaces its index in `options.comparison` with the revision. Replies
  * with an error and returns false on invalid input.
  */
-function takesRevision(x: Execution): boolean {
+function parseRevisionOption(x: Execution): boolean {
   const revision = readRevision(x, options.comparison);
   options.comparison = revision ?? 0;
   return revision !== undefined;
@@ -88,12 +88,12 @@ export function deadlineFromOptions(x: Execution): number {
  * Reads a positive time in units of `unitMs`, and returns the expiry time. It is a Unix time if `isAbsolute`
  * is true, and otherwise relative to now. Replies with an error and returns 0 if it is invalid.
  */
-export function readDeadline(x: Execution, index: number, unitMs: number, isPoint: boolean): number {
+export function readDeadline(x: Execution, index: number, unitMs: number, isAbsolute: boolean): number {
   const time = readInteger(x, index);
   if (time === undefined) return 0;
   if (typeof time === "number" && time > 0) {
-    const endMs = time * unitMs + (isPoint ? 0 : x.now);
-    if (endMs <= limits.deadlineMsMax) return isPoint ? absoluteDeadline(endMs, x.state.version) : endMs;
+    const endMs = time * unitMs + (isAbsolute ? 0 : x.now);
+    if (endMs <= limits.deadlineMsMax) return isAbsolute ? absoluteDeadline(endMs, x.state.version) : endMs;
   }
   refuseTime(x);
   return 0;

@@ -81,8 +81,8 @@ function getrange(x: Execution): void {
   const handle = readString(x, 1);
   if (handle === undefined) return;
   const size = handle === 0 ? 0 : valueLength(x.keyspace.arena, handle);
-  const from = placeOf(first, size);
-  const to = Math.min(placeOf(last, size), size - 1);
+  const from = absoluteOffset(first, size);
+  const to = Math.min(absoluteOffset(last, size), size - 1);
   // If both offsets are before the start of the value, Redis returns its first byte, unless they are in the
   // wrong order.
   if (from > to || (first < 0 && last < 0 && first > last)) {
@@ -99,6 +99,6 @@ function getrange(x: Execution): void {
  * Converts an offset of GETRANGE to a position in a value of `size` bytes. A negative offset counts from the
  * end.
  */
-function placeOf(place: Int64, size: number): number {
+function absoluteOffset(place: Int64, size: number): number {
   return Math.max(0, Number(place) + (place < 0 ? size : 0));
 }

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";

@@ -1,8 +1,8 @@
 import { Glob } from "../../../base/glob.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../../protocol/commands/categories.ts";
+import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
-import type { Command, KeyUse } from "../../../protocol/commands/row.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 import { broughtBy } from "../../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
@@ -132,7 +132,7 @@ export function unknownIn({ commands: rules }: SelectorRules): string {
     if (outer === undefined || words.length !== 2 || !rule.startsWith("+")) return unknownName;
     if (words[1] === "") return "Syntax error";
     // Redis treats the second word of DEBUG as an argument, not a subcommand.
-    if (outer.children.length > 0 && outer.parsesWords !== true) return unknownName;
+    if (outer.children.length > 0 && outer.parsesSubcommand !== true) return unknownName;
   }
   return "";
 }

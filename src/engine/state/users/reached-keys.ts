@@ -1,7 +1,7 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command, KeyReach } from "../../../protocol/commands/row.ts";
+import type { Command, KeyReach } from "../../../protocol/commands/definition.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import { parseKeyRange } from "../history/range-arguments.ts";
 import type { KeyPatterns } from "./key-patterns.ts";
@@ -16,7 +16,7 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   nothing: () => undefined,
   allKeys: ({ isWrite }) => allKeys(isWrite ? READ | WRITE : READ),
   range: () => range,
-  destinations: ({ storeWords = [], arity }) => destinations(storeWords, -arity),
+  destinations: ({ storeOptions: storeWords = [], arity }) => destinations(storeWords, -arity),
   sortOptions: () => sortOptions,
   readsLease: () => keysOfLease(READ),
   writesLease: () => keysOfLease(WRITE),

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { engineVersionMax } from "../../version.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { type Denial, Permissions } from "./permissions.ts";

@@ -4,7 +4,7 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { commandOf, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { commandsById } from "../../commands/index.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { stepsPerArgument, stepsPerCommand } from "../../costs.ts";
 import { type PagePool, pageBytes } from "./pages.ts";
 import { classes, slabBytesMax } from "./size-classes.ts";

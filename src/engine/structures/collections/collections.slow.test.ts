@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stringRows } from "../../../protocol/commands/families/string.ts";
-import type { CommandRow } from "../../../protocol/commands/row.ts";
+import type { CommandDefinition } from "../../../protocol/commands/definition.ts";
+import { stringDefinitions } from "../../../protocol/commands/families/string.ts";
 import { stringCommands } from "../../commands/string/strings.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -11,7 +11,7 @@ import { MemberSet } from "./member-set.ts";
 import { SortedSet } from "./sorted-set.ts";
 
 /** PROBE key: runs the function that the test has set, instead of a handler. */
-const row: CommandRow = {
+const row: CommandDefinition = {
   name: "probe",
   arity: 2,
   flags: ["write"],
@@ -24,7 +24,7 @@ const row: CommandRow = {
   route: "write",
 };
 let task: (x: Execution) => void = () => {};
-(stringRows as CommandRow[]).push(row);
+(stringDefinitions as CommandDefinition[]).push(row);
 const run = (x: Execution): void => {
   task(x);
   x.out.ok();

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stringRows } from "../../../protocol/commands/families/string.ts";
-import type { CommandRow } from "../../../protocol/commands/row.ts";
+import type { CommandDefinition } from "../../../protocol/commands/definition.ts";
+import { stringDefinitions } from "../../../protocol/commands/families/string.ts";
 import { stringCommands } from "../../commands/string/strings.ts";
 import type { Execution } from "../../executor/execution.ts";
 
 /** TIRE: does so much work that the enclosing transaction is rolled back. */
-const row: CommandRow = {
+const row: CommandDefinition = {
   name: "tire",
   arity: 1,
   flags: ["write"],
@@ -22,7 +22,7 @@ const run = (x: Execution): void => {
   x.work = 1e9;
   x.out.ok();
 };
-(stringRows as CommandRow[]).push(row);
+(stringDefinitions as CommandDefinition[]).push(row);
 Object.assign(stringCommands, { tire: { run, since: 1, allocates: "none", event: "none" } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
 const { Engine } = await import("../../engine.ts");

@@ -1,12 +1,12 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 /** Fields shared by all ACL subcommands. `queuedSince` is the engine version that introduced users. */
 const own = { since: "6.0.0", route: "local", queuedSince: 7 } as const;
 const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
 const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
 
-export const aclRows: readonly CommandRow[] = family("server", [
+export const aclDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...own,
     name: "acl",

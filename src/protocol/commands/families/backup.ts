@@ -1,9 +1,15 @@
-import { type FamilyRow, family } from "../family.ts";
-import type { CommandFlag, CommandRow } from "../row.ts";
+import type { CommandDefinition, CommandFlag } from "../definition.ts";
+import { type FamilyDefinition, family } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
-function row(name: string, arity: number, syntax: string, summary: string, complexity: string): FamilyRow {
+function row(
+  name: string,
+  arity: number,
+  syntax: string,
+  summary: string,
+  complexity: string,
+): FamilyDefinition {
   return {
     name,
     arity,
@@ -17,7 +23,7 @@ function row(name: string, arity: number, syntax: string, summary: string, compl
 }
 
 /** Commands that `kvorum backup` sends to a node. */
-export const backupRows: readonly CommandRow[] = family("server", [
+export const backupDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...row("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
     subcommands: [

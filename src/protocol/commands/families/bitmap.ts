@@ -1,9 +1,9 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 import { keyUseOfBitfield } from "../key-use.ts";
-import type { CommandRow } from "../row.ts";
 
 /** Commands on single bits of strings. */
-export const bitmapRows: readonly CommandRow[] = family("bitmap", [
+export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", [
   {
     name: "setbit",
     arity: 4,

@@ -1,18 +1,18 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-const asked = { route: "local", flags: ["stale"], syntax: "" } as const;
+const query = { route: "local", flags: ["stale"], syntax: "" } as const;
 const mode = { route: "local", complexity: "O(1)" } as const;
 const own = { ...mode, since: "kvorum", flags: ["stale", "fast"] } as const;
-const ofMembers = "O(N) where N is the number of members";
+const linearInMembers = "O(N) where N is the number of members";
 
 /**
  * Commands for Redis Cluster clients. A kvorum cluster presents itself as one shard whose slots all belong to
  * the leader.
  */
-export const clusterRows: readonly CommandRow[] = family("cluster", [
+export const clusterDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
-    ...asked,
+    ...query,
     name: "cluster",
     arity: -2,
     flags: [],
@@ -21,7 +21,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
     complexity: "Depends on the subcommand",
     subcommands: [
       {
-        ...asked,
+        ...query,
         name: "help",
         arity: 2,
         flags: ["loading", "stale"],
@@ -30,7 +30,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         complexity: "O(1)",
       },
       {
-        ...asked,
+        ...query,
         name: "info",
         arity: 2,
         since: "3.0.0",
@@ -39,7 +39,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         complexity: "O(1)",
       },
       {
-        ...asked,
+        ...query,
         name: "keyslot",
         arity: 3,
         since: "3.0.0",
@@ -48,7 +48,7 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         syntax: "key-name",
       },
       {
-        ...asked,
+        ...query,
         name: "myid",
         arity: 2,
         since: "3.0.0",
@@ -56,28 +56,28 @@ export const clusterRows: readonly CommandRow[] = family("cluster", [
         complexity: "O(1)",
       },
       {
-        ...asked,
+        ...query,
         name: "nodes",
         arity: 2,
         since: "3.0.0",
         summary: "Describes the members, one per line",
-        complexity: ofMembers,
+        complexity: linearInMembers,
       },
       {
-        ...asked,
+        ...query,
         name: "shards",
         arity: 2,
         since: "7.0.0",
         summary: "Returns the only shard, with its slots and members",
-        complexity: ofMembers,
+        complexity: linearInMembers,
       },
       {
-        ...asked,
+        ...query,
         name: "slots",
         arity: 2,
         since: "3.0.0",
         summary: "Returns the members that serve the slots, the leader first",
-        complexity: ofMembers,
+        complexity: linearInMembers,
       },
     ],
   },

@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const connectionRows: readonly CommandRow[] = family("connection", [
+export const connectionDefinitions: readonly CommandDefinition[] = family("connection", [
   {
     name: "ping",
     whileSubscribed: true,

@@ -1,5 +1,5 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 const debugging = {
   flags: ["admin", "noscript", "loading", "stale"],
@@ -9,7 +9,7 @@ const debugging = {
 } as const;
 
 /** Diagnostic commands: memory usage, slow commands, latency, MONITOR, and DEBUG for tests. */
-export const diagnosticRows: readonly CommandRow[] = family("server", [
+export const diagnosticDefinitions: readonly CommandDefinition[] = family("server", [
   {
     name: "memory",
     arity: -2,
@@ -225,7 +225,7 @@ export const diagnosticRows: readonly CommandRow[] = family("server", [
     summary: "Provides commands for testing",
     complexity: "Depends on the subcommand",
     syntax: "",
-    parsesWords: true,
+    parsesSubcommand: true,
     subcommands: [
       {
         name: "help",

@@ -1,14 +1,14 @@
-import { type FamilyRow, family } from "../family.ts";
-import type { CommandFlag, CommandRow } from "../row.ts";
+import type { CommandDefinition, CommandFlag } from "../definition.ts";
+import { type FamilyDefinition, family } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 const shared = { since: "kvorum", arity: 3, syntax: "request", reaches: "allKeys" } as const;
 
-function read(name: string, summary: string, complexity: string): FamilyRow {
+function read(name: string, summary: string, complexity: string): FamilyDefinition {
   return { ...shared, name, summary, complexity, flags: ["readonly", ...flags], route: "read" };
 }
 
-function write(name: string, summary: string, complexity: string): FamilyRow {
+function write(name: string, summary: string, complexity: string): FamilyDefinition {
   return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], route: "write" };
 }
 
@@ -16,12 +16,12 @@ function write(name: string, summary: string, complexity: string): FamilyRow {
  * Defines a write that is accepted even when the store is full, as in etcd: clients must be able to free
  * space and renew leases.
  */
-function upkeep(name: string, summary: string, complexity: string): FamilyRow {
+function maintenance(name: string, summary: string, complexity: string): FamilyDefinition {
   return { ...write(name, summary, complexity), flags: ["write", ...flags] };
 }
 
 /** Commands that a node uses to submit the requests of etcd clients. */
-export const etcdRows: readonly CommandRow[] = family("cluster", [
+export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
     name: "etcd",
     arity: -2,
@@ -46,29 +46,33 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
         "O(log(N)+M) where N is the number of keys and M the number of keys in the range",
       ),
       write("put", "Executes a PutRequest", "O(log(N)) where N is the number of keys"),
-      upkeep(
+      maintenance(
         "deleterange",
         "Executes a DeleteRangeRequest",
         "O(M*log(N)) where M is the number of deleted keys",
       ),
       write("txn", "Executes a TxnRequest", "O(M*log(N)) where M is the number of keys that it names"),
-      upkeep(
+      maintenance(
         "txndelete",
         "Executes a TxnRequest that puts no key",
         "O(M*log(N)) where M is the number of keys that it names",
       ),
-      upkeep("compact", "Executes a CompactionRequest", "O(1)"),
+      maintenance("compact", "Executes a CompactionRequest", "O(1)"),
       // The history must start before the first write that CLIENT PAUSE delays.
-      { ...upkeep("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
+      { ...maintenance("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
       write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
         "leasecopy",
         "Copies a lease from another store with its remaining time to live",
         "O(log(N)) where N is the number of leases",
       ),
-      upkeep("leaserevoke", "Executes a LeaseRevokeRequest", "O(M*log(N)) where M is the number of its keys"),
+      maintenance(
+        "leaserevoke",
+        "Executes a LeaseRevokeRequest",
+        "O(M*log(N)) where M is the number of its keys",
+      ),
       {
-        ...upkeep(
+        ...maintenance(
           "leasekeepalive",
           "Executes a LeaseKeepAliveRequest",
           "O(log(N)) where N is the number of leases",
@@ -82,7 +86,7 @@ export const etcdRows: readonly CommandRow[] = family("cluster", [
       ),
       read("leases", "Executes a LeaseLeasesRequest", "O(N) where N is the number of leases"),
       {
-        ...upkeep("raise", "Raises the revision, and compacts the history up to it", "O(1)"),
+        ...maintenance("raise", "Raises the revision, and compacts the history up to it", "O(1)"),
         syntax: "revision",
       },
       {

@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const genericRows: readonly CommandRow[] = family("generic", [
+export const genericDefinitions: readonly CommandDefinition[] = family("generic", [
   {
     name: "del",
     arity: -2,

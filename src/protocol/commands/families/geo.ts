@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const geoRows: readonly CommandRow[] = family("geo", [
+export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
   {
     name: "geoadd",
     arity: -5,
@@ -76,7 +76,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     arity: -6,
     flags: ["write", "denyoom", "movablekeys"],
     keys: [1, 1, 1],
-    storeWords: ["STORE", "STOREDIST"],
+    storeOptions: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
     since: "3.2.0",
     reaches: "destinations",
@@ -103,7 +103,7 @@ export const geoRows: readonly CommandRow[] = family("geo", [
     arity: -5,
     flags: ["write", "denyoom", "movablekeys"],
     keys: [1, 1, 1],
-    storeWords: ["STORE", "STOREDIST"],
+    storeOptions: ["STORE", "STOREDIST"],
     keyUse: ["RO access"],
     since: "3.2.0",
     reaches: "destinations",

@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const hashRows: readonly CommandRow[] = family("hash", [
+export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
   {
     name: "hset",
     arity: -4,

@@ -1,8 +1,8 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 /** Commands that estimate the number of distinct elements. */
-export const hyperloglogRows: readonly CommandRow[] = family("hyperloglog", [
+export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hyperloglog", [
   {
     name: "pfadd",
     arity: -2,

@@ -1,8 +1,8 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 /** COMMAND and its subcommands, which describe the command table to clients. */
-export const introspectionRows: readonly CommandRow[] = family("server", [
+export const introspectionDefinitions: readonly CommandDefinition[] = family("server", [
   {
     name: "command",
     arity: -1,

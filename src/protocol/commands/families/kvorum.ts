@@ -1,12 +1,12 @@
+import type { CommandDefinition, CommandFlag } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandFlag, CommandRow } from "../row.ts";
 
 const own = { since: "kvorum", route: "local" } as const;
-const ofMembers = { ...own, route: "write", isOfMembers: true } as const;
+const internal = { ...own, route: "write", isOfMembers: true } as const;
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
 /** Commands for operators, which `kvorum status`, `kvorum member` and `kvorum transfer` send. */
-export const kvorumRows: readonly CommandRow[] = family("cluster", [
+export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
     ...own,
     name: "kvorum",
@@ -72,7 +72,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "[id]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "evict",
         arity: -4,
         flags: ["write", ...flags, "fast"],
@@ -83,7 +83,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "<ALLKEYS | VOLATILE> key [key ...]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "used",
         arity: 3,
         flags: ["write", ...flags, "fast"],
@@ -93,7 +93,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "hashes",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "forget",
         arity: 3,
         flags: ["write", ...flags],
@@ -103,7 +103,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "revision",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "session",
         arity: 4,
         flags: ["write", ...flags, "fast"],
@@ -113,7 +113,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "milliseconds username",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "user",
         arity: -3,
         flags: ["write", "denyoom", ...flags],
@@ -124,7 +124,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         secret: "all",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "dropuser",
         arity: -3,
         flags: ["write", ...flags],
@@ -134,7 +134,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "username [username ...]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "as",
         scriptAt: 3,
         arity: -6,
@@ -146,7 +146,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "username command script numkeys [key [key ...]] [arg [arg ...]]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "full",
         scriptAt: 3,
         arity: -6,
@@ -158,7 +158,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "username command script numkeys [key [key ...]] [arg [arg ...]]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "settings",
         arity: -6,
         flags: ["write", ...flags],
@@ -168,7 +168,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "<ALWAYS | IFNEWER> unix-time-milliseconds name value [name value ...]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "scripttime",
         arity: 3,
         flags: ["write", ...flags],
@@ -178,7 +178,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "milliseconds",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "part",
         arity: 7,
         flags: ["write", "denyoom", ...flags],
@@ -188,7 +188,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "id room length offset part",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "join",
         arity: -5,
         flags: ["write", ...flags],
@@ -198,7 +198,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "id index word [word ...]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "wait",
         arity: -5,
         flags: ["write", ...flags],
@@ -208,7 +208,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "member deadline command [arg [arg ...]]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "unblock",
         arity: -4,
         flags: ["write", ...flags],
@@ -218,7 +218,7 @@ export const kvorumRows: readonly CommandRow[] = family("cluster", [
         syntax: "<TIMEOUT | ERROR | GONE> id [id ...]",
       },
       {
-        ...ofMembers,
+        ...internal,
         name: "present",
         arity: -3,
         flags: ["write", ...flags],

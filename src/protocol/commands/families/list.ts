@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const listRows: readonly CommandRow[] = family("list", [
+export const listDefinitions: readonly CommandDefinition[] = family("list", [
   {
     name: "lpush",
     arity: -3,

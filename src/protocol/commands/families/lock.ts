@@ -1,5 +1,5 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 const own = { since: "kvorum" } as const;
 /** The name of a lock counts as its key, for ACL and for clients that route by keys. */
@@ -14,7 +14,7 @@ const write = { ...named, arity: 4, syntax: "key lease", route: "write" } as con
  * Locks held by leases. The engine's lock commands keep their state, and the server implements the wait of
  * LOCK ACQUIRE.
  */
-export const lockRows: readonly CommandRow[] = family("generic", [
+export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
   {
     ...own,
     name: "lock",
@@ -77,7 +77,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         name: "join",
         flags: ["write", "denyoom", "noscript", "no_multi"],
         summary: "Adds a lease to the queue of a lock; internal, sent by members for their clients",
-        isOfMembers: true,
+        isInternal: true,
       },
       {
         ...write,
@@ -85,7 +85,7 @@ export const lockRows: readonly CommandRow[] = family("generic", [
         flags: ["write", "noscript", "no_multi"],
         summary:
           "Removes a waiting lease from the queue of a lock; internal, sent by members for their clients",
-        isOfMembers: true,
+        isInternal: true,
       },
     ],
   },

@@ -1,10 +1,10 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 const own = { since: "kvorum" } as const;
 
 /** Commands for ordered key ranges, change feeds and leases. */
-export const orderedRows: readonly CommandRow[] = family("generic", [
+export const orderedDefinitions: readonly CommandDefinition[] = family("generic", [
   {
     ...own,
     name: "range",

@@ -1,5 +1,5 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 /**
  * The engine version from which Pub/Sub commands may be queued in a transaction: `applications` in
@@ -12,18 +12,18 @@ const subscribing = {
   complexity: "O(N) where N is the number of channels or patterns",
   route: "local",
   queuedSince,
-} as const satisfies Partial<CommandRow>;
+} as const satisfies Partial<CommandDefinition>;
 
 const showing = {
   flags: ["pubsub", "loading", "stale"],
   route: "local",
   queuedSince,
-} as const satisfies Partial<CommandRow>;
+} as const satisfies Partial<CommandDefinition>;
 
-const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfies Partial<CommandRow>;
+const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfies Partial<CommandDefinition>;
 
 /** Pub/Sub commands. */
-export const pubsubRows: readonly CommandRow[] = family("pubsub", [
+export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", [
   {
     name: "subscribe",
     whileSubscribed: true,

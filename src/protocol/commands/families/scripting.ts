@@ -1,5 +1,5 @@
+import type { CommandDefinition, CommandFlag, KeyUse } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandFlag, CommandRow, KeyUse } from "../row.ts";
 
 const shared = { complexity: "Depends on the script" } as const;
 /** The engine version that introduced the scripting commands that the connection executes itself. */
@@ -11,7 +11,7 @@ const flags: readonly CommandFlag[] = [
   "no_mandatory_keys",
   "movablekeys",
 ];
-const known: CommandFlag = "noscript";
+const noscript: CommandFlag = "noscript";
 const writing: readonly KeyUse[] = ["RW access update"];
 const reading: readonly KeyUse[] = ["RO access"];
 const runs = {
@@ -25,10 +25,10 @@ const runs = {
 const readingFlags: readonly CommandFlag[] = ["readonly", ...flags];
 const reads = { ...runs, keyUse: reading, flags: readingFlags, route: "read" } as const;
 
-const changesFunctions = { ...shared, since: "7.0.0", flags: ["write", known], route: "write" } as const;
+const changesFunctions = { ...shared, since: "7.0.0", flags: ["write", noscript], route: "write" } as const;
 
 /** Lua scripts and functions: src/engine/scripts. */
-export const scriptingRows: readonly CommandRow[] = family("scripting", [
+export const scriptingDefinitions: readonly CommandDefinition[] = family("scripting", [
   {
     ...runs,
     name: "eval",
@@ -102,7 +102,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "dump",
         arity: 2,
-        flags: [known],
+        flags: [noscript],
         since: "7.0.0",
         reaches: "nothing",
         summary: "Serializes all libraries as one payload for FUNCTION RESTORE",
@@ -135,7 +135,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "kill",
         arity: 2,
-        flags: [known, "allow_busy"],
+        flags: [noscript, "allow_busy"],
         since: "7.0.0",
         summary: "Finds no running function to stop, because functions are stopped at busy-reply-threshold",
         complexity: "O(1)",
@@ -147,7 +147,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "list",
         arity: -2,
-        flags: [known],
+        flags: [noscript],
         since: "7.0.0",
         reaches: "nothing",
         summary: "Lists libraries with their functions",
@@ -159,7 +159,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...changesFunctions,
         name: "load",
         arity: -3,
-        flags: ["write", "denyoom", known],
+        flags: ["write", "denyoom", noscript],
         reaches: "nothing",
         summary: "Adds a library of functions",
         complexity: "O(N) where N is the length of the library",
@@ -169,7 +169,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...changesFunctions,
         name: "restore",
         arity: -3,
-        flags: ["write", "denyoom", known],
+        flags: ["write", "denyoom", noscript],
         reaches: "nothing",
         summary: "Loads the libraries in a payload from FUNCTION DUMP",
         complexity: "O(N) where N is the length of all libraries",
@@ -179,7 +179,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "stats",
         arity: 2,
-        flags: [known, "allow_busy"],
+        flags: [noscript, "allow_busy"],
         since: "7.0.0",
         reaches: "nothing",
         summary: "Counts libraries and functions",
@@ -205,7 +205,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "debug",
         arity: 3,
-        flags: [known],
+        flags: [noscript],
         since: "3.2.0",
         summary: "Sets the mode of the script debugger, which kvorum does not have",
         complexity: "O(1)",
@@ -217,7 +217,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "exists",
         arity: -3,
-        flags: [known],
+        flags: [noscript],
         since: "2.6.0",
         reaches: "nothing",
         summary: "Checks which of the given scripts are cached",
@@ -229,7 +229,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "flush",
         arity: -2,
-        flags: [known],
+        flags: [noscript],
         since: "2.6.0",
         reaches: "nothing",
         summary: "Empties the script cache",
@@ -253,7 +253,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "kill",
         arity: 2,
-        flags: [known, "allow_busy"],
+        flags: [noscript, "allow_busy"],
         since: "2.6.0",
         summary: "Finds no running script to stop, because scripts are stopped at busy-reply-threshold",
         complexity: "O(1)",
@@ -265,7 +265,7 @@ export const scriptingRows: readonly CommandRow[] = family("scripting", [
         ...shared,
         name: "load",
         arity: 3,
-        flags: [known, "stale"],
+        flags: [noscript, "stale"],
         since: "2.6.0",
         reaches: "nothing",
         pausesAsWrite: false,

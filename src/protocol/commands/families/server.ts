@@ -1,8 +1,8 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
 /** Commands that act on the whole server: databases, configuration, snapshots and shutdown. */
-export const serverRows: readonly CommandRow[] = family("server", [
+export const serverDefinitions: readonly CommandDefinition[] = family("server", [
   {
     name: "swapdb",
     arity: 3,

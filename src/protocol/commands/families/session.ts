@@ -1,14 +1,14 @@
+import type { Command, CommandDefinition, CommandFlag } from "../definition.ts";
 import { family } from "../family.ts";
-import type { Command, CommandFlag, CommandRow } from "../row.ts";
 
 const flags: readonly CommandFlag[] = ["write", "noscript", "no_multi"];
 const own = { since: "kvorum", complexity: "O(1)" } as const;
 
 /** Number of arguments of SESSION ID that precede the wrapped write. */
-export const numberArguments = 5;
+export const sessionPrefixLength = 5;
 
 /** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/sessions.ts. */
-export const sessionRows: readonly CommandRow[] = family("transactions", [
+export const sessionDefinitions: readonly CommandDefinition[] = family("transactions", [
   {
     ...own,
     name: "session",
@@ -50,7 +50,7 @@ export const sessionRows: readonly CommandRow[] = family("transactions", [
         complexity: "Depends on the write",
         syntax: "session-id sequence lowest-sequence command [arg [arg ...]]",
         route: "write",
-        carriesAt: numberArguments,
+        wrappedCommandAt: sessionPrefixLength,
         session: "names",
       },
       {

@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const setRows: readonly CommandRow[] = family("set", [
+export const setDefinitions: readonly CommandDefinition[] = family("set", [
   {
     name: "sadd",
     arity: -3,

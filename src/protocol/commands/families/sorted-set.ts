@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const sortedSetRows: readonly CommandRow[] = family("sorted-set", [
+export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted-set", [
   {
     name: "zadd",
     arity: -4,

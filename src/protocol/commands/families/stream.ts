@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const streamRows: readonly CommandRow[] = family("stream", [
+export const streamDefinitions: readonly CommandDefinition[] = family("stream", [
   {
     name: "xadd",
     arity: -5,
@@ -97,7 +97,7 @@ export const streamRows: readonly CommandRow[] = family("stream", [
     name: "xread",
     arity: -4,
     flags: ["readonly", "blocking", "movablekeys"],
-    keysBehind: { word: "STREAMS", from: 1 },
+    keysAfter: { word: "STREAMS", from: 1 },
     waitsWith: "block",
     since: "5.0.0",
     summary:
@@ -208,7 +208,7 @@ export const streamRows: readonly CommandRow[] = family("stream", [
     name: "xreadgroup",
     arity: -7,
     flags: ["write", "blocking", "movablekeys"],
-    keysBehind: { word: "STREAMS", from: 4 },
+    keysAfter: { word: "STREAMS", from: 4 },
     waitsWith: "block",
     keyUse: ["RO access"],
     since: "5.0.0",

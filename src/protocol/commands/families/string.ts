@@ -1,8 +1,8 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 import { keyUseOfDelex, keyUseOfSet } from "../key-use.ts";
-import type { CommandRow } from "../row.ts";
 
-export const stringRows: readonly CommandRow[] = family("string", [
+export const stringDefinitions: readonly CommandDefinition[] = family("string", [
   {
     name: "get",
     arity: 2,

@@ -1,7 +1,7 @@
+import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
-import type { CommandRow } from "../row.ts";
 
-export const transactionsRows: readonly CommandRow[] = family("transactions", [
+export const transactionsDefinitions: readonly CommandDefinition[] = family("transactions", [
   {
     name: "multi",
     arity: 1,

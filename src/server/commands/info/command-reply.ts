@@ -1,6 +1,6 @@
 import { categoriesOf } from "../../../protocol/commands/categories.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { type KeySpec, keySpecsOf } from "../../../protocol/commands/keys.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
 import { parseSyntax, type SyntaxArgument } from "../../../protocol/commands/syntax.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 
@@ -39,7 +39,7 @@ export function writeWords(out: ReplyWriter, words: readonly string[]): void {
 }
 
 function writeKeySpec(out: ReplyWriter, spec: KeySpec): void {
-  const { first, last, step, use, isCounted, behind } = spec;
+  const { first, last, step, use, isCounted, keyword: behind } = spec;
   out.map(3);
   out.bulkText("flags");
   writeWords(out, use.split(" "));

@@ -3,7 +3,7 @@ import { connect, type Socket } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { type RedisServer, redis, startRedis } from "../../../../test/support/redis-server.ts";
 import { limits } from "../../../base/limits.ts";
-import { commandNamed, commands, topCommands } from "../../../protocol/commands/table.ts";
+import { commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
 import type { Reply } from "../../../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -14,9 +14,9 @@ import { commandHandlers } from "./command.ts";
 
 test("COMMAND and COMMAND INFO describe every top-level command, and COMMAND LIST names all commands", () => {
   const all = decode(ours(3, "command")) as Reply[];
-  assert.equal(all.length, topCommands.length);
+  assert.equal(all.length, topLevelCommands.length);
   assert.deepEqual(decode(ours(3, "command info")), all);
-  assert.deepEqual(decode(ours(3, "command count")), topCommands.length);
+  assert.deepEqual(decode(ours(3, "command count")), topLevelCommands.length);
   const names = decode(ours(3, "command list")) as Buffer[];
   assert.deepEqual(
     names.map(String),
@@ -28,7 +28,7 @@ test("COMMAND DOCS without names returns a map of all top-level commands", () =>
   const docs = decode(ours(3, "command docs")) as ReadonlyMap<Buffer, Reply>;
   assert.deepEqual(
     [...docs.keys()].map(String),
-    topCommands.map((c) => c.name),
+    topLevelCommands.map((c) => c.name),
   );
 });
 

@@ -2,9 +2,9 @@ import { Glob, patternTooLong } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { categoriesOf } from "../../../protocol/commands/categories.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { type KeySpec, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
-import { arityFits, commandNamed, commands, topCommands } from "../../../protocol/commands/table.ts";
+import { arityFits, commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
@@ -12,8 +12,8 @@ type Handler = (out: ReplyWriter, args: Arguments) => void;
 
 /** COMMAND and its subcommands, which need only the command table. */
 export const commandHandlers: Readonly<Record<string, Handler>> = {
-  command: (out) => writeInfos(out, topCommands),
-  "command|count": (out) => out.integer(topCommands.length),
+  command: (out) => writeInfos(out, topLevelCommands),
+  "command|count": (out) => out.integer(topLevelCommands.length),
   "command|docs": commandDocs,
   "command|getkeys": commandGetKeys,
   "command|getkeysandflags": commandGetKeysAndFlags,
@@ -53,7 +53,7 @@ const firstName = 2;
 
 function commandInfo(out: ReplyWriter, args: Arguments): void {
   if (hasTooManyNames(out, args)) return;
-  writeInfos(out, args.count === firstName ? topCommands : namedCommands(args));
+  writeInfos(out, args.count === firstName ? topLevelCommands : namedCommands(args));
 }
 
 function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): void {
@@ -66,7 +66,8 @@ function writeInfos(out: ReplyWriter, list: readonly (Command | undefined)[]): v
 
 function commandDocs(out: ReplyWriter, args: Arguments): void {
   if (hasTooManyNames(out, args)) return;
-  const found = args.count === firstName ? topCommands : namedCommands(args).filter((c) => c !== undefined);
+  const found =
+    args.count === firstName ? topLevelCommands : namedCommands(args).filter((c) => c !== undefined);
   out.map(found.length);
   for (const command of found) writeDocsCached(out, command);
 }
@@ -118,7 +119,7 @@ function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
 
 /** Writes the keys of the command given after COMMAND GETKEYS. */
 function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
-  const { carriesAt = 0 } = innerCommand(args, firstName) ?? {};
+  const { wrappedCommandAt: carriesAt = 0 } = innerCommand(args, firstName) ?? {};
   const first = firstName + (args.count > firstName + carriesAt ? carriesAt : 0);
   const specs = keySpecsIn(args, first);
   if (typeof specs === "string") {

@@ -1,5 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
-import type { Command } from "../../../protocol/commands/row.ts";
+import type { Command } from "../../../protocol/commands/definition.ts";
 import { commands } from "../../../protocol/commands/table.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { diagnosis, drawing } from "./latency-report.ts";

@@ -14,7 +14,7 @@ import { Succession } from "../checkers/cluster/succession.ts";
 import type { SentVote } from "../checkers/cluster/votes.ts";
 import { WallTime } from "../checkers/cluster/wall-time.ts";
 import type { SimMachine } from "../machine/machine.ts";
-import type { NodeLife } from "./node.ts";
+import type { NodeProcess } from "./node.ts";
 
 const ofLeader: ReadonlySet<Message["type"]> = new Set(["appendEntries", "heartbeat", "installSnapshot"]);
 
@@ -22,7 +22,7 @@ const ofLeader: ReadonlySet<Message["type"]> = new Set(["appendEntries", "heartb
 const handOverLateMs = 200;
 
 /** Observes the messages between Raft cores and feeds the vote and leadership checkers. */
-export class Hearing {
+export class RaftObserver {
   readonly preVotes: PreVotes;
   readonly leadership: Leadership;
   readonly leadersTime: LeadersTime = new LeadersTime();
@@ -33,7 +33,7 @@ export class Hearing {
   readonly #onVote: (vote: SentVote) => void;
   readonly #committedIndex: () => LogIndex;
   /** When each process last heard from a leader, and the shortest time after which it may give up on one. */
-  readonly #heardMs: WeakMap<NodeLife, number> = new WeakMap();
+  readonly #heardMs: WeakMap<NodeProcess, number> = new WeakMap();
   readonly #patienceMs: number;
 
   readonly #machines: () => readonly SimMachine[];
@@ -62,12 +62,12 @@ export class Hearing {
   }
 
   /** Records that a node knows no leader. */
-  leaderGone(life: NodeLife): void {
+  leaderGone(life: NodeProcess): void {
     this.preVotes.leaderGone(life);
     this.readRounds.leaderGone(life);
   }
 
-  sent(life: NodeLife, { message: said, to, timeMs }: Saying): void {
+  sent(life: NodeProcess, { message: said, to, timeMs }: Saying): void {
     const node = life.id;
     this.preVotes.spoke(life, node);
     if (said.type === "voteReply" && said.isGranted) this.#onVote({ node, term: said.term, candidate: to });
@@ -85,7 +85,7 @@ export class Hearing {
     if (!said.isTransfer) this.preVotes.campaigned(node, said.term, votersOf(configurationOf(life)));
   }
 
-  #leads(life: NodeLife, term: Term, timeMs: number): void {
+  #leads(life: NodeProcess, term: Term, timeMs: number): void {
     const { id, monotonicMs } = life;
     this.leadership.leads(life, id, term, votersOf(configurationOf(life)), monotonicMs);
     const { time } = life.node.machine;
@@ -102,31 +102,31 @@ export class Hearing {
       this.leadership.leadsWithoutVote(id, term);
   }
 
-  #tellsWhereToRead(life: NodeLife, { to, boot, request, term, index }: ReadIndexReply): void {
+  #tellsWhereToRead(life: NodeProcess, { to, boot, request, term, index }: ReadIndexReply): void {
     const commitTerm = life.log!.termOf(life.member!.status.commitIndex);
     const question: ReadQuestion = { from: to, boot, request };
     this.readRounds.answers(life, { ...question, node: life.id, term, index, commitTerm });
   }
 
   /** Records that a node has just become leader. */
-  wins(life: NodeLife, { id, term, configuration }: NodeStatus): void {
+  wins(life: NodeProcess, { id, term, configuration }: NodeStatus): void {
     this.elected.leads(life, id, term, votersOf(configuration));
   }
 
   /** Records a step of a leader. */
-  led(life: NodeLife, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
+  led(life: NodeProcess, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
     if (to === undefined) this.succession.leadsOn(life);
     else this.succession.handsOver(life, { node, term, to, lastIndex, atMs: life.monotonicMs });
   }
 
-  #toldToCampaign(life: NodeLife, term: Term, to: NodeId): void {
+  #toldToCampaign(life: NodeProcess, term: Term, to: NodeId): void {
     const { id: node, role, term: own, successor, lastIndex, peers } = life.member!.status;
     // A leader that is no longer a voter picks the best follower itself, and has already stepped down.
     if (role !== "leader" || term !== own || successor !== to) return;
     this.succession.told({ node, to, lastIndex }, peers.find(({ id }) => id === to)?.match ?? 0);
   }
 
-  received(life: NodeLife, said: Message): void {
+  received(life: NodeProcess, said: Message): void {
     const { from, term } = said;
     if (ofLeader.has(said.type)) this.#heardLeader(life);
     if (said.type === "preVote") this.preVotes.asked(life, from, term, said.last);
@@ -144,18 +144,18 @@ export class Hearing {
    * Records a message from a leader. After a long silence, the node had given up on it, possibly in the same
    * step.
    */
-  #heardLeader(life: NodeLife): void {
+  #heardLeader(life: NodeProcess): void {
     const atMs = life.monotonicMs;
     const lastMs = this.#heardMs.get(life) ?? atMs;
     this.#heardMs.set(life, atMs);
     if (atMs - lastMs >= this.#patienceMs) this.readRounds.leaderGone(life);
   }
 
-  taken(life: NodeLife): void {
+  taken(life: NodeProcess): void {
     this.preVotes.taken(life);
   }
 
-  #preVoted(life: NodeLife, { to, isGranted }: PreVoteReply): void {
+  #preVoted(life: NodeProcess, { to, isGranted }: PreVoteReply): void {
     const { id: node, role, term, vote, leaderId, lastIndex, configuration } = life.member!.status;
     const { log, saved } = life;
     // If these differ, a write to the log is still in flight.
@@ -173,7 +173,7 @@ interface Saying {
   readonly timeMs: number;
 }
 
-function configurationOf(life: NodeLife): Configuration {
+function configurationOf(life: NodeProcess): Configuration {
   return life.member!.consensus.configuration;
 }
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { Duplex } from "node:stream";
 
-export interface DuplexTwin {
+export interface FakeSocket {
   readonly socket: Duplex;
   readonly written: readonly Buffer[];
   /** Delivers `text` to the socket and waits until it has been read. */
@@ -9,7 +9,7 @@ export interface DuplexTwin {
 }
 
 /** Creates a fake socket for tests. It records writes and delivers replies on demand. */
-export function duplexTwin(): DuplexTwin {
+export function fakeSocket(): FakeSocket {
   const written: Buffer[] = [];
   const socket = new Duplex({
     read() {},

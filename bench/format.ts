@@ -2,7 +2,7 @@ import type { Figure, Goal, Unit } from "./results.ts";
 import type { Spread } from "./statistics.ts";
 
 /** Number formats for the terminal and the HTML report. */
-export const words = {
+export const format = {
   /** "20 M", "100 k", "512" */
   count(value: number): string {
     if (Math.abs(value) >= 999_500) return `${round(value / 1_000_000)} M`;
@@ -12,9 +12,9 @@ export const words = {
 
   /** A value with its unit. */
   value(value: number, unit: Unit): string {
-    if (unit === "x") return words.ratio(value);
+    if (unit === "x") return format.ratio(value);
     if (unit === "writes" || unit === "errors") return `${value} ${unit}`;
-    return `${unit === "op/s" ? words.count(value) : digits(value)} ${unit}`;
+    return `${unit === "op/s" ? format.count(value) : digits(value)} ${unit}`;
   },
 
   ratio(value: number): string {
@@ -23,14 +23,14 @@ export const words = {
 
   /** "1.04x (1.01–1.08)" */
   ratioSpread({ median, min, max }: Spread): string {
-    return `${words.ratio(median)} (${min.toFixed(2)}–${max.toFixed(2)})`;
+    return `${format.ratio(median)} (${min.toFixed(2)}–${max.toFixed(2)})`;
   },
 
   /** "≥ 0.95x", "≤ 120 B/key" */
   goal({ on, limit }: Goal, { better, unit }: Pick<Figure, "better" | "unit">): string {
     const sign = better === "higher" ? "≥" : "≤";
-    if (on === "ratio" || unit === "x") return `${sign} ${words.ratio(limit)}`;
-    return `${sign} ${words.count(limit)} ${unit}`;
+    if (on === "ratio" || unit === "x") return `${sign} ${format.ratio(limit)}`;
+    return `${sign} ${format.count(limit)} ${unit}`;
   },
 
   percent(part: number): string {

@@ -5,7 +5,7 @@ import type { KeyUseByOptions } from "./key-use.ts";
  * docs/reference/commands.md all read it. The facts about Redis commands come from their pages at redis.io
  * and from COMMAND INFO of Redis 7.0.
  */
-export interface CommandRow {
+export interface CommandDefinition {
   /** The name in lower case, such as "get". A subcommand has only its own name: "docs" for COMMAND DOCS. */
   readonly name: string;
   /** Number of arguments, including the command name and any subcommand name. -n means n or more. */
@@ -23,9 +23,9 @@ export interface CommandRow {
    * The keyword, searched from position `from`, that is followed by keys and then one id per key: STREAMS of
    * XREAD.
    */
-  readonly keysBehind?: { readonly word: string; readonly from: number };
+  readonly keysAfter?: { readonly word: string; readonly from: number };
   /** Options that are followed by a destination key, such as STORE of GEORADIUS. */
-  readonly storeWords?: readonly string[];
+  readonly storeOptions?: readonly string[];
   /**
    * Keys whose position Redis reports as unknown: how each is used, and the keyword that precedes it. Without
    * a keyword, the key name is derived from stored values, as for BY and GET of SORT.
@@ -72,9 +72,9 @@ export interface CommandRow {
    * An internal command that only members submit. It trusts its arguments, so clients get an unknown-command
    * error.
    */
-  readonly isOfMembers?: true;
+  readonly isInternal?: true;
   /** The command wraps another command, whose name is at this position: SESSION ID. */
-  readonly carriesAt?: number;
+  readonly wrappedCommandAt?: number;
   /**
    * The command opens a session, or names one in its first argument. A restricted user can use only its own
    * sessions.
@@ -136,10 +136,10 @@ export interface CommandRow {
    * Redis treats the second argument as an ordinary argument and not as a subcommand (DEBUG), so an unknown
    * subcommand and a wrong number of arguments produce the same error. Subcommands inherit this.
    */
-  readonly parsesWords?: true;
+  readonly parsesSubcommand?: true;
   /** ACL categories in addition to those derived from the flags and group. Subcommands inherit them. */
   readonly categories?: readonly AclCategory[];
-  readonly subcommands?: readonly CommandRow[];
+  readonly subcommands?: readonly CommandDefinition[];
 }
 
 /**
@@ -225,17 +225,17 @@ export type CommandFlag =
   | "pubsub";
 
 /** A definition in which every optional field is present, possibly as undefined. */
-type WholeRow = { readonly [Field in keyof Required<CommandRow>]: CommandRow[Field] };
+type CompleteDefinition = { readonly [Field in keyof Required<CommandDefinition>]: CommandDefinition[Field] };
 
 /** A command definition plus the fields that are computed when the command table is built. */
-export interface Command extends WholeRow {
+export interface Command extends CompleteDefinition {
   /** Index in the command table, used to find handlers without a string lookup. */
   readonly id: number;
   /** The name, or both names of a subcommand: "get", "config|get". */
   readonly fullName: string;
   readonly isWrite: boolean;
   /** Whether the command is written to the log: writes, and EXEC. */
-  readonly becomesItem: boolean;
+  readonly isLogged: boolean;
   /** Whether the command is refused while memory exceeds maxmemory. */
   readonly denyOom: boolean;
   /** Whether the command may block on a key, as BLPOP does. */

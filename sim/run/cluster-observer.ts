@@ -21,9 +21,9 @@ import type { SimProcess } from "../machine/process.ts";
 import type { Addressee, Letter } from "../network/network.ts";
 import type { SimWorld } from "../world/world.ts";
 import { type End, isReply, mayHear } from "./admission.ts";
-import { Hearing, votersOf } from "./hearing.ts";
-import type { NodeLife, NodeObserver, SimNode } from "./node.ts";
+import type { NodeObserver, NodeProcess, SimNode } from "./node.ts";
 import type { CarriedOut, Execution } from "./observed-engine.ts";
+import { RaftObserver, votersOf } from "./raft-observer.ts";
 import type { Pending, Recorder } from "./recorder.ts";
 import { Seen } from "./seen.ts";
 
@@ -37,9 +37,9 @@ const snapshotWaitMs: number = limits.diskRetryMsMax + 2_000;
 const hashEvery = 32;
 
 /** Shows the nodes to the checkers after each step, and reports the nodes' outgoing messages to them. */
-export class Watch implements NodeObserver {
+export class ClusterObserver implements NodeObserver {
   readonly checkers: ClusterCheckers;
-  readonly hearing: Hearing;
+  readonly hearing: RaftObserver;
   readonly memberChanges: MemberChanges = new MemberChanges();
   readonly membersInForce: MembersInForce;
   readonly snapshotWaits: SnapshotWaits = new SnapshotWaits(snapshotWaitMs);
@@ -51,22 +51,22 @@ export class Watch implements NodeObserver {
   /** The latest cluster time that any node has applied. */
   clusterTime = 0;
   /** Called when a node refused or failed to start. */
-  onRefused: (life: NodeLife, error: unknown) => void = () => {};
-  onDied: (life: NodeLife) => void = () => {};
+  onRefused: (life: NodeProcess, error: unknown) => void = () => {};
+  onDied: (life: NodeProcess) => void = () => {};
   readonly #world: SimWorld;
   readonly #nodes: readonly SimNode[];
   readonly #recorder: () => Recorder;
   readonly #seen: Map<SimNode, Seen> = new Map();
   readonly #votes: SentVote[] = [];
   readonly #counted: { readonly counted: Counted; readonly seen: Seen }[] = [];
-  readonly #replies: { readonly index: number; readonly life: NodeLife; readonly quorum: number }[] = [];
+  readonly #replies: { readonly index: number; readonly life: NodeProcess; readonly quorum: number }[] = [];
   /** Hashes of entries, by term and index. */
   readonly #hashes: Map<string, string> = new Map();
   /** The revision at which each unnumbered write was executed. */
   readonly #revisions: Map<Pending, number> = new Map();
-  readonly #alarmed: WeakSet<NodeLife> = new WeakSet();
+  readonly #alarmed: WeakSet<NodeProcess> = new WeakSet();
   readonly #hashed: Set<string> = new Set();
-  readonly #lives: WeakMap<SimProcess, NodeLife> = new WeakMap();
+  readonly #lives: WeakMap<SimProcess, NodeProcess> = new WeakMap();
   /** The voter sets that were in effect on some node, keyed by their joined ids. */
   readonly #members: Map<string, { readonly index: LogIndex; readonly voters: readonly NodeId[] }> =
     new Map();
@@ -79,7 +79,7 @@ export class Watch implements NodeObserver {
   ) {
     this.bounds = new Bounds({ [uncommittedBytes]: world.knobs.raft.uncommittedBytesMax });
     this.checkers = new ClusterCheckers({ convergeWithinUs });
-    this.hearing = new Hearing(
+    this.hearing = new RaftObserver(
       world.knobs.raft,
       (vote) => this.#votes.push(vote),
       () => this.checkers.committedIndex,
@@ -129,7 +129,7 @@ export class Watch implements NodeObserver {
   }
 
   /** Records that a client is being told that its write was applied. */
-  acknowledged(life: NodeLife, index: number, quorum: number): void {
+  acknowledged(life: NodeProcess, index: number, quorum: number): void {
     if (life.isStray)
       this.violations.add(`${life.id} acknowledged a write, and its directory is an old copy.`);
     this.#replies.push({ index, life, quorum });
@@ -143,26 +143,26 @@ export class Watch implements NodeObserver {
 
   // Events from the nodes
 
-  sent(life: NodeLife, message: PeerMessage): void {
+  sent(life: NodeProcess, message: PeerMessage): void {
     this.checkers.quarantine.acted(life.id, `sent a message of type ${message.type}`);
     if (message.type === "consensus" && !life.isStray) this.hearing.sent(life, message);
     else if (message.type === "snapshotPiece") this.snapshotWaits.sent(life, message.to, life.monotonicMs);
   }
 
-  received(life: NodeLife, message: PeerMessage): void {
+  received(life: NodeProcess, message: PeerMessage): void {
     if (message.type === "consensus") this.hearing.received(life, message.message);
   }
 
-  taken(life: NodeLife): void {
+  taken(life: NodeProcess): void {
     this.hearing.taken(life);
   }
 
-  executed(life: NodeLife, execution: Execution): void {
+  executed(life: NodeProcess, execution: Execution): void {
     this.outs.get(execution.out)?.(execution);
     this.partExecuted(life, execution);
   }
 
-  partExecuted(life: NodeLife, { wire, revision, hasChanged, time }: Execution): void {
+  partExecuted(life: NodeProcess, { wire, revision, hasChanged, time }: Execution): void {
     if (time > this.clusterTime && time === life.engine!.now) this.clusterTime = time;
     const pending = this.#recorder().unnumbered(wire);
     if (pending === undefined) return;
@@ -178,17 +178,17 @@ export class Watch implements NodeObserver {
     pending.clock = time;
   }
 
-  evicted(life: NodeLife, revision: number, keys: readonly string[]): void {
+  evicted(life: NodeProcess, revision: number, keys: readonly string[]): void {
     this.#recorder().evicted(revision, keys, life.engine!.now);
   }
 
-  carriedOut(life: NodeLife, write: CarriedOut): void {
+  carriedOut(life: NodeProcess, write: CarriedOut): void {
     const { session, sequence, revision } = write;
     this.#recorder().carriedOut(write);
     this.checkers.once.carriedOut({ node: life.id, index: revision, session, sequence });
   }
 
-  between(life: NodeLife): void {
+  between(life: NodeProcess): void {
     const { engine } = life;
     if (engine!.now > this.clusterTime) this.clusterTime = engine!.now;
     // There is no valid state while a snapshot from the leader is being loaded.
@@ -202,17 +202,17 @@ export class Watch implements NodeObserver {
   }
 
   /** Reports the hash of a node's current state. Must be called between two entries. */
-  hash(life: NodeLife): void {
+  hash(life: NodeProcess): void {
     const hash = life.stateHash();
     this.checkers.states.applied(life.id, life.member!.appliedIndex, hash);
     this.#world.trace.mix(Number.parseInt(hash.slice(0, 8), 16));
   }
 
-  refused(life: NodeLife, error: unknown): void {
+  refused(life: NodeProcess, error: unknown): void {
     this.onRefused(life, error);
   }
 
-  began(life: NodeLife): void {
+  began(life: NodeProcess): void {
     this.#lives.set(life.process, life);
     const { quarantine } = this.checkers;
     if (life.damage === undefined) quarantine.repaired(life.id);
@@ -223,7 +223,7 @@ export class Watch implements NodeObserver {
    * Returns the incarnation that a message is for: the configured one for requests, otherwise the one that
    * the sender last met.
    */
-  #addressee(sender: NodeLife, message: PeerMessage): Addressee {
+  #addressee(sender: NodeProcess, message: PeerMessage): Addressee {
     const named = sender.member?.inForce.configuration.members.find(({ id }) => id === message.to)?.about;
     const met = sender.met.get(message.to)?.incarnation;
     return isReply(message) || named === undefined ? met?.toString() : named;
@@ -239,17 +239,17 @@ export class Watch implements NodeObserver {
     return mayHear(endOf(receiver), endOf(sender), isReply(message));
   }
 
-  closing(life: NodeLife): void {
+  closing(life: NodeProcess): void {
     this.onDied(life);
   }
 
-  died(life: NodeLife): void {
+  died(life: NodeProcess): void {
     this.onDied(life);
   }
 
   // Reports to the checkers
 
-  #observe(life: NodeLife, seen: Seen): void {
+  #observe(life: NodeProcess, seen: Seen): void {
     const { log, member } = life;
     const status = member?.status;
     if (log === undefined || status === undefined) return;
@@ -289,7 +289,7 @@ export class Watch implements NodeObserver {
     if (status.role === "leader") this.#measure(life, status);
   }
 
-  #led(life: NodeLife, seen: Seen, status: NodeStatus): void {
+  #led(life: NodeProcess, seen: Seen, status: NodeStatus): void {
     this.hearing.led(life, status);
     const { id: node, term, peers, configuration } = status;
     const atMs = life.monotonicMs;
@@ -305,14 +305,14 @@ export class Watch implements NodeObserver {
     }
   }
 
-  #changedMembers(life: NodeLife, status: NodeStatus, before: LogIndex): void {
+  #changedMembers(life: NodeProcess, status: NodeStatus, before: LogIndex): void {
     const { id: node, term, commitIndex, configurationIndex: index } = status;
     const commitTerm = life.log!.termOf(commitIndex);
     this.memberChanges.appended({ node, term, index, before, commitIndex, commitTerm });
   }
 
   /** Checks the size of a leader's uncommitted entries. A single proposal may exceed the limit. */
-  #measure(life: NodeLife, { term, commitIndex, lastIndex }: NodeStatus): void {
+  #measure(life: NodeProcess, { term, commitIndex, lastIndex }: NodeStatus): void {
     let count = 0;
     let bytes = 0;
     for (let index = lastIndex; index > commitIndex; index--) {
@@ -325,7 +325,7 @@ export class Watch implements NodeObserver {
     if (count > 1) this.bounds.measured(life.id, uncommittedBytes, bytes);
   }
 
-  #observationOf(life: NodeLife, { role, term, vote, applyIndex }: NodeStatus): Observation {
+  #observationOf(life: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): Observation {
     const { log, member, saved, node } = life;
     const { firstIndex, stableIndex, lastIndex } = log!;
     return {
@@ -342,7 +342,7 @@ export class Watch implements NodeObserver {
   /**
    * Returns an entry's hash. For an entry that is no longer in memory, it uses the hash recorded on arrival.
    */
-  #hashOf(life: NodeLife, index: number): string | undefined {
+  #hashOf(life: NodeProcess, index: number): string | undefined {
     const entry = life.log!.cached(index, 0)?.[0];
     const name = `${life.log!.termOf(index)} ${index}`;
     if (entry === undefined) return this.#hashes.get(name);
@@ -353,7 +353,7 @@ export class Watch implements NodeObserver {
     return hash;
   }
 
-  #acknowledge({ index, life, quorum }: { index: number; life: NodeLife; quorum: number }): void {
+  #acknowledge({ index, life, quorum }: { index: number; life: NodeProcess; quorum: number }): void {
     if (index === 0) return;
     const { placed } = life.member!;
     this.#knowMembers(placed);
@@ -392,7 +392,7 @@ export class Watch implements NodeObserver {
  * Models the boot number check of the handshake. Each start has a higher boot number, which peers store
  * durably, and another start with a lower or equal number is rejected.
  */
-function hasMet({ met: known }: NodeLife, other: NodeLife): boolean {
+function hasMet({ met: known }: NodeProcess, other: NodeProcess): boolean {
   const { incarnation } = other;
   const boot = other.directory?.identity.boot ?? 0;
   const met = known.get(other.id);
@@ -401,7 +401,7 @@ function hasMet({ met: known }: NodeLife, other: NodeLife): boolean {
   return true;
 }
 
-function endOf({ id, incarnation, member }: NodeLife): End {
+function endOf({ id, incarnation, member }: NodeProcess): End {
   return { id, incarnation: String(incarnation), placed: member?.inForce };
 }
 

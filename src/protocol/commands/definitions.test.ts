@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { Arguments } from "../arguments.ts";
 import { encodeRequest } from "../request-encoder.ts";
 import { readWholeCommand } from "../whole-command.ts";
+import type { Command } from "./definition.ts";
 import { keyPositions, keySpecsOf } from "./keys.ts";
-import type { Command } from "./row.ts";
 import { commandNamed, commandOf, commands } from "./table.ts";
 
 test("no two commands have the same name", () => {

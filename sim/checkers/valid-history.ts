@@ -24,7 +24,7 @@ const keys = ["x", "y", "z"];
  * effect at one instant between its start and its end, or possibly never if its outcome is unknown. The
  * instants are 1 ms apart.
  */
-export class RightHistory {
+export class ValidHistory {
   readonly operations: Operation[] = [];
   readonly #random: Prng;
   readonly #connections: Connection[];

@@ -1,0 +1,55 @@
+import type { CommandDefinition } from "./definition.ts";
+import { aclDefinitions } from "./families/acl.ts";
+import { backupDefinitions } from "./families/backup.ts";
+import { bitmapDefinitions } from "./families/bitmap.ts";
+import { clusterDefinitions } from "./families/cluster.ts";
+import { connectionDefinitions } from "./families/connection.ts";
+import { diagnosticDefinitions } from "./families/diagnostics.ts";
+import { etcdDefinitions } from "./families/etcd.ts";
+import { genericDefinitions } from "./families/generic.ts";
+import { geoDefinitions } from "./families/geo.ts";
+import { hashDefinitions } from "./families/hash.ts";
+import { hyperloglogDefinitions } from "./families/hyperloglog.ts";
+import { introspectionDefinitions } from "./families/introspection.ts";
+import { kvorumDefinitions } from "./families/kvorum.ts";
+import { listDefinitions } from "./families/list.ts";
+import { lockDefinitions } from "./families/lock.ts";
+import { orderedDefinitions } from "./families/ordered.ts";
+import { pubsubDefinitions } from "./families/pubsub.ts";
+import { scriptingDefinitions } from "./families/scripting.ts";
+import { serverDefinitions } from "./families/server.ts";
+import { sessionDefinitions } from "./families/session.ts";
+import { setDefinitions } from "./families/set.ts";
+import { sortedSetDefinitions } from "./families/sorted-set.ts";
+import { streamDefinitions } from "./families/stream.ts";
+import { stringDefinitions } from "./families/string.ts";
+import { transactionsDefinitions } from "./families/transactions.ts";
+
+/** The definitions of all commands, family by family. Add new families here. */
+export const commandDefinitions: readonly CommandDefinition[] = [
+  ...stringDefinitions,
+  ...bitmapDefinitions,
+  ...hyperloglogDefinitions,
+  ...hashDefinitions,
+  ...listDefinitions,
+  ...setDefinitions,
+  ...sortedSetDefinitions,
+  ...geoDefinitions,
+  ...streamDefinitions,
+  ...genericDefinitions,
+  ...orderedDefinitions,
+  ...lockDefinitions,
+  ...transactionsDefinitions,
+  ...scriptingDefinitions,
+  ...sessionDefinitions,
+  ...pubsubDefinitions,
+  ...connectionDefinitions,
+  ...serverDefinitions,
+  ...introspectionDefinitions,
+  ...diagnosticDefinitions,
+  ...aclDefinitions,
+  ...backupDefinitions,
+  ...clusterDefinitions,
+  ...kvorumDefinitions,
+  ...etcdDefinitions,
+];
