@@ -6,8 +6,8 @@ export type Int64 = number | bigint;
 
 const MINUS = 45;
 const ZERO = 48;
-const min = -(2n ** 63n);
-const max = 2n ** 63n - 1n;
+const int64Min = -(2n ** 63n);
+export const int64Max: bigint = 2n ** 63n - 1n;
 /** A number with at most this many digits is exact in a double. */
 const exactDigits = 15;
 /** Number of digits of 2^63. */
@@ -78,5 +78,5 @@ export function toInt64(value: bigint): Int64 {
 }
 
 function narrow(value: bigint): Int64 | undefined {
-  return value < min || value > max ? undefined : toInt64(value);
+  return value < int64Min || value > int64Max ? undefined : toInt64(value);
 }

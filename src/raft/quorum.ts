@@ -1,7 +1,7 @@
 import type { NodeId } from "./types.ts";
 
 /** Size of a majority. Any two majorities of the same voters have a member in common. */
-function majorityOf(voters: number): number {
+export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 

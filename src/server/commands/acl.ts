@@ -12,7 +12,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
-import { errorOf, integerAt, notAnInteger } from "./parsing.ts";
+import { errorOf, integerAt, notAnInteger, textsFrom } from "./parsing.ts";
 
 /** ACL: manages the cluster's users and their permissions. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -303,9 +303,4 @@ function log({ out, server }: ClientContext, args: Arguments): void {
     out.bulkText("client-info");
     out.bulkText(entry.client);
   }
-}
-
-/** The arguments from `first` on, as latin1 text. */
-function textsFrom(args: Arguments, first: number): string[] {
-  return Array.from({ length: args.count - first }, (_, i) => args.text(first + i));
 }

@@ -35,3 +35,8 @@ export function timeoutProblem(args: Arguments, index: number): string {
   if (timeout === undefined) return "ERR timeout is not an integer or out of range";
   return timeout < 0 ? "ERR timeout is negative" : "";
 }
+
+/** The arguments from `first` on, as latin1 text. */
+export function textsFrom(args: Arguments, first: number): string[] {
+  return Array.from({ length: args.count - first }, (_, i) => args.text(first + i));
+}

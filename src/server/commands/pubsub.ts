@@ -7,6 +7,7 @@ import type { PubSubHub } from "../../pubsub/hub.ts";
 import { Subscriptions } from "../../pubsub/subscriptions.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
+import { textsFrom } from "./parsing.ts";
 
 /** The Pub/Sub commands. */
 export const pubsubHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -155,9 +156,4 @@ function counting(kind: TopicKind): LocalHandler {
  */
 function isCountedElsewhere({ state, server }: ClientContext): boolean {
   return !server.replica.leads && (state.isReadonly || server.settings.redirect === "moved");
-}
-
-/** The arguments from `first` on, as latin1 text. */
-function textsFrom(args: Arguments, first: number): string[] {
-  return Array.from({ length: args.count - first }, (_, i) => args.text(first + i));
 }

@@ -5,7 +5,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { rejectSyntax } from "../shared/errors.ts";
 import { findString, readString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { growValue } from "../shared/values.ts";
@@ -160,10 +160,7 @@ function readOperations(x: Execution): Operation[] | undefined {
       continue;
     }
     const kind = kinds.find((name) => args.is(i, name));
-    if (kind === undefined || left < (kind === "get" ? 2 : 3)) {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    if (kind === undefined || left < (kind === "get" ? 2 : 3)) return rejectSyntax(x);
     const operation = readOperation(x, i, kind, overflow);
     if (operation === undefined) return undefined;
     found.push(operation);

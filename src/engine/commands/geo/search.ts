@@ -20,6 +20,8 @@ import { pointOf } from "./geohash.ts";
 import { Search, type SearchForm } from "./options.ts";
 import { replyDistance, replyPoint } from "./text.ts";
 
+const storesRadius = { since: 4, allocates: "result", event: ["zset", "georadiusstore"] } as const;
+
 /** Commands that find the members of a geospatial index within an area. */
 export const geoSearchCommands: EngineCommands = {
   geosearch: { run: (x) => search(x, "search"), since: 4, allocates: "none", event: "none" },
@@ -29,19 +31,9 @@ export const geoSearchCommands: EngineCommands = {
     allocates: "result",
     event: ["zset", "geosearchstore"],
   },
-  georadius: {
-    run: (x) => search(x, "place"),
-    since: 4,
-    allocates: "result",
-    event: ["zset", "georadiusstore"],
-  },
+  georadius: { run: (x) => search(x, "place"), ...storesRadius },
   georadius_ro: { run: (x) => search(x, "place"), since: 4, allocates: "none", event: "none" },
-  georadiusbymember: {
-    run: (x) => search(x, "member"),
-    since: 4,
-    allocates: "result",
-    event: ["zset", "georadiusstore"],
-  },
+  georadiusbymember: { run: (x) => search(x, "member"), ...storesRadius },
   georadiusbymember_ro: { run: (x) => search(x, "member"), since: 4, allocates: "none", event: "none" },
 };
 

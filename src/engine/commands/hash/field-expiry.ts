@@ -20,26 +20,19 @@ import {
 } from "./field-arguments.ts";
 import { expireSyntax, readFieldOptions } from "./field-options.ts";
 
+const setsExpiry = { since: 4, allocates: "elements", event: ["hash", "hexpire"] } as const;
+const reads = { since: 4, allocates: "none", event: "none" } as const;
+
 /** Commands that set, read or remove the TTLs of hash fields. */
 export const fieldDeadlineCommands: EngineCommands = {
-  hexpire: { run: (x) => expire(x, seconds), since: 4, allocates: "elements", event: ["hash", "hexpire"] },
-  hpexpire: {
-    run: (x) => expire(x, milliseconds),
-    since: 4,
-    allocates: "elements",
-    event: ["hash", "hexpire"],
-  },
-  hexpireat: { run: (x) => expire(x, atSecond), since: 4, allocates: "elements", event: ["hash", "hexpire"] },
-  hpexpireat: {
-    run: (x) => expire(x, atMillisecond),
-    since: 4,
-    allocates: "elements",
-    event: ["hash", "hexpire"],
-  },
-  httl: { run: (x) => replyTimes(x, seconds), since: 4, allocates: "none", event: "none" },
-  hpttl: { run: (x) => replyTimes(x, milliseconds), since: 4, allocates: "none", event: "none" },
-  hexpiretime: { run: (x) => replyTimes(x, atSecond), since: 4, allocates: "none", event: "none" },
-  hpexpiretime: { run: (x) => replyTimes(x, atMillisecond), since: 4, allocates: "none", event: "none" },
+  hexpire: { run: (x) => expire(x, seconds), ...setsExpiry },
+  hpexpire: { run: (x) => expire(x, milliseconds), ...setsExpiry },
+  hexpireat: { run: (x) => expire(x, atSecond), ...setsExpiry },
+  hpexpireat: { run: (x) => expire(x, atMillisecond), ...setsExpiry },
+  httl: { run: (x) => replyTimes(x, seconds), ...reads },
+  hpttl: { run: (x) => replyTimes(x, milliseconds), ...reads },
+  hexpiretime: { run: (x) => replyTimes(x, atSecond), ...reads },
+  hpexpiretime: { run: (x) => replyTimes(x, atMillisecond), ...reads },
   hpersist: { run: persist, since: 4, allocates: "elements", event: ["hash", "hpersist"] },
 };
 

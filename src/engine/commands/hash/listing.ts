@@ -14,24 +14,14 @@ import { type Listing, listInSlices, writeKey, writeValue as writeValueOf } from
 import { openToRead } from "../shared/lookup.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 
+const reads = { since: 4, allocates: "none", event: "none" } as const;
+
 /** Commands that list the fields or values of a hash. */
 export const hashListingCommands: EngineCommands = {
-  hgetall: { run: hgetall, since: 4, allocates: "none", event: "none", isLong: all },
-  hkeys: {
-    run: (x) => list(x, writeField, writeKey),
-    since: 4,
-    allocates: "none",
-    event: "none",
-    isLong: all,
-  },
-  hvals: {
-    run: (x) => list(x, writeValue, writeValueOf),
-    since: 4,
-    allocates: "none",
-    event: "none",
-    isLong: all,
-  },
-  hscan: { run: hscan, since: 4, allocates: "none", event: "none" },
+  hgetall: { run: hgetall, ...reads, isLong: all },
+  hkeys: { run: (x) => list(x, writeField, writeKey), ...reads, isLong: all },
+  hvals: { run: (x) => list(x, writeValue, writeValueOf), ...reads, isLong: all },
+  hscan: { run: hscan, ...reads },
 };
 
 const hash = new Hash();

@@ -9,26 +9,18 @@ import { inspectKey } from "../shared/peek.ts";
 import { clearDeadline, setDeadline } from "../shared/ttl.ts";
 import { refuseTime } from "../string/options.ts";
 
+const reads = { since: 1, allocates: "none", event: "none" } as const;
+
 /** Commands that set, read or remove the TTL of a key. */
 export const expiryCommands: EngineCommands = {
   expire: { run: (x) => expire(x, 1000, false), since: 1, allocates: "value", event: ["generic", "expire"] },
   pexpire: { run: (x) => expire(x, 1, false), since: 1, allocates: "value", event: ["generic", "expire"] },
   expireat: { run: (x) => expire(x, 1000, true), since: 1, allocates: "value", event: ["generic", "expire"] },
   pexpireat: { run: (x) => expire(x, 1, true), since: 1, allocates: "value", event: ["generic", "expire"] },
-  ttl: {
-    run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1000),
-    since: 1,
-    allocates: "none",
-    event: "none",
-  },
-  pttl: {
-    run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1),
-    since: 1,
-    allocates: "none",
-    event: "none",
-  },
-  expiretime: { run: (x) => replyTime(x, 0, 1000), since: 1, allocates: "none", event: "none" },
-  pexpiretime: { run: (x) => replyTime(x, 0, 1), since: 1, allocates: "none", event: "none" },
+  ttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1000), ...reads },
+  pttl: { run: (x) => replyTime(x, x.now + x.state.wallAheadMs, 1), ...reads },
+  expiretime: { run: (x) => replyTime(x, 0, 1000), ...reads },
+  pexpiretime: { run: (x) => replyTime(x, 0, 1), ...reads },
   persist: { run: persist, since: 1, allocates: "value", event: ["generic", "persist"] },
 };
 

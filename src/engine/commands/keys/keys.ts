@@ -7,6 +7,13 @@ import { inspectKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
 import { renameRecord } from "./copy.ts";
 
+const renames = {
+  since: 1,
+  allocates: "value",
+  event: ["generic", "rename_to"],
+  removalEvent: ["generic", "rename_from"],
+} as const;
+
 /** Commands on whole keys, whatever the type of their values. */
 export const keyCommands: EngineCommands = {
   del: { run: del, since: 1, allocates: "none", event: ["generic", "del"] },
@@ -14,20 +21,8 @@ export const keyCommands: EngineCommands = {
   exists: { run: exists, since: 1, allocates: "none", event: "none" },
   touch: { run: touch, since: 1, allocates: "none", event: "none" },
   type: { run: type, since: 1, allocates: "none", event: "none" },
-  rename: {
-    run: rename,
-    since: 1,
-    allocates: "value",
-    event: ["generic", "rename_to"],
-    removalEvent: ["generic", "rename_from"],
-  },
-  renamenx: {
-    run: renamenx,
-    since: 1,
-    allocates: "value",
-    event: ["generic", "rename_to"],
-    removalEvent: ["generic", "rename_from"],
-  },
+  rename: { run: rename, ...renames },
+  renamenx: { run: renamenx, ...renames },
 };
 
 function del(x: Execution): void {

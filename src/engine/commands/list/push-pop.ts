@@ -7,7 +7,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readCount, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { wrongType, rejectSyntax } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
@@ -140,7 +140,7 @@ export function readListPop(x: Execution, at: number): ListPop | undefined {
   if (keys === undefined) return undefined;
   const firstKey = at + 1;
   const endKey = firstKey + keys;
-  const end = endKey < x.args.count ? readEnd(x, endKey) : refuse(x);
+  const end = endKey < x.args.count ? readEnd(x, endKey) : rejectSyntax(x);
   const most = end && readCountOption(x, endKey + 1);
   return most === undefined || end === undefined ? undefined : { firstKey, endKey, end, most };
 }
@@ -151,9 +151,9 @@ export function readListPop(x: Execution, at: number): ListPop | undefined {
 function readCountOption(x: Execution, at: number): number | undefined {
   const { args } = x;
   if (at === args.count) return 1;
-  if (at + 1 === args.count || !args.is(at, "count")) return refuse(x);
+  if (at + 1 === args.count || !args.is(at, "count")) return rejectSyntax(x);
   const most = readCount(x, at + 1, 1, "ERR count should be greater than 0");
-  return most === undefined || at + 2 === args.count ? most : refuse(x);
+  return most === undefined || at + 2 === args.count ? most : rejectSyntax(x);
 }
 
 /**
@@ -186,7 +186,7 @@ function moveOrNull(x: Execution, from: End, to: End): void {
 /** Reads LEFT or RIGHT. If it is neither, replies with an error and returns undefined. */
 export function readEnd(x: Execution, index: number): End | undefined {
   if (x.args.is(index, "left")) return "left";
-  return x.args.is(index, "right") ? "right" : refuse(x);
+  return x.args.is(index, "right") ? "right" : rejectSyntax(x);
 }
 
 /**
@@ -214,9 +214,4 @@ export function move(x: Execution, from: End, to: End): boolean {
   if (isSame) list.open(x, 1);
   list.remove(rankAt(from), 1);
   return true;
-}
-
-function refuse(x: Execution): undefined {
-  x.out.error(syntaxError);
-  return undefined;
 }

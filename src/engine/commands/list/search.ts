@@ -1,3 +1,4 @@
+import { int64Max } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerListRemoval, stepsPerShortElement } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -8,7 +9,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readCount, readInteger } from "../shared/arguments.ts";
 import { tooLong } from "../shared/element-reply.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { rejectSyntax, syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 
 /** Commands that search a list for an element. */
@@ -181,7 +182,7 @@ function readSearch(x: Execution): Search | undefined {
   const { args } = x;
   const search: Search = { rank: 1, count: undefined, most: 0 };
   for (let i = 3; i < args.count; i += 2) {
-    if (i + 1 === args.count) return refuse(x);
+    if (i + 1 === args.count) return rejectSyntax(x);
     if (args.is(i, "rank")) {
       const rank = readRank(x, i + 1);
       if (rank === undefined) return undefined;
@@ -193,7 +194,7 @@ function readSearch(x: Execution): Search | undefined {
       const most = readCount(x, i + 1, 0, "ERR MAXLEN can't be negative");
       if (most === undefined) return undefined;
       search.most = most;
-    } else return refuse(x);
+    } else return rejectSyntax(x);
   }
   return search;
 }
@@ -202,18 +203,11 @@ function readSearch(x: Execution): Search | undefined {
 function readRank(x: Execution, index: number): number | undefined {
   const rank = readInteger(x, index);
   if (rank === undefined) return undefined;
-  if (rank !== 0 && rank >= -longMax) return Number(rank);
+  if (rank !== 0 && rank >= -int64Max) return Number(rank);
   x.out.error(
     rank === 0
       ? "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"
-      : `ERR value is out of range, value must between ${-longMax} and ${longMax}`,
+      : `ERR value is out of range, value must between ${-int64Max} and ${int64Max}`,
   );
-  return undefined;
-}
-
-const longMax = 2n ** 63n - 1n;
-
-function refuse(x: Execution): undefined {
-  x.out.error(syntaxError);
   return undefined;
 }

@@ -8,23 +8,13 @@ import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
+const runsScript = { since: 7, allocates: "script", event: "none", isTransaction: true } as const;
+
 /** EVAL, EVALSHA and the SCRIPT commands. See src/engine/scripts/README.md. */
 export const scriptCommands: EngineCommands = {
-  eval: { run: (x) => evaluate(x, true), since: 7, allocates: "script", event: "none", isTransaction: true },
-  eval_ro: {
-    run: (x) => evaluate(x, false),
-    since: 7,
-    allocates: "script",
-    event: "none",
-    isTransaction: true,
-  },
-  evalsha: {
-    run: (x) => evaluateKnown(x, true),
-    since: 7,
-    allocates: "script",
-    event: "none",
-    isTransaction: true,
-  },
+  eval: { run: (x) => evaluate(x, true), ...runsScript },
+  eval_ro: { run: (x) => evaluate(x, false), ...runsScript },
+  evalsha: { run: (x) => evaluateKnown(x, true), ...runsScript },
   evalsha_ro: {
     run: (x) => evaluateKnown(x, false),
     since: 7,

@@ -10,7 +10,7 @@ import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readCount } from "../shared/arguments.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { rejectSyntax, wrongType } from "../shared/errors.ts";
 import { replySpan } from "../shared/reply.ts";
 import { storeSet } from "../shared/stored-members.ts";
 import { MemberTable } from "./member-table.ts";
@@ -237,10 +237,7 @@ function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
   let most = 0;
   for (let i = first; i < args.count; i += 2) {
-    if (i + 1 === args.count || !args.is(i, "limit")) {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    if (i + 1 === args.count || !args.is(i, "limit")) return rejectSyntax(x);
     const given = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
     if (given === undefined) return undefined;
     most = given;

@@ -1,3 +1,4 @@
+import { int64Max } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup, stepsPerSetDraw } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -96,8 +97,8 @@ function srandmember(x: Execution): void {
 function drawSeveral(x: Execution): void {
   const given = readInteger(x, 2);
   if (given === undefined) return;
-  if (given < -longMax) {
-    x.out.error(`ERR value is out of range, value must between ${-longMax} and ${longMax}`);
+  if (given < -int64Max) {
+    x.out.error(`ERR value is out of range, value must between ${-int64Max} and ${int64Max}`);
     return;
   }
   if (!openToRead(x, set)) return;
@@ -156,5 +157,3 @@ function isTooMany(x: Execution, drawn: number): boolean {
   );
   return true;
 }
-
-const longMax = 2n ** 63n - 1n;

@@ -9,3 +9,9 @@ export const databaseOutOfRange = "ERR DB index is out of range";
 export function wrongType({ out }: Execution): void {
   out.error("WRONGTYPE Operation against a key holding the wrong kind of value");
 }
+
+/** Replies with a syntax error. Returns undefined, which is what argument parsers return for invalid input. */
+export function rejectSyntax({ out }: Execution): undefined {
+  out.error(syntaxError);
+  return undefined;
+}

@@ -1,3 +1,4 @@
+import { int64Max } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw, stepsPerShortElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -75,19 +76,17 @@ export function readDraws(x: Execution, option: "withvalues" | "withscores"): nu
   const count = readInteger(x, 2);
   if (count === undefined) return undefined;
   const hasOption = args.count === 4 && args.is(3, option);
-  if (count < -longMax) {
-    x.out.error(`ERR value is out of range, value must between ${-longMax} and ${longMax}`);
+  if (count < -int64Max) {
+    x.out.error(`ERR value is out of range, value must between ${-int64Max} and ${int64Max}`);
   } else if (args.count > 3 && !hasOption) {
     x.out.error(syntaxError);
-  } else if (hasOption && (count < -longMax / 2n || count > longMax / 2n)) {
+  } else if (hasOption && (count < -int64Max / 2n || count > int64Max / 2n)) {
     x.out.error("ERR value is out of range");
   } else {
     return Number(count);
   }
   return undefined;
 }
-
-const longMax = 2n ** 63n - 1n;
 
 /** The last step of MurmurHash3 (Appleby): every bit of the result depends on every bit of the seed. */
 export function mix(seed: number): number {

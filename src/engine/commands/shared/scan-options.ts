@@ -4,7 +4,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readInteger } from "./arguments.ts";
-import { syntaxError } from "./errors.ts";
+import { rejectSyntax } from "./errors.ts";
 
 /** The options of SCAN, HSCAN, SSCAN and ZSCAN. */
 export interface ScanOptions {
@@ -54,7 +54,7 @@ export function readScanOptions(
     if (hasNext && args.is(i, "count")) {
       const count = readInteger(x, ++i);
       if (count === undefined) return undefined;
-      if (count < 1) return refuse(x);
+      if (count < 1) return rejectSyntax(x);
       found.count = Math.min(Number(count), limits.scanCountMax);
     } else if (hasNext && args.is(i, "match")) {
       found.glob = readPattern(x, ++i);
@@ -64,13 +64,8 @@ export function readScanOptions(
     } else if (own === "novalues" && args.is(i, "novalues")) {
       found.hasValues = false;
     } else {
-      return refuse(x);
+      return rejectSyntax(x);
     }
   }
   return found;
-}
-
-function refuse(x: Execution): undefined {
-  x.out.error(syntaxError);
-  return undefined;
 }

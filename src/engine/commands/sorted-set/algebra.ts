@@ -50,16 +50,12 @@ const difference: Operation = { elements: workOfDifference, gather: subtract, is
 /**
  * Commands that combine or compare several sorted sets. A set counts as a sorted set whose scores are all 1.
  */
+const reads = { since: 4, allocates: "none", event: "none" } as const;
+
 export const sortedSetUnionCommands: EngineCommands = {
-  zunion: { run: combining(union), since: 4, allocates: "none", event: "none", isLong: workOfMerge },
-  zinter: {
-    run: combining(intersection),
-    since: 4,
-    allocates: "none",
-    event: "none",
-    isLong: workOfIntersection,
-  },
-  zdiff: { run: combining(difference), since: 4, allocates: "none", event: "none", isLong: workOfDifference },
+  zunion: { run: combining(union), ...reads, isLong: workOfMerge },
+  zinter: { run: combining(intersection), ...reads, isLong: workOfIntersection },
+  zdiff: { run: combining(difference), ...reads, isLong: workOfDifference },
   zunionstore: { run: combining(union), since: 4, allocates: "result", event: ["zset", "zunionstore"] },
   zinterstore: {
     run: combining(intersection),
@@ -68,7 +64,7 @@ export const sortedSetUnionCommands: EngineCommands = {
     event: ["zset", "zinterstore"],
   },
   zdiffstore: { run: combining(difference), since: 4, allocates: "result", event: ["zset", "zdiffstore"] },
-  zintercard: { run: zintercard, since: 4, allocates: "none", event: "none", isLong: workOfIntersection },
+  zintercard: { run: zintercard, ...reads, isLong: workOfIntersection },
 };
 
 const walked = new ScoredSet();

@@ -16,29 +16,19 @@ import { MemberReply, replyMembersInSlices } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
 import { ScoredMembers } from "./scored-members.ts";
 
+const reads = { since: 4, allocates: "none", event: "none" } as const;
+
 /** Commands on a range of a sorted set, given by rank, by score or lexicographically. */
 export const sortedSetRangeCommands: EngineCommands = {
-  zrange: {
-    run: (x) => range(x, undefined, false),
-    since: 4,
-    allocates: "none",
-    event: "none",
-    isLong: countBetweenRanks,
-  },
-  zrevrange: {
-    run: (x) => range(x, "rank", true),
-    since: 4,
-    allocates: "none",
-    event: "none",
-    isLong: countBetweenRanks,
-  },
-  zrangebyscore: { run: (x) => range(x, "score", false), since: 4, allocates: "none", event: "none" },
-  zrevrangebyscore: { run: (x) => range(x, "score", true), since: 4, allocates: "none", event: "none" },
-  zrangebylex: { run: (x) => range(x, "member", false), since: 4, allocates: "none", event: "none" },
-  zrevrangebylex: { run: (x) => range(x, "member", true), since: 4, allocates: "none", event: "none" },
+  zrange: { run: (x) => range(x, undefined, false), ...reads, isLong: countBetweenRanks },
+  zrevrange: { run: (x) => range(x, "rank", true), ...reads, isLong: countBetweenRanks },
+  zrangebyscore: { run: (x) => range(x, "score", false), ...reads },
+  zrevrangebyscore: { run: (x) => range(x, "score", true), ...reads },
+  zrangebylex: { run: (x) => range(x, "member", false), ...reads },
+  zrevrangebylex: { run: (x) => range(x, "member", true), ...reads },
   zrangestore: { run: zrangestore, since: 4, allocates: "result", event: ["zset", "zrangestore"] },
-  zcount: { run: (x) => count(x, readScores(x, 2, 3)), since: 4, allocates: "none", event: "none" },
-  zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), since: 4, allocates: "none", event: "none" },
+  zcount: { run: (x) => count(x, readScores(x, 2, 3)), ...reads },
+  zlexcount: { run: (x) => count(x, readMembers(x, 2, 3)), ...reads },
   zremrangebyrank: {
     run: (x) => remove(x, readRanks(x, 2, false)),
     since: 4,

@@ -10,7 +10,7 @@ import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { isTooLong } from "../shared/element-reply.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { rejectSyntax } from "../shared/errors.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { readEnd } from "./arguments.ts";
 import { replyEntry } from "./reply.ts";
@@ -41,10 +41,7 @@ function readCountOption(x: Execution): number | undefined {
   const { args } = x;
   let most = Number.POSITIVE_INFINITY;
   for (let i = 4; i < args.count; i += 2) {
-    if (i + 1 === args.count || !args.is(i, "count")) {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    if (i + 1 === args.count || !args.is(i, "count")) return rejectSyntax(x);
     const count = readInteger(x, i + 1);
     if (count === undefined) return undefined;
     most = Math.max(0, Number(count));

@@ -1,4 +1,5 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { majorityOf } from "../../../raft/quorum.ts";
 import { topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { requiringCluster } from "../cluster/cluster.ts";
@@ -139,8 +140,4 @@ function quorumProblem(name: "R" | "W", quorum: ReturnType<typeof integerAt>, se
 
 function votersOf(server: ServerContext): number {
   return topologyOf(server)?.members.filter(({ isVoter }) => isVoter).length ?? 0;
-}
-
-function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
 }
