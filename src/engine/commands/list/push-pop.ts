@@ -7,7 +7,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readCount, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { wrongType, rejectSyntax } from "../shared/errors.ts";
+import { rejectSyntax, wrongType } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";

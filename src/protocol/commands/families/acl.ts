@@ -1,20 +1,17 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
 /** Fields shared by all ACL subcommands. `queuedSince` is the engine version that introduced users. */
-const own = { since: "6.0.0", route: "local", queuedSince: 7 } as const;
+const own = { since: "6.0.0", queuedSince: 7 } as const;
 const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
 const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
 
 export const aclDefinitions: readonly CommandDefinition[] = family("server", [
   {
     ...own,
+    ...container,
     name: "acl",
-    arity: -2,
-    flags: [],
     summary: "Manages users and their permissions",
-    complexity: "Depends on the subcommand",
-    syntax: "",
     subcommands: [
       {
         ...forAll,
@@ -57,22 +54,13 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         complexity: "O(N) where N is the number of its rules",
         syntax: "username",
       },
-      {
-        ...own,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        summary: "Lists the subcommands of ACL",
-        complexity: "O(1)",
-        syntax: "",
-      },
+      help("ACL", { queuedSince: 7 }),
       {
         ...forAdmins,
         name: "list",
         arity: 2,
         summary: "Shows all users with their rules",
         complexity: "O(N) where N is the number of users",
-        syntax: "",
       },
       {
         ...forAdmins,
@@ -80,7 +68,6 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         arity: 2,
         summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to load",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         ...forAdmins,
@@ -96,7 +83,6 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         arity: 2,
         summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to save",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         ...forAdmins,
@@ -113,7 +99,6 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         arity: 2,
         summary: "Lists the names of all users",
         complexity: "O(N) where N is the number of users",
-        syntax: "",
       },
       {
         ...forAll,
@@ -121,7 +106,6 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         arity: 2,
         summary: "Returns the name of the connection's user",
         complexity: "O(1)",
-        syntax: "",
       },
     ],
   },

@@ -1,5 +1,5 @@
 import type { CommandDefinition, CommandFlag } from "../definition.ts";
-import { type FamilyDefinition, family } from "../family.ts";
+import { type FamilyDefinition, family, help } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
@@ -10,16 +10,7 @@ function row(
   summary: string,
   complexity: string,
 ): FamilyDefinition {
-  return {
-    name,
-    arity,
-    flags,
-    since: "kvorum",
-    summary,
-    complexity,
-    syntax,
-    route: "local",
-  };
+  return { name, arity, flags, since: "kvorum", summary, complexity, syntax };
 }
 
 /** Commands that `kvorum backup` sends to a node. */
@@ -27,7 +18,7 @@ export const backupDefinitions: readonly CommandDefinition[] = family("server", 
   {
     ...row("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
     subcommands: [
-      row("help", 2, "", "Lists the subcommands of BACKUP", "O(1)"),
+      help("BACKUP", { flags }),
       {
         ...row(
           "begin",

@@ -55,7 +55,6 @@ export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", 
     summary: "Combines values with bitwise AND, OR or XOR, or inverts one with NOT, and stores the result",
     complexity: "O(N) where N is the total length of the values",
     syntax: "<AND | OR | XOR | NOT> destkey key [key ...]",
-    route: "write",
   },
   {
     name: "bitfield",
@@ -69,7 +68,6 @@ export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", 
     complexity: "O(N) where N is the number of operations",
     syntax:
       "key [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value | INCRBY encoding offset increment>> [...]]",
-    route: "write",
   },
   {
     name: "bitfield_ro",
@@ -80,6 +78,5 @@ export const bitmapDefinitions: readonly CommandDefinition[] = family("bitmap", 
     summary: "Reads integers of any width at any bit offset of a value",
     complexity: "O(N) where N is the number of operations",
     syntax: "key [GET encoding offset [GET encoding offset ...]]",
-    route: "read",
   },
 ]);

@@ -1,9 +1,9 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
-const query = { route: "local", flags: ["stale"], syntax: "" } as const;
-const mode = { route: "local", complexity: "O(1)" } as const;
-const own = { ...mode, since: "kvorum", flags: ["stale", "fast"] } as const;
+const query = { flags: ["stale"] } as const;
+const mode = { complexity: "O(1)" } as const;
+const own = { complexity: "O(1)", since: "kvorum", flags: ["stale", "fast"] } as const;
 const linearInMembers = "O(N) where N is the number of members";
 
 /**
@@ -12,28 +12,16 @@ const linearInMembers = "O(N) where N is the number of members";
  */
 export const clusterDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
-    ...query,
+    ...container,
     name: "cluster",
-    arity: -2,
-    flags: [],
     since: "3.0.0",
     summary: "Describes the cluster to clients that route by slots",
-    complexity: "Depends on the subcommand",
     subcommands: [
-      {
-        ...query,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "5.0.0",
-        summary: "Lists the subcommands of CLUSTER",
-        complexity: "O(1)",
-      },
+      help("CLUSTER", { since: "5.0.0" }),
       {
         ...query,
         name: "info",
         arity: 2,
-        since: "3.0.0",
         summary:
           "Describes the state of the cluster, which is ok while a leader is known; waits up to 0.8 s for one",
         complexity: "O(1)",
@@ -42,7 +30,6 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...query,
         name: "keyslot",
         arity: 3,
-        since: "3.0.0",
         summary: "Computes the slot of a key",
         complexity: "O(N) where N is the number of bytes in the key",
         syntax: "key-name",
@@ -51,7 +38,6 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...query,
         name: "myid",
         arity: 2,
-        since: "3.0.0",
         summary: "Returns the id of this node in the cluster",
         complexity: "O(1)",
       },
@@ -59,7 +45,6 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...query,
         name: "nodes",
         arity: 2,
-        since: "3.0.0",
         summary: "Describes the members, one per line",
         complexity: linearInMembers,
       },
@@ -75,51 +60,38 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         ...query,
         name: "slots",
         arity: 2,
-        since: "3.0.0",
         summary: "Returns the members that serve the slots, the leader first",
         complexity: linearInMembers,
       },
     ],
   },
   {
-    ...mode,
     name: "readonly",
     arity: 1,
     flags: ["loading", "stale", "fast"],
     since: "3.0.0",
     changesConnection: true,
     summary: "Lets this connection read the node's local data, which may be stale",
-    syntax: "",
+    complexity: "O(1)",
     categories: ["connection"],
   },
   {
-    ...mode,
     name: "readwrite",
     arity: 1,
     flags: ["loading", "stale", "fast"],
     since: "3.0.0",
     changesConnection: true,
     summary: "Undoes READONLY: reads use the configured consistency again",
-    syntax: "",
+    complexity: "O(1)",
     categories: ["connection"],
   },
   {
     ...own,
+    ...container,
     name: "consistency",
-    arity: -2,
-    flags: [],
     summary: "Controls the read and write consistency of the connection",
-    complexity: "Depends on the subcommand",
-    syntax: "",
     subcommands: [
-      {
-        ...own,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        summary: "Lists the subcommands of CONSISTENCY",
-        syntax: "",
-      },
+      help("CONSISTENCY"),
       {
         ...own,
         name: "await",
@@ -143,7 +115,6 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
         name: "show",
         arity: 2,
         summary: "Returns the number of voters, and how many of them writes and reads require",
-        syntax: "",
       },
       {
         ...own,

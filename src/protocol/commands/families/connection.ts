@@ -1,5 +1,12 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
+
+/** The fields shared by the commands that are accepted before authentication. */
+const beforeAuth = {
+  flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
+  changesConnection: true,
+  complexity: "O(1)",
+} as const;
 
 export const connectionDefinitions: readonly CommandDefinition[] = family("connection", [
   {
@@ -22,25 +29,21 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
     syntax: "message",
   },
   {
+    ...beforeAuth,
     name: "hello",
     arity: -1,
-    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "6.0.0",
-    changesConnection: true,
     summary:
       "Selects the protocol version and describes the server; can also authenticate and name the connection",
-    complexity: "O(1)",
     syntax: "[protover [AUTH username password] [SETNAME clientname]]",
     secret: { behind: "auth", count: 2 },
   },
   {
+    ...beforeAuth,
     name: "auth",
     arity: -2,
-    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "1.0.0",
-    changesConnection: true,
     summary: "Authenticates the connection",
-    complexity: "O(1)",
     syntax: "[username] password",
     secret: "all",
   },
@@ -56,37 +59,28 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
     insideMulti: "select",
   },
   {
+    ...beforeAuth,
     name: "quit",
     whileSubscribed: true,
     arity: -1,
-    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "1.0.0",
-    changesConnection: true,
     summary: "Closes the connection",
-    complexity: "O(1)",
-    syntax: "",
     insideMulti: "end",
   },
   {
+    ...beforeAuth,
     name: "reset",
     whileSubscribed: true,
     arity: 1,
-    flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "6.2.0",
-    changesConnection: true,
     summary: "Restores the initial state of the connection",
-    complexity: "O(1)",
-    syntax: "",
     insideMulti: "end",
   },
   {
+    ...container,
     name: "client",
-    arity: -2,
-    flags: [],
     since: "2.4.0",
     summary: "Inspects and manages client connections",
-    complexity: "Depends on the subcommand",
-    syntax: "",
     subcommands: [
       {
         name: "getname",
@@ -95,7 +89,6 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "2.6.9",
         summary: "Returns the name of the connection",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         name: "caching",
@@ -114,17 +107,8 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "6.0.0",
         summary: "Returns the id of the client that receives this connection's invalidation messages",
         complexity: "O(1)",
-        syntax: "",
       },
-      {
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "5.0.0",
-        summary: "Lists the subcommands of CLIENT",
-        complexity: "O(1)",
-        syntax: "",
-      },
+      help("CLIENT", { since: "5.0.0" }),
       {
         name: "id",
         arity: 2,
@@ -132,7 +116,6 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "5.0.0",
         summary: "Returns the id of the connection",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         name: "info",
@@ -141,28 +124,23 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "6.2.0",
         summary: "Describes the connection",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         name: "kill",
         arity: -3,
         flags: ["admin", "noscript", "loading", "stale"],
-        since: "2.4.0",
         summary: "Closes connections",
         complexity: "O(N) where N is the number of client connections",
         syntax:
           "<ip:port | <ID client-id | TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB> | USER username | ADDR ip:port | LADDR ip:port | SKIPME yes/no> [...]>",
-        route: "local",
       },
       {
         name: "list",
         arity: -2,
         flags: ["admin", "noscript", "loading", "stale"],
-        since: "2.4.0",
         summary: "Describes the client connections",
         complexity: "O(N) where N is the number of client connections",
         syntax: "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]",
-        route: "local",
       },
       {
         name: "no-evict",
@@ -233,7 +211,6 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         complexity: "O(1)",
         syntax:
           "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
-        route: "local",
       },
       {
         name: "trackinginfo",
@@ -242,7 +219,6 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "6.2.0",
         summary: "Returns the connection's settings for client-side caching",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         name: "unblock",
@@ -260,7 +236,6 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         since: "6.2.0",
         summary: "Ends CLIENT PAUSE",
         complexity: "O(N) where N is the number of paused clients",
-        syntax: "",
         queuedSince: 7,
       },
     ],

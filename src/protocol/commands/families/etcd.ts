@@ -1,15 +1,15 @@
 import type { CommandDefinition, CommandFlag } from "../definition.ts";
-import { type FamilyDefinition, family } from "../family.ts";
+import { container, type FamilyDefinition, family, help } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 const shared = { since: "kvorum", arity: 3, syntax: "request", reaches: "allKeys" } as const;
 
 function read(name: string, summary: string, complexity: string): FamilyDefinition {
-  return { ...shared, name, summary, complexity, flags: ["readonly", ...flags], route: "read" };
+  return { ...shared, name, summary, complexity, flags: ["readonly", ...flags] };
 }
 
 function write(name: string, summary: string, complexity: string): FamilyDefinition {
-  return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags], route: "write" };
+  return { ...shared, name, summary, complexity, flags: ["write", "denyoom", ...flags] };
 }
 
 /**
@@ -23,23 +23,13 @@ function maintenance(name: string, summary: string, complexity: string): FamilyD
 /** Commands that a node uses to submit the requests of etcd clients. */
 export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
+    ...container,
     name: "etcd",
-    arity: -2,
     flags: ["no_multi"],
     since: "kvorum",
     summary: "Executes requests of the etcd API, encoded as Protocol Buffers",
-    complexity: "Depends on the subcommand",
-    syntax: "",
     subcommands: [
-      {
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale", "no_multi"],
-        since: "kvorum",
-        summary: "Lists the subcommands of ETCD",
-        complexity: "O(1)",
-        syntax: "",
-      },
+      help("ETCD", { flags: ["loading", "stale", "no_multi"] }),
       read(
         "range",
         "Executes a RangeRequest",

@@ -1,6 +1,17 @@
 import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
+/** The fields shared by the radius searches that can store their result. */
+const searchesAndStores = {
+  flags: ["write", "denyoom", "movablekeys"],
+  keys: [1, 1, 1],
+  storeOptions: ["STORE", "STOREDIST"],
+  keyUse: ["RO access"],
+  reaches: "destinations",
+  complexity:
+    "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
+} as const;
+
 export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
   {
     name: "geoadd",
@@ -12,7 +23,6 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     summary: "Adds members with their coordinates to a geospatial index, or updates their coordinates",
     complexity: "O(log N) for each member where N is the size of the index",
     syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
-    route: "write",
   },
   {
     name: "geodist",
@@ -33,7 +43,6 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     summary: "Gets the standard geohash strings of members",
     complexity: "O(1) for each member",
     syntax: "key [member [member ...]]",
-    route: "read",
   },
   {
     name: "geopos",
@@ -44,7 +53,6 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
     summary: "Gets the longitudes and latitudes of members",
     complexity: "O(1) for each member",
     syntax: "key [member [member ...]]",
-    route: "read",
   },
   {
     name: "geosearch",
@@ -72,17 +80,11 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
       "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
   },
   {
+    ...searchesAndStores,
     name: "georadius",
     arity: -6,
-    flags: ["write", "denyoom", "movablekeys"],
-    keys: [1, 1, 1],
-    storeOptions: ["STORE", "STOREDIST"],
-    keyUse: ["RO access"],
     since: "3.2.0",
-    reaches: "destinations",
     summary: "Finds the members within a radius of a point, and can store them",
-    complexity:
-      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
   },
@@ -99,17 +101,11 @@ export const geoDefinitions: readonly CommandDefinition[] = family("geo", [
       "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]",
   },
   {
+    ...searchesAndStores,
     name: "georadiusbymember",
     arity: -5,
-    flags: ["write", "denyoom", "movablekeys"],
-    keys: [1, 1, 1],
-    storeOptions: ["STORE", "STOREDIST"],
-    keyUse: ["RO access"],
     since: "3.2.0",
-    reaches: "destinations",
     summary: "Finds the members within a radius of a member, and can store them",
-    complexity:
-      "O(N + log M) where N is the number of members in the cells that cover the area and M the size of the index",
     syntax:
       "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC] [STORE key] [STOREDIST key]",
   },

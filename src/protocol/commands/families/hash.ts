@@ -1,6 +1,40 @@
 import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
+/** The fields shared by the commands that return a whole hash. */
+const listsHash = {
+  arity: 2,
+  flags: ["readonly"],
+  keys: [1, 1, 1],
+  complexity: "O(N) where N is the number of fields in the hash",
+  syntax: "key",
+} as const;
+
+/** The fields shared by HEXPIRE and its variants. */
+const setsExpiry = {
+  arity: -6,
+  flags: ["write", "denyoom", "fast"],
+  keys: [1, 1, 1],
+  complexity: "O(N) where N is the number of fields",
+} as const;
+
+/** The fields shared by HTTL and its variants. */
+const readsExpiry = {
+  arity: -5,
+  flags: ["readonly", "fast"],
+  keys: [1, 1, 1],
+  complexity: "O(N) where N is the number of fields",
+  syntax: "key <FIELDS numfields field [field ...]>",
+} as const;
+
+/** The fields shared by the commands that return neither fields nor values. */
+const measures = {
+  flags: ["readonly", "fast"],
+  keys: [1, 1, 1],
+  keyUse: ["RO"],
+  complexity: "O(1)",
+} as const;
+
 export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
   {
     name: "hset",
@@ -11,7 +45,6 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Sets fields of a hash and returns how many of them are new",
     complexity: "O(N) where N is the number of fields",
     syntax: "key field value [field value ...]",
-    route: "write",
   },
   {
     name: "hsetnx",
@@ -33,7 +66,6 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Sets fields of a hash: the old form of HSET",
     complexity: "O(N) where N is the number of fields",
     syntax: "key field value [field value ...]",
-    route: "write",
   },
   {
     name: "hget",
@@ -54,17 +86,12 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Gets the values of several fields",
     complexity: "O(N) where N is the number of fields",
     syntax: "key field [field ...]",
-    route: "read",
   },
   {
+    ...listsHash,
     name: "hgetall",
-    arity: 2,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.0.0",
     summary: "Gets all fields of a hash with their values",
-    complexity: "O(N) where N is the number of fields in the hash",
-    syntax: "key",
   },
   {
     name: "hdel",
@@ -76,59 +103,41 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Deletes fields, and the key if no field remains",
     complexity: "O(N) where N is the number of fields",
     syntax: "key field [field ...]",
-    route: "write",
   },
   {
+    ...measures,
     name: "hexists",
     arity: 3,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RO"],
     since: "2.0.0",
     summary: "Checks whether a field exists",
-    complexity: "O(1)",
     syntax: "key field",
   },
   {
+    ...measures,
     name: "hlen",
     arity: 2,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RO"],
     since: "2.0.0",
     summary: "Counts the fields of a hash",
-    complexity: "O(1)",
     syntax: "key",
   },
   {
+    ...listsHash,
     name: "hkeys",
-    arity: 2,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.0.0",
     summary: "Gets the names of all fields of a hash",
-    complexity: "O(N) where N is the number of fields in the hash",
-    syntax: "key",
   },
   {
+    ...listsHash,
     name: "hvals",
-    arity: 2,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.0.0",
     summary: "Gets the values of all fields of a hash",
-    complexity: "O(N) where N is the number of fields in the hash",
-    syntax: "key",
   },
   {
+    ...measures,
     name: "hstrlen",
     arity: 3,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RO"],
     since: "3.2.0",
     summary: "Returns the length of the value of a field",
-    complexity: "O(1)",
     syntax: "key field",
   },
   {
@@ -174,92 +183,56 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
   },
   {
+    ...setsExpiry,
     name: "hexpire",
-    arity: -6,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Sets the time to live of fields in seconds",
-    complexity: "O(N) where N is the number of fields",
     syntax: "key seconds [NX | XX | GT | LT] <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
+    ...setsExpiry,
     name: "hpexpire",
-    arity: -6,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Sets the time to live of fields in milliseconds",
-    complexity: "O(N) where N is the number of fields",
     syntax: "key milliseconds [NX | XX | GT | LT] <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
+    ...setsExpiry,
     name: "hexpireat",
-    arity: -6,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Sets when fields expire, as a Unix time in seconds",
-    complexity: "O(N) where N is the number of fields",
     syntax: "key unix-time-seconds [NX | XX | GT | LT] <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
+    ...setsExpiry,
     name: "hpexpireat",
-    arity: -6,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Sets when fields expire, as a Unix time in milliseconds",
-    complexity: "O(N) where N is the number of fields",
     syntax: "key unix-time-milliseconds [NX | XX | GT | LT] <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
+    ...readsExpiry,
     name: "httl",
-    arity: -5,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Returns the remaining time to live of fields in seconds",
-    complexity: "O(N) where N is the number of fields",
-    syntax: "key <FIELDS numfields field [field ...]>",
-    route: "read",
   },
   {
+    ...readsExpiry,
     name: "hpttl",
-    arity: -5,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Returns the remaining time to live of fields in milliseconds",
-    complexity: "O(N) where N is the number of fields",
-    syntax: "key <FIELDS numfields field [field ...]>",
-    route: "read",
   },
   {
+    ...readsExpiry,
     name: "hexpiretime",
-    arity: -5,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Returns when fields expire, as a Unix time in seconds",
-    complexity: "O(N) where N is the number of fields",
-    syntax: "key <FIELDS numfields field [field ...]>",
-    route: "read",
   },
   {
+    ...readsExpiry,
     name: "hpexpiretime",
-    arity: -5,
-    flags: ["readonly", "fast"],
-    keys: [1, 1, 1],
     since: "7.4.0",
     summary: "Returns when fields expire, as a Unix time in milliseconds",
-    complexity: "O(N) where N is the number of fields",
-    syntax: "key <FIELDS numfields field [field ...]>",
-    route: "read",
   },
   {
     name: "hpersist",
@@ -270,7 +243,6 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Removes the time to live of fields, so that they do not expire",
     complexity: "O(N) where N is the number of fields",
     syntax: "key <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
     name: "hgetex",
@@ -283,7 +255,6 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     complexity: "O(N) where N is the number of fields",
     syntax:
       "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] <FIELDS numfields field [field ...]>",
-    route: "write",
   },
   {
     name: "hsetex",
@@ -295,7 +266,6 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     complexity: "O(N) where N is the number of fields",
     syntax:
       "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] <FIELDS numfields field value [field value ...]>",
-    route: "write",
   },
   {
     name: "hgetdel",
@@ -307,6 +277,5 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
     summary: "Gets the values of fields and deletes the fields",
     complexity: "O(N) where N is the number of fields",
     syntax: "key <FIELDS numfields field [field ...]>",
-    route: "write",
   },
 ]);

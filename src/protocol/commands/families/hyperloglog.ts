@@ -13,7 +13,6 @@ export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hype
     summary: "Adds elements to a HyperLogLog, creating the key if needed",
     complexity: "O(N) where N is the number of elements",
     syntax: "key [element [element ...]]",
-    route: "write",
   },
   {
     name: "pfcount",
@@ -26,7 +25,6 @@ export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hype
     summary: "Estimates the number of distinct elements in one HyperLogLog or in the union of several",
     complexity: "O(N) where N is the number of keys",
     syntax: "key [key ...]",
-    route: "read",
   },
   {
     name: "pfmerge",
@@ -38,7 +36,6 @@ export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hype
     summary: "Merges HyperLogLogs into a destination key",
     complexity: "O(N) where N is the number of keys",
     syntax: "destkey [sourcekey [sourcekey ...]]",
-    route: "write",
   },
   {
     name: "pfdebug",
@@ -58,7 +55,6 @@ export const hyperloglogDefinitions: readonly CommandDefinition[] = family("hype
     since: "2.8.9",
     summary: "Tests the estimates of HyperLogLogs",
     complexity: "O(1)",
-    syntax: "",
     queuedSince: 4,
   },
 ]);

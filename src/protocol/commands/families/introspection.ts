@@ -1,5 +1,5 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { family, help } from "../family.ts";
 
 /** COMMAND and its subcommands, which describe the command table to clients. */
 export const introspectionDefinitions: readonly CommandDefinition[] = family("server", [
@@ -10,17 +10,14 @@ export const introspectionDefinitions: readonly CommandDefinition[] = family("se
     since: "2.8.13",
     summary: "Describes all commands",
     complexity: "O(N) where N is the number of commands",
-    syntax: "",
     categories: ["connection"],
     subcommands: [
       {
         name: "count",
         arity: 2,
         flags: ["loading", "stale"],
-        since: "2.8.13",
         summary: "Counts the commands",
         complexity: "O(1)",
-        syntax: "",
       },
       {
         name: "docs",
@@ -30,17 +27,14 @@ export const introspectionDefinitions: readonly CommandDefinition[] = family("se
         summary: "Returns the documentation of commands",
         complexity: "O(N) where N is the number of commands to look up",
         syntax: "[command-name [command-name ...]]",
-        route: "local",
       },
       {
         name: "getkeys",
         arity: -4,
         flags: ["loading", "stale"],
-        since: "2.8.13",
         summary: "Finds the keys in a command",
         complexity: "O(N) where N is the number of arguments of the command",
         syntax: "command arg [arg ...]",
-        route: "local",
       },
       {
         name: "getkeysandflags",
@@ -50,26 +44,15 @@ export const introspectionDefinitions: readonly CommandDefinition[] = family("se
         summary: "Finds the keys in a command and how it accesses them",
         complexity: "O(N) where N is the number of arguments of the command",
         syntax: "command arg [arg ...]",
-        route: "local",
       },
-      {
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "5.0.0",
-        summary: "Lists the subcommands of COMMAND",
-        complexity: "O(1)",
-        syntax: "",
-      },
+      help("COMMAND", { since: "5.0.0" }),
       {
         name: "info",
         arity: -2,
         flags: ["loading", "stale"],
-        since: "2.8.13",
         summary: "Describes the given commands, or all commands",
         complexity: "O(N) where N is the number of commands to look up",
         syntax: "[command-name [command-name ...]]",
-        route: "local",
       },
       {
         name: "list",

@@ -1,76 +1,79 @@
 import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
+/** The fields shared by LPUSH and its variants. */
+const pushes = {
+  arity: -3,
+  flags: ["write", "denyoom", "fast"],
+  keys: [1, 1, 1],
+  keyUse: ["RW insert"],
+  complexity: "O(N) where N is the number of elements",
+  syntax: "key element [element ...]",
+} as const;
+
+/** The fields shared by LPOP and RPOP. */
+const pops = {
+  arity: -2,
+  flags: ["write", "fast"],
+  keys: [1, 1, 1],
+  keyUse: ["RW access delete"],
+  complexity: "O(N) where N is the number of elements popped",
+  syntax: "key [count]",
+} as const;
+
+/** The fields shared by BLPOP and BRPOP. */
+const blockingPops = {
+  arity: -3,
+  flags: ["write", "noscript", "blocking"],
+  keys: [1, -2, 1],
+  keyUse: ["RW access delete"],
+  complexity: "O(N) where N is the number of keys",
+  syntax: "key [key ...] timeout",
+} as const;
+
+/** The fields shared by the commands that move an element between lists. */
+const moves = {
+  keys: [1, 2, 1],
+  keyUse: ["RW access delete", "RW insert"],
+  complexity: "O(1)",
+} as const;
+
 export const listDefinitions: readonly CommandDefinition[] = family("list", [
   {
+    ...pushes,
     name: "lpush",
-    arity: -3,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW insert"],
     since: "1.0.0",
     summary: "Inserts elements at the head of a list, one at a time",
-    complexity: "O(N) where N is the number of elements",
-    syntax: "key element [element ...]",
-    route: "write",
   },
   {
+    ...pushes,
     name: "rpush",
-    arity: -3,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW insert"],
     since: "1.0.0",
     summary: "Inserts elements at the tail of a list",
-    complexity: "O(N) where N is the number of elements",
-    syntax: "key element [element ...]",
-    route: "write",
   },
   {
+    ...pushes,
     name: "lpushx",
-    arity: -3,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW insert"],
     since: "2.2.0",
     summary: "Inserts elements at the head of a list only if the list exists",
-    complexity: "O(N) where N is the number of elements",
-    syntax: "key element [element ...]",
-    route: "write",
   },
   {
+    ...pushes,
     name: "rpushx",
-    arity: -3,
-    flags: ["write", "denyoom", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW insert"],
     since: "2.2.0",
     summary: "Inserts elements at the tail of a list only if the list exists",
-    complexity: "O(N) where N is the number of elements",
-    syntax: "key element [element ...]",
-    route: "write",
   },
   {
+    ...pops,
     name: "lpop",
-    arity: -2,
-    flags: ["write", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW access delete"],
     since: "1.0.0",
     summary: "Pops one or more elements from the head of a list",
-    complexity: "O(N) where N is the number of elements popped",
-    syntax: "key [count]",
   },
   {
+    ...pops,
     name: "rpop",
-    arity: -2,
-    flags: ["write", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW access delete"],
     since: "1.0.0",
     summary: "Pops one or more elements from the tail of a list",
-    complexity: "O(N) where N is the number of elements popped",
-    syntax: "key [count]",
   },
   {
     name: "llen",
@@ -157,25 +160,21 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
     syntax: "key element [RANK rank] [COUNT num-matches] [MAXLEN len]",
   },
   {
+    ...moves,
     name: "lmove",
     arity: 5,
     flags: ["write", "denyoom"],
-    keys: [1, 2, 1],
-    keyUse: ["RW access delete", "RW insert"],
     since: "6.2.0",
     summary: "Moves an element from one end of a list to an end of another list, or of the same one",
-    complexity: "O(1)",
     syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT>",
   },
   {
+    ...moves,
     name: "rpoplpush",
     arity: 3,
     flags: ["write", "denyoom"],
-    keys: [1, 2, 1],
-    keyUse: ["RW access delete", "RW insert"],
     since: "1.2.0",
     summary: "Moves the last element of a list to the front of another list, or of the same one",
-    complexity: "O(1)",
     syntax: "source destination",
   },
   {
@@ -188,54 +187,37 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
     summary: "Pops elements from the first non-empty list",
     complexity: "O(N + M) where N is the number of keys and M the number of elements popped",
     syntax: "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
-    route: "write",
   },
   {
+    ...blockingPops,
     name: "blpop",
-    arity: -3,
-    flags: ["write", "noscript", "blocking"],
-    keys: [1, -2, 1],
-    keyUse: ["RW access delete"],
     since: "2.0.0",
     summary: "Pops the head of the first non-empty list, blocking while all are empty",
-    complexity: "O(N) where N is the number of keys",
-    syntax: "key [key ...] timeout",
-    route: "write",
   },
   {
+    ...blockingPops,
     name: "brpop",
-    arity: -3,
-    flags: ["write", "noscript", "blocking"],
-    keys: [1, -2, 1],
-    keyUse: ["RW access delete"],
     since: "2.0.0",
     summary: "Pops the tail of the first non-empty list, blocking while all are empty",
-    complexity: "O(N) where N is the number of keys",
-    syntax: "key [key ...] timeout",
-    route: "write",
   },
   {
+    ...moves,
     name: "blmove",
     arity: 6,
     flags: ["write", "denyoom", "noscript", "blocking"],
-    keys: [1, 2, 1],
-    keyUse: ["RW access delete", "RW insert"],
     since: "6.2.0",
     summary:
       "Moves an element from one end of a list to an end of another list, blocking while the source is empty",
-    complexity: "O(1)",
     syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
   },
   {
+    ...moves,
     name: "brpoplpush",
     arity: 4,
     flags: ["write", "denyoom", "noscript", "blocking"],
-    keys: [1, 2, 1],
-    keyUse: ["RW access delete", "RW insert"],
     since: "2.2.0",
     summary:
       "Moves the last element of a list to the front of another list, blocking while the source is empty",
-    complexity: "O(1)",
     syntax: "source destination timeout",
   },
   {
@@ -248,6 +230,5 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
     summary: "Pops elements from the first non-empty list, blocking while all are empty",
     complexity: "O(N + M) where N is the number of keys and M the number of elements popped",
     syntax: "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
-    route: "write",
   },
 ]);

@@ -1,14 +1,12 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
-const own = { since: "kvorum" } as const;
 /** The name of a lock counts as its key, for ACL and for clients that route by keys. */
 const named = {
-  ...own,
   keys: [2, 2, 1],
   complexity: "O(N) where N is the number of leases waiting for the lock",
 } as const;
-const write = { ...named, arity: 4, syntax: "key lease", route: "write" } as const;
+const write = { ...named, arity: 4, syntax: "key lease" } as const;
 
 /**
  * Locks held by leases. The engine's lock commands keep their state, and the server implements the wait of
@@ -16,25 +14,13 @@ const write = { ...named, arity: 4, syntax: "key lease", route: "write" } as con
  */
 export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
   {
-    ...own,
+    ...container,
     name: "lock",
-    arity: -2,
+    since: "kvorum",
     flags: ["no_multi"],
     summary: "Manages locks, each held by one lease at a time with a fencing token",
-    complexity: "Depends on the subcommand",
-    syntax: "",
-    route: "local",
     subcommands: [
-      {
-        ...own,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale", "no_multi"],
-        summary: "Lists the subcommands of LOCK",
-        complexity: "O(1)",
-        syntax: "",
-        route: "local",
-      },
+      help("LOCK", { flags: ["loading", "stale", "no_multi"] }),
       {
         ...named,
         name: "acquire",
@@ -44,7 +30,6 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         reaches: "joinsLockQueue",
         summary: "Waits until a lease holds a lock and returns the fencing token, or null on timeout",
         syntax: "key lease [TIMEOUT milliseconds]",
-        route: "local",
       },
       {
         ...write,
@@ -70,7 +55,6 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         summary:
           "Returns the lease that holds a lock, its token and key, and the number of waiters, or null if the lock is free",
         syntax: "key",
-        route: "read",
       },
       {
         ...write,

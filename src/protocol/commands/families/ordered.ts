@@ -1,5 +1,5 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
 const own = { since: "kvorum" } as const;
 
@@ -15,7 +15,6 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     complexity: "O(log(N)+M) where N is the number of keys and M the number of keys in the reply",
     syntax:
       "<PREFIX prefix | FROM start-key [TO end-key]> [REV] [AT revision] [LIMIT count] [KEYSONLY | COUNT | FULL [TOTAL]]",
-    route: "read",
   },
   {
     ...own,
@@ -27,7 +26,6 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     summary: "Waits for changes to keys after a revision and returns them in order",
     complexity: "O(M) where M is the number of changes after the revision",
     syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision] [TIMEOUT milliseconds]",
-    route: "local",
   },
   {
     ...own,
@@ -41,7 +39,6 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
       "Pushes changes to keys to this connection as they happen, and returns the watch id; requires RESP3",
     complexity: "O(log(N)) where N is the number of watches, then O(1) for each change",
     syntax: "<PREFIX prefix | FROM start-key [TO end-key]> [SINCE revision]",
-    route: "local",
   },
   {
     ...own,
@@ -53,30 +50,16 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
     summary: "Cancels a watch created by WATCHKEYS; returns 0 if no watch has this id",
     complexity: "O(log(N)) where N is the number of watches",
     syntax: "watch",
-    route: "local",
   },
   {
     ...own,
+    ...container,
     name: "lease",
-    arity: -2,
     flags: ["no_multi"],
     summary: "Manages leases, whose keys are deleted unless the lease is renewed in time",
-    complexity: "Depends on the subcommand",
-    syntax: "",
-    route: "local",
     subcommands: [
+      help("LEASE", { flags: ["loading", "stale", "no_multi"] }),
       {
-        ...own,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale", "no_multi"],
-        summary: "Lists the subcommands of LEASE",
-        complexity: "O(1)",
-        syntax: "",
-        route: "local",
-      },
-      {
-        ...own,
         name: "grant",
         arity: 3,
         flags: ["write", "denyoom", "fast"],
@@ -84,10 +67,8 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         summary: "Creates a lease with the given time to live and returns its id",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "milliseconds",
-        route: "write",
       },
       {
-        ...own,
         name: "renew",
         ignoresPause: true,
         arity: 3,
@@ -96,10 +77,8 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         summary: "Resets a lease to its full time to live and returns that time, or 0 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
-        route: "write",
       },
       {
-        ...own,
         name: "revoke",
         arity: 3,
         flags: ["write"],
@@ -107,10 +86,8 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         summary: "Revokes a lease and deletes its keys",
         complexity: "O(M*log(N)) where M is the number of its keys",
         syntax: "lease",
-        route: "write",
       },
       {
-        ...own,
         name: "set",
         arity: -5,
         flags: ["write", "denyoom"],
@@ -120,10 +97,8 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         summary: "Sets a key attached to a lease and returns the revision that created the key",
         complexity: "O(log(N)) where N is the number of keys with a lease",
         syntax: "lease key value [NX]",
-        route: "write",
       },
       {
-        ...own,
         name: "ttl",
         arity: 3,
         flags: ["readonly", "fast"],
@@ -132,10 +107,8 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
           "Returns the remaining time to live of a lease in milliseconds, or -2 if the lease has ended",
         complexity: "O(log(N)) where N is the number of leases",
         syntax: "lease",
-        route: "read",
       },
       {
-        ...own,
         name: "keys",
         arity: 3,
         flags: ["readonly"],
@@ -143,7 +116,6 @@ export const orderedDefinitions: readonly CommandDefinition[] = family("generic"
         summary: "Lists the keys of a lease in the selected database",
         complexity: "O(M) where M is the number of its keys",
         syntax: "lease",
-        route: "read",
       },
     ],
   },

@@ -1,5 +1,5 @@
 import type { CommandDefinition } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
 /**
  * The engine version from which Pub/Sub commands may be queued in a transaction: `applications` in
@@ -8,15 +8,16 @@ import { family } from "../family.ts";
 const queuedSince = 7;
 
 const subscribing = {
+  whileSubscribed: true,
+  changesConnection: true,
+  hasManyReplies: true,
   flags: ["pubsub", "noscript", "loading", "stale"],
   complexity: "O(N) where N is the number of channels or patterns",
-  route: "local",
   queuedSince,
 } as const satisfies Partial<CommandDefinition>;
 
 const showing = {
   flags: ["pubsub", "loading", "stale"],
-  route: "local",
   queuedSince,
 } as const satisfies Partial<CommandDefinition>;
 
@@ -26,11 +27,8 @@ const shardChannels = { keys: [1, -1, 1], keyUse: ["not_key"] } as const satisfi
 export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", [
   {
     name: "subscribe",
-    whileSubscribed: true,
     arity: -2,
     since: "2.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     subscribes: "channels",
     summary: "Subscribes this connection to channels",
     syntax: "channel [channel ...]",
@@ -38,22 +36,16 @@ export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", 
   },
   {
     name: "unsubscribe",
-    whileSubscribed: true,
     arity: -1,
     since: "2.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     summary: "Unsubscribes from the given channels, or from all channels",
     syntax: "[channel [channel ...]]",
     ...subscribing,
   },
   {
     name: "psubscribe",
-    whileSubscribed: true,
     arity: -2,
     since: "2.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     subscribes: "patterns",
     summary: "Subscribes this connection to all channels that match the patterns",
     syntax: "pattern [pattern ...]",
@@ -61,22 +53,16 @@ export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", 
   },
   {
     name: "punsubscribe",
-    whileSubscribed: true,
     arity: -1,
     since: "2.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     summary: "Unsubscribes from the given patterns, or from all patterns",
     syntax: "[pattern [pattern ...]]",
     ...subscribing,
   },
   {
     name: "ssubscribe",
-    whileSubscribed: true,
     arity: -2,
     since: "7.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     subscribes: "channels",
     summary: "Subscribes this connection to shard channels",
     syntax: "shardchannel [shardchannel ...]",
@@ -85,11 +71,8 @@ export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", 
   },
   {
     name: "sunsubscribe",
-    whileSubscribed: true,
     arity: -1,
     since: "7.0.0",
-    changesConnection: true,
-    hasManyReplies: true,
     summary: "Unsubscribes from the given shard channels, or from all shard channels",
     syntax: "[shardchannel [shardchannel ...]]",
     ...subscribing,
@@ -120,47 +103,31 @@ export const pubsubDefinitions: readonly CommandDefinition[] = family("pubsub", 
     queuedSince,
   },
   {
+    ...container,
     name: "pubsub",
-    arity: -2,
-    flags: [],
     since: "2.8.0",
     summary: "Inspects Pub/Sub subscriptions",
-    complexity: "Depends on the subcommand",
-    syntax: "",
     queuedSince,
     subcommands: [
       {
         name: "channels",
         arity: -2,
-        since: "2.8.0",
         summary: "Lists the channels that have subscribers",
         complexity: "O(N) where N is the number of channels",
         syntax: "[pattern]",
         ...showing,
       },
-      {
-        name: "help",
-        arity: 2,
-        since: "6.2.0",
-        summary: "Lists the subcommands of PUBSUB",
-        complexity: "O(1)",
-        syntax: "",
-        ...showing,
-        flags: ["loading", "stale"],
-      },
+      help("PUBSUB", { since: "6.2.0", queuedSince }),
       {
         name: "numpat",
         arity: 2,
-        since: "2.8.0",
         summary: "Counts the patterns that have subscribers",
         complexity: "O(1)",
-        syntax: "",
         ...showing,
       },
       {
         name: "numsub",
         arity: -2,
-        since: "2.8.0",
         summary: "Counts the subscribers of channels, excluding pattern subscriptions",
         complexity: "O(N) where N is the number of channels in the request",
         syntax: "[channel [channel ...]]",

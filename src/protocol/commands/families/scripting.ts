@@ -1,7 +1,6 @@
 import type { CommandDefinition, CommandFlag, KeyUse } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
-const shared = { complexity: "Depends on the script" } as const;
 /** The engine version that introduced the scripting commands that the connection executes itself. */
 const queuedSince = 7;
 const flags: readonly CommandFlag[] = [
@@ -15,7 +14,7 @@ const noscript: CommandFlag = "noscript";
 const writing: readonly KeyUse[] = ["RW access update"];
 const reading: readonly KeyUse[] = ["RO access"];
 const runs = {
-  ...shared,
+  complexity: "Depends on the script",
   arity: -3,
   keyCount: 2,
   flags,
@@ -25,7 +24,7 @@ const runs = {
 const readingFlags: readonly CommandFlag[] = ["readonly", ...flags];
 const reads = { ...runs, keyUse: reading, flags: readingFlags, route: "read" } as const;
 
-const changesFunctions = { ...shared, since: "7.0.0", flags: ["write", noscript], route: "write" } as const;
+const changesFunctions = { flags: ["write", noscript], reaches: "nothing" } as const;
 
 /** Lua scripts and functions: src/engine/scripts. */
 export const scriptingDefinitions: readonly CommandDefinition[] = family("scripting", [
@@ -78,77 +77,50 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
     syntax: "function numkeys [key [key ...]] [arg [arg ...]]",
   },
   {
-    ...shared,
+    ...container,
     name: "function",
-    arity: -2,
-    flags: [],
     since: "7.0.0",
     summary: "Manages libraries of functions",
-    complexity: "Depends on the subcommand",
-    syntax: "",
-    route: "local",
     queuedSince,
     subcommands: [
       {
         ...changesFunctions,
         name: "delete",
         arity: 3,
-        reaches: "nothing",
         summary: "Deletes a library with its functions",
         complexity: "O(N) where N is the number of its functions",
         syntax: "library-name",
       },
       {
-        ...shared,
         name: "dump",
         arity: 2,
         flags: [noscript],
-        since: "7.0.0",
         reaches: "nothing",
         summary: "Serializes all libraries as one payload for FUNCTION RESTORE",
         complexity: "O(N) where N is the length of all libraries",
-        syntax: "",
         route: "read",
       },
       {
         ...changesFunctions,
         name: "flush",
         arity: -2,
-        reaches: "nothing",
         summary: "Deletes all libraries",
         complexity: "O(N) where N is the number of functions",
         syntax: "[ASYNC | SYNC]",
       },
+      help("FUNCTION", { queuedSince }),
       {
-        ...shared,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "7.0.0",
-        summary: "Lists the subcommands of FUNCTION",
-        complexity: "O(1)",
-        syntax: "",
-        route: "local",
-        queuedSince,
-      },
-      {
-        ...shared,
         name: "kill",
         arity: 2,
         flags: [noscript, "allow_busy"],
-        since: "7.0.0",
         summary: "Finds no running function to stop, because functions are stopped at busy-reply-threshold",
         complexity: "O(1)",
-        syntax: "",
-        route: "local",
         queuedSince,
       },
       {
-        ...shared,
         name: "list",
         arity: -2,
         flags: [noscript],
-        since: "7.0.0",
         reaches: "nothing",
         summary: "Lists libraries with their functions",
         complexity: "O(N) where N is the number of functions",
@@ -160,7 +132,6 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         name: "load",
         arity: -3,
         flags: ["write", "denyoom", noscript],
-        reaches: "nothing",
         summary: "Adds a library of functions",
         complexity: "O(N) where N is the length of the library",
         syntax: "[REPLACE] function-code",
@@ -170,39 +141,29 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         name: "restore",
         arity: -3,
         flags: ["write", "denyoom", noscript],
-        reaches: "nothing",
         summary: "Loads the libraries in a payload from FUNCTION DUMP",
         complexity: "O(N) where N is the length of all libraries",
         syntax: "serialized-value [FLUSH | APPEND | REPLACE]",
       },
       {
-        ...shared,
         name: "stats",
         arity: 2,
         flags: [noscript, "allow_busy"],
-        since: "7.0.0",
         reaches: "nothing",
         summary: "Counts libraries and functions",
         complexity: "O(1)",
-        syntax: "",
         route: "read",
       },
     ],
   },
   {
-    ...shared,
+    ...container,
     name: "script",
-    arity: -2,
-    flags: [],
     since: "2.6.0",
     summary: "Manages the cluster's cache of Lua scripts",
-    complexity: "Depends on the subcommand",
-    syntax: "",
-    route: "local",
     queuedSince,
     subcommands: [
       {
-        ...shared,
         name: "debug",
         arity: 3,
         flags: [noscript],
@@ -210,15 +171,12 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         summary: "Sets the mode of the script debugger, which kvorum does not have",
         complexity: "O(1)",
         syntax: "<YES | SYNC | NO>",
-        route: "local",
         queuedSince,
       },
       {
-        ...shared,
         name: "exists",
         arity: -3,
         flags: [noscript],
-        since: "2.6.0",
         reaches: "nothing",
         summary: "Checks which of the given scripts are cached",
         complexity: "O(N) where N is the number of scripts to check",
@@ -226,47 +184,28 @@ export const scriptingDefinitions: readonly CommandDefinition[] = family("script
         route: "read",
       },
       {
-        ...shared,
         name: "flush",
         arity: -2,
         flags: [noscript],
-        since: "2.6.0",
         reaches: "nothing",
         summary: "Empties the script cache",
         complexity: "O(N) where N is the number of scripts",
         syntax: "[ASYNC | SYNC]",
         route: "write",
       },
+      help("SCRIPT", { since: "5.0.0", queuedSince }),
       {
-        ...shared,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        since: "5.0.0",
-        summary: "Lists the subcommands of SCRIPT",
-        complexity: "O(1)",
-        syntax: "",
-        route: "local",
-        queuedSince,
-      },
-      {
-        ...shared,
         name: "kill",
         arity: 2,
         flags: [noscript, "allow_busy"],
-        since: "2.6.0",
         summary: "Finds no running script to stop, because scripts are stopped at busy-reply-threshold",
         complexity: "O(1)",
-        syntax: "",
-        route: "local",
         queuedSince,
       },
       {
-        ...shared,
         name: "load",
         arity: 3,
         flags: [noscript, "stale"],
-        since: "2.6.0",
         reaches: "nothing",
         pausesAsWrite: false,
         summary: "Caches a script without running it",

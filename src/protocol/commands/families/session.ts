@@ -1,5 +1,5 @@
 import type { Command, CommandDefinition, CommandFlag } from "../definition.ts";
-import { family } from "../family.ts";
+import { container, family, help } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["write", "noscript", "no_multi"];
 const own = { since: "kvorum", complexity: "O(1)" } as const;
@@ -11,23 +11,11 @@ export const sessionPrefixLength = 5;
 export const sessionDefinitions: readonly CommandDefinition[] = family("transactions", [
   {
     ...own,
+    ...container,
     name: "session",
-    arity: -2,
-    flags: [],
     summary: "Manages sessions, which number writes so that each is applied once even if it is retried",
-    complexity: "Depends on the subcommand",
-    syntax: "",
-    route: "local",
     subcommands: [
-      {
-        ...own,
-        name: "help",
-        arity: 2,
-        flags: ["loading", "stale"],
-        summary: "Lists the subcommands of SESSION",
-        syntax: "",
-        route: "local",
-      },
+      help("SESSION"),
       {
         ...own,
         name: "open",
@@ -37,7 +25,6 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         summary: "Opens a session that expires after the given idle time, and returns its id",
         syntax: "milliseconds",
         session: "opens",
-        route: "write",
       },
       {
         ...own,
@@ -49,7 +36,6 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
           "Executes a write or EXEC under a session's sequence number; a retry returns the original reply",
         complexity: "Depends on the write",
         syntax: "session-id sequence lowest-sequence command [arg [arg ...]]",
-        route: "write",
         wrappedCommandAt: sessionPrefixLength,
         session: "names",
       },
@@ -62,7 +48,6 @@ export const sessionDefinitions: readonly CommandDefinition[] = family("transact
         summary: "Closes a session and discards its stored replies",
         syntax: "session-id",
         session: "names",
-        route: "write",
       },
     ],
   },

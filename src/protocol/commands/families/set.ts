@@ -1,6 +1,22 @@
 import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
+/** The fields shared by the set operations that return their result. */
+const combines = {
+  arity: -2,
+  flags: ["readonly"],
+  keys: [1, -1, 1],
+  syntax: "key [key ...]",
+} as const;
+
+/** The fields shared by the set operations that store their result. */
+const combinesAndStores = {
+  arity: -3,
+  flags: ["write", "denyoom"],
+  keys: [1, -1, 1],
+  syntax: "destination key [key ...]",
+} as const;
+
 export const setDefinitions: readonly CommandDefinition[] = family("set", [
   {
     name: "sadd",
@@ -12,7 +28,6 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
     summary: "Adds members to a set and returns how many of them are new",
     complexity: "O(N) where N is the number of members given",
     syntax: "key member [member ...]",
-    route: "write",
   },
   {
     name: "srem",
@@ -24,7 +39,6 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
     summary: "Removes members from a set",
     complexity: "O(N) where N is the number of members given",
     syntax: "key member [member ...]",
-    route: "write",
   },
   {
     name: "sismember",
@@ -46,7 +60,6 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
     summary: "Checks for each given member whether a set contains it",
     complexity: "O(N) where N is the number of members given",
     syntax: "key member [member ...]",
-    route: "read",
   },
   {
     name: "scard",
@@ -102,27 +115,19 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
     syntax: "source destination member",
   },
   {
+    ...combines,
     name: "sinter",
-    arity: -2,
-    flags: ["readonly"],
-    keys: [1, -1, 1],
     since: "1.0.0",
     summary: "Computes the intersection of sets",
     complexity: "O(N * M) where N is the size of the smallest set and M the number of sets",
-    syntax: "key [key ...]",
-    route: "read",
   },
   {
+    ...combinesAndStores,
     name: "sinterstore",
-    arity: -3,
-    flags: ["write", "denyoom"],
-    keys: [1, -1, 1],
     keyUse: ["RW update", "RO access"],
     since: "1.0.0",
     summary: "Stores the intersection of sets as a new set",
     complexity: "O(N * M) where N is the size of the smallest set and M the number of sets",
-    syntax: "destination key [key ...]",
-    route: "write",
   },
   {
     name: "sintercard",
@@ -133,53 +138,36 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
     summary: "Counts the members in the intersection of sets",
     complexity: "O(N * M) where N is the size of the smallest set and M the number of sets",
     syntax: "numkeys key [key ...] [LIMIT limit]",
-    route: "read",
   },
   {
+    ...combines,
     name: "sunion",
-    arity: -2,
-    flags: ["readonly"],
-    keys: [1, -1, 1],
     since: "1.0.0",
     summary: "Computes the union of sets",
     complexity: "O(N) where N is the number of members in all sets",
-    syntax: "key [key ...]",
-    route: "read",
   },
   {
+    ...combinesAndStores,
     name: "sunionstore",
-    arity: -3,
-    flags: ["write", "denyoom"],
-    keys: [1, -1, 1],
     keyUse: ["OW update", "RO access"],
     since: "1.0.0",
     summary: "Stores the union of sets as a new set",
     complexity: "O(N) where N is the number of members in all sets",
-    syntax: "destination key [key ...]",
-    route: "write",
   },
   {
+    ...combines,
     name: "sdiff",
-    arity: -2,
-    flags: ["readonly"],
-    keys: [1, -1, 1],
     since: "1.0.0",
     summary: "Computes the members of the first set that are in none of the others",
     complexity: "O(N) where N is the number of members in all sets",
-    syntax: "key [key ...]",
-    route: "read",
   },
   {
+    ...combinesAndStores,
     name: "sdiffstore",
-    arity: -3,
-    flags: ["write", "denyoom"],
-    keys: [1, -1, 1],
     keyUse: ["OW update", "RO access"],
     since: "1.0.0",
     summary: "Stores the members of the first set that are in none of the others as a new set",
     complexity: "O(N) where N is the number of members in all sets",
-    syntax: "destination key [key ...]",
-    route: "write",
   },
   {
     name: "sscan",

@@ -1,6 +1,59 @@
 import type { CommandDefinition } from "../definition.ts";
 import { family } from "../family.ts";
 
+/** The fields shared by ZRANGE and its variants. */
+const readsRange = {
+  arity: -4,
+  flags: ["readonly"],
+  keys: [1, 1, 1],
+  complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
+} as const;
+
+/** The fields shared by the commands that remove a range. */
+const removesRange = {
+  arity: 4,
+  flags: ["write"],
+  keys: [1, 1, 1],
+  keyUse: ["RW delete"],
+  complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
+} as const;
+
+/** The fields shared by ZPOPMIN and ZPOPMAX. */
+const pops = {
+  arity: -2,
+  flags: ["write", "fast"],
+  keys: [1, 1, 1],
+  keyUse: ["RW access delete"],
+  complexity: "O(M log N) where N is the size of the sorted set and M the number of members popped",
+  syntax: "key [count]",
+} as const;
+
+/** The fields shared by BZPOPMIN and BZPOPMAX. */
+const blockingPops = {
+  arity: -3,
+  flags: ["write", "noscript", "blocking", "fast"],
+  keys: [1, -2, 1],
+  keyUse: ["RW access delete"],
+  complexity: "O(log N) where N is the number of members",
+  syntax: "key [key ...] timeout",
+} as const;
+
+/** The fields shared by the set operations that store nothing. */
+const combines = {
+  arity: -3,
+  flags: ["readonly", "movablekeys"],
+  keyCount: 1,
+} as const;
+
+/** The fields shared by the set operations that store their result. */
+const combinesAndStores = {
+  arity: -4,
+  flags: ["write", "denyoom", "movablekeys"],
+  keys: [1, 1, 1],
+  keyCount: 2,
+  keyUse: ["OW update", "RO access"],
+} as const;
+
 export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted-set", [
   {
     name: "zadd",
@@ -12,7 +65,6 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     summary: "Adds members with their scores, or updates the scores of existing members",
     complexity: "O(log N) for each member where N is the size of the sorted set",
     syntax: "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
-    route: "write",
   },
   {
     name: "zincrby",
@@ -35,7 +87,6 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     summary: "Removes members",
     complexity: "O(M log N) where N is the size of the sorted set and M the number of members given",
     syntax: "key member [member ...]",
-    route: "write",
   },
   {
     name: "zscore",
@@ -56,7 +107,6 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     summary: "Gets the scores of several members",
     complexity: "O(N) where N is the number of members given",
     syntax: "key member [member ...]",
-    route: "read",
   },
   {
     name: "zcard",
@@ -110,63 +160,45 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     syntax: "key member [WITHSCORE]",
   },
   {
+    ...readsRange,
     name: "zrange",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "1.2.0",
     summary: "Gets the members in a range of ranks or scores, or in a lexicographic range",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
   },
   {
+    ...readsRange,
     name: "zrevrange",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "1.2.0",
     summary: "Gets the members in a range of ranks, highest score first",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key start stop [WITHSCORES]",
   },
   {
+    ...readsRange,
     name: "zrangebyscore",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "1.0.5",
     summary: "Gets the members in a range of scores",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key min max [WITHSCORES] [LIMIT offset count]",
   },
   {
+    ...readsRange,
     name: "zrevrangebyscore",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.2.0",
     summary: "Gets the members in a range of scores, highest score first",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key max min [WITHSCORES] [LIMIT offset count]",
   },
   {
+    ...readsRange,
     name: "zrangebylex",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.8.9",
     summary: "Gets the members in a lexicographic range, assuming equal scores",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key min max [LIMIT offset count]",
   },
   {
+    ...readsRange,
     name: "zrevrangebylex",
-    arity: -4,
-    flags: ["readonly"],
-    keys: [1, 1, 1],
     since: "2.8.9",
     summary: "Gets the members in a lexicographic range in reverse order, assuming equal scores",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members in the reply",
     syntax: "key max min [LIMIT offset count]",
   },
   {
@@ -182,59 +214,37 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     syntax: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
   },
   {
+    ...removesRange,
     name: "zremrangebyrank",
-    arity: 4,
-    flags: ["write"],
-    keys: [1, 1, 1],
-    keyUse: ["RW delete"],
     since: "2.0.0",
     summary: "Removes the members in a range of ranks",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key start stop",
   },
   {
+    ...removesRange,
     name: "zremrangebyscore",
-    arity: 4,
-    flags: ["write"],
-    keys: [1, 1, 1],
-    keyUse: ["RW delete"],
     since: "1.2.0",
     summary: "Removes the members in a range of scores",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key min max",
   },
   {
+    ...removesRange,
     name: "zremrangebylex",
-    arity: 4,
-    flags: ["write"],
-    keys: [1, 1, 1],
-    keyUse: ["RW delete"],
     since: "2.8.9",
     summary: "Removes the members in a lexicographic range, assuming equal scores",
-    complexity: "O(log N + M) where N is the size of the sorted set and M the number of members removed",
     syntax: "key min max",
   },
   {
+    ...pops,
     name: "zpopmin",
-    arity: -2,
-    flags: ["write", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW access delete"],
     since: "5.0.0",
     summary: "Pops the members with the lowest scores from a sorted set",
-    complexity: "O(M log N) where N is the size of the sorted set and M the number of members popped",
-    syntax: "key [count]",
   },
   {
+    ...pops,
     name: "zpopmax",
-    arity: -2,
-    flags: ["write", "fast"],
-    keys: [1, 1, 1],
-    keyUse: ["RW access delete"],
     since: "5.0.0",
     summary: "Pops the members with the highest scores from a sorted set",
-    complexity: "O(M log N) where N is the size of the sorted set and M the number of members popped",
-    syntax: "key [count]",
   },
   {
     name: "zmpop",
@@ -247,7 +257,6 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     complexity:
       "O(K + M log N) where K is the number of keys, N the size of the sorted set and M the number of members popped",
     syntax: "numkeys key [key ...] <MIN | MAX> [COUNT count]",
-    route: "write",
   },
   {
     name: "zrandmember",
@@ -260,87 +269,60 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     syntax: "key [count [WITHSCORES]]",
   },
   {
+    ...combines,
     name: "zunion",
-    arity: -3,
-    flags: ["readonly", "movablekeys"],
-    keyCount: 1,
     since: "6.2.0",
     summary: "Computes the union of sorted sets, summing the scores by default",
     complexity: "O(N log N) where N is the number of members in all the sets",
     syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
-    route: "read",
   },
   {
+    ...combines,
     name: "zinter",
-    arity: -3,
-    flags: ["readonly", "movablekeys"],
-    keyCount: 1,
     since: "6.2.0",
     summary: "Computes the intersection of sorted sets, summing the scores by default",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
     syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
-    route: "read",
   },
   {
+    ...combines,
     name: "zdiff",
-    arity: -3,
-    flags: ["readonly", "movablekeys"],
-    keyCount: 1,
     since: "6.2.0",
     summary: "Computes the members of the first sorted set that are in none of the others",
     complexity: "O(N * K) where N is the size of the first set and K the number of sets",
     syntax: "numkeys key [key ...] [WITHSCORES]",
-    route: "read",
   },
   {
+    ...combinesAndStores,
     name: "zunionstore",
-    arity: -4,
-    flags: ["write", "denyoom", "movablekeys"],
-    keys: [1, 1, 1],
-    keyCount: 2,
-    keyUse: ["OW update", "RO access"],
     since: "2.0.0",
     summary: "Stores the union of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N log N) where N is the number of members in all the sets",
     syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
-    route: "write",
   },
   {
+    ...combinesAndStores,
     name: "zinterstore",
-    arity: -4,
-    flags: ["write", "denyoom", "movablekeys"],
-    keys: [1, 1, 1],
-    keyCount: 2,
-    keyUse: ["OW update", "RO access"],
     since: "2.0.0",
     summary: "Stores the intersection of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
     syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
-    route: "write",
   },
   {
+    ...combinesAndStores,
     name: "zdiffstore",
-    arity: -4,
-    flags: ["write", "denyoom", "movablekeys"],
-    keys: [1, 1, 1],
-    keyCount: 2,
-    keyUse: ["OW update", "RO access"],
     since: "6.2.0",
     summary: "Stores the members of the first sorted set that are in none of the others as a new sorted set",
     complexity: "O(N * K) where N is the size of the first set and K the number of sets",
     syntax: "destination numkeys key [key ...]",
-    route: "write",
   },
   {
+    ...combines,
     name: "zintercard",
-    arity: -3,
-    flags: ["readonly", "movablekeys"],
-    keyCount: 1,
     since: "7.0.0",
     summary: "Counts the members in the intersection of sorted sets",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
     syntax: "numkeys key [key ...] [LIMIT limit]",
-    route: "read",
   },
   {
     name: "zscan",
@@ -353,30 +335,18 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     syntax: "key cursor [MATCH pattern] [COUNT count]",
   },
   {
+    ...blockingPops,
     name: "bzpopmin",
-    arity: -3,
-    flags: ["write", "noscript", "blocking", "fast"],
-    keys: [1, -2, 1],
-    keyUse: ["RW access delete"],
     since: "5.0.0",
     summary:
       "Pops the member with the lowest score from the first non-empty sorted set, blocking while all are empty",
-    complexity: "O(log N) where N is the number of members",
-    syntax: "key [key ...] timeout",
-    route: "write",
   },
   {
+    ...blockingPops,
     name: "bzpopmax",
-    arity: -3,
-    flags: ["write", "noscript", "blocking", "fast"],
-    keys: [1, -2, 1],
-    keyUse: ["RW access delete"],
     since: "5.0.0",
     summary:
       "Pops the member with the highest score from the first non-empty sorted set, blocking while all are empty",
-    complexity: "O(log N) where N is the number of members",
-    syntax: "key [key ...] timeout",
-    route: "write",
   },
   {
     name: "bzmpop",
@@ -389,6 +359,5 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     complexity:
       "O(K) + O(M*log N) where K is the number of keys, N the size of the sorted set and M the number of members popped",
     syntax: "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]",
-    route: "write",
   },
 ]);

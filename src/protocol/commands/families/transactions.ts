@@ -10,7 +10,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     changesConnection: true,
     summary: "Begins a transaction: the commands that follow are queued",
     complexity: "O(1)",
-    syntax: "",
     route: "transaction",
     insideMulti: "run",
   },
@@ -22,7 +21,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     changesConnection: true,
     summary: "Executes the queued commands of a transaction atomically",
     complexity: "Depends on the commands in the transaction",
-    syntax: "",
     route: "transaction",
     insideMulti: "commit",
   },
@@ -36,7 +34,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
       "Inside MULTI: executes the commands after it and returns 1 if all conditions hold; otherwise executes those after ELSE and returns 0",
     complexity: "O(N) where N is the number of conditions",
     syntax: "key fact comparison operand [AND key fact comparison operand ...]",
-    route: "read",
     insideMulti: "branch",
   },
   {
@@ -47,7 +44,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     reaches: "nothing",
     summary: "Begins the commands that are executed if the conditions of IF do not hold",
     complexity: "O(1)",
-    syntax: "",
     insideMulti: "branch",
   },
   {
@@ -58,7 +54,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     changesConnection: true,
     summary: "Drops the queued commands of a transaction",
     complexity: "O(N) where N is the number of queued commands",
-    syntax: "",
     route: "transaction",
     insideMulti: "end",
   },
@@ -84,7 +79,6 @@ export const transactionsDefinitions: readonly CommandDefinition[] = family("tra
     changesConnection: true,
     summary: "Stops watching all keys",
     complexity: "O(1)",
-    syntax: "",
     route: "transaction",
   },
 ]);
