@@ -113,7 +113,7 @@ export interface CommandDefinition {
   readonly takesLongArgument?: true;
   /**
    * Which keys ACL rules must allow in addition to those that the key specifications name. Required for a command that accesses
-   * data and has no key specification, or has `storeWords` or `unknownKeys`.
+   * data and has no key specification, or has `storeOptions` or `unknownKeys`.
    */
   readonly reaches?: KeyReach;
   /**
@@ -148,7 +148,7 @@ export interface CommandDefinition {
  *     nothing          none that ACL rules restrict. As in Redis, that includes KEYS and FLUSHALL
  *     allKeys          any key
  *     range            the range of keys in its first arguments
- *     destinations     the key after each of `storeWords`
+ *     destinations     the key after each of `storeOptions`
  *     sortOptions      the keys of BY, GET and STORE
  *     …Lease           the keys of the lease in argument 2
  *     …LockQueue       the keys below the lock name in argument 2. To join, also those of the lease in argument 3

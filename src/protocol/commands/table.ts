@@ -113,8 +113,8 @@ function buildTable(rows: readonly CommandDefinition[]): Command[] {
   for (const row of rows) {
     const children: Command[] = [];
     table.push(toCommand(row, table.length, row.name, children));
-    const { categories, parsesSubcommand: parsesWords } = row;
-    const inherited = { ...(categories && { categories }), ...(parsesWords && { parsesWords }) };
+    const { categories, parsesSubcommand } = row;
+    const inherited = { ...(categories && { categories }), ...(parsesSubcommand && { parsesSubcommand }) };
     for (const sub of row.subcommands ?? []) {
       const child = toCommand({ ...inherited, ...sub }, table.length, `${row.name}|${sub.name}`, []);
       children.push(child);
