@@ -2,7 +2,6 @@ import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
 const query = { flags: ["stale"] } as const;
-const mode = { complexity: "O(1)" } as const;
 const own = { complexity: "O(1)", since: "kvorum", flags: ["stale", "fast"] } as const;
 const linearInMembers = "O(N) where N is the number of members";
 
