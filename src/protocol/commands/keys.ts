@@ -35,14 +35,14 @@ function readSpecs(command: Command): readonly KeySpec[] {
     lastKey: last,
     keyStep: step,
     keyCount,
-    keysAfter: keysBehind,
-    storeOptions: storeWords = [],
+    keysAfter,
+    storeOptions = [],
     unknownKeys = [],
   } = command;
   const uses = command.keyUse ?? [command.isWrite ? "RW update" : "RO access"];
   const counted = { last: 0, step: 1, use: uses.at(-1)!, isCounted: true };
-  if (keysBehind !== undefined) {
-    const { word, from } = keysBehind;
+  if (keysAfter !== undefined) {
+    const { word, from } = keysAfter;
     return [{ first: from, last: -1, step: 1, use: uses[0]!, isCounted: false, keyword: word, hasIds: true }];
   }
   const specs = keyCount === undefined ? [] : [{ ...counted, first: keyCount }];
@@ -54,11 +54,18 @@ function readSpecs(command: Command): readonly KeySpec[] {
       return { first: at, last: i + 1 === others.length ? last : at, step, use, isCounted: false };
     }),
     ...specs,
-    ...storeWords.map((behind) => {
-      return { first: -command.arity, last: 0, step: 1, use: "OW update" as const, isCounted: false, behind };
+    ...storeOptions.map((keyword) => {
+      return {
+        first: -command.arity,
+        last: 0,
+        step: 1,
+        use: "OW update" as const,
+        isCounted: false,
+        keyword,
+      };
     }),
-    ...unknownKeys.map(([use, behind = ""]) => {
-      const found = { first: -command.arity, last: 0, step: 1, use, isCounted: false, behind };
+    ...unknownKeys.map(([use, keyword = ""]) => {
+      const found = { first: -command.arity, last: 0, step: 1, use, isCounted: false, keyword };
       return { ...found, isUnknown: true as const };
     }),
   ];
@@ -69,14 +76,14 @@ function readSpecs(command: Command): readonly KeySpec[] {
  * undefined if the argument that should hold the number of keys is invalid.
  */
 export function keyPositions(spec: KeySpec, args: Arguments, from: number): number[] | undefined {
-  const { first, isCounted, keyword: behind, isUnknown, hasIds } = spec;
+  const { first, isCounted, keyword, isUnknown, hasIds } = spec;
   if (hasIds) {
     const [begin, count] = keysWithIds(args, from);
     return count === 0 ? undefined : Array.from({ length: count }, (_, i) => begin - from + i);
   }
-  if (behind !== undefined) {
+  if (keyword !== undefined) {
     const find = isUnknown === true ? keyAfterLastKeyword : keyAfterKeyword;
-    return find(behind.toLowerCase(), args, from + first).map((at) => at - from);
+    return find(keyword.toLowerCase(), args, from + first).map((at) => at - from);
   }
   const count = isCounted ? parseKeyCount(args, from + first) : 0;
   if (isCounted && count === 0) return undefined;
@@ -139,8 +146,8 @@ export function parseKeyCount(args: Arguments, at: number): number {
 }
 
 /** Position of a command's first key; 0 if it has none. */
-export function firstKeyOf({ firstKey, keyCount, keysAfter: keysBehind }: Command, args: Arguments): number {
-  if (keysBehind !== undefined) return keysWithIds(args)[0];
+export function firstKeyOf({ firstKey, keyCount, keysAfter }: Command, args: Arguments): number {
+  if (keysAfter !== undefined) return keysWithIds(args)[0];
   if (firstKey > 0) return firstKey < args.count ? firstKey : 0;
   return keyCount !== undefined && parseKeyCount(args, keyCount) > 0 ? keyCount + 1 : 0;
 }
