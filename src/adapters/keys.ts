@@ -66,7 +66,7 @@ export interface Item {
 
 /** Stores any number of items. Each has its own command, since together they may be too long for one. */
 export async function setAll(keys: Keyspace, items: readonly Item[]): Promise<void> {
-  const set = async ({ name, value, ttlOption: life }: Item): Promise<boolean> => keys.set(name, value, life);
+  const set = async ({ name, value, ttlOption }: Item): Promise<boolean> => keys.set(name, value, ttlOption);
   let writes: Promise<boolean>[] = [];
   let characters = 0;
   for (const item of items) {

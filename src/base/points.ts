@@ -336,7 +336,7 @@ export const points = {
       is: "the snapshot to be sent is damaged or cannot be read",
     },
   },
-  "platform/disk/patient-disk.ts": {
+  "platform/disk/retrying-disk.ts": {
     "disk-call-tried-again": {
       of: ["passing error"],
       is: "retries a disk call after a transient error",

@@ -18,6 +18,6 @@ export function holdsSecret(line: string): boolean {
   const secret = command?.secret;
   if (command !== undefined && secret === undefined) return false;
   if (secret === "all") return true;
-  const word = secret?.behind.toUpperCase();
+  const word = secret?.keyword.toUpperCase();
   return second === word || others.some((other) => other === word || redisSecretWords.includes(other));
 }

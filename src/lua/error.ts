@@ -35,9 +35,9 @@ export function fail(message: string, level = 1): never {
 }
 
 /** Raises a "bad argument" error for a library function. The argument position is 1-based. */
-export function badArgument(place: number, name: string, reason: string): never {
-  const error = new LuaError(`bad argument #${place} to '${name}' (${reason})`, 1);
-  error.argument = { position: place, name, reason };
+export function badArgument(position: number, name: string, reason: string): never {
+  const error = new LuaError(`bad argument #${position} to '${name}' (${reason})`, 1);
+  error.argument = { position, name, reason };
   throw error;
 }
 
@@ -61,9 +61,9 @@ export function passed(error: unknown, line: number, source: string, steps: numb
 /** Steps charged per function that an error propagates through, since each one catches and rethrows it. */
 const stepsToPass = 1_500;
 
-function ofMethod({ position: place, name, reason }: RejectedArgument): string {
-  if (place === 1) return `calling '${name}' on bad self (${reason})`;
-  return `bad argument #${place - 1} to '${name}' (${reason})`;
+function ofMethod({ position, name, reason }: RejectedArgument): string {
+  if (position === 1) return `calling '${name}' on bad self (${reason})`;
+  return `bad argument #${position - 1} to '${name}' (${reason})`;
 }
 
 /** Longer script names are truncated in messages, as in Lua. */

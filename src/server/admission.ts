@@ -212,8 +212,8 @@ function mayTakeMemory(command: Command, transaction: Transaction | undefined): 
   return command.denyOom || command.wrappedCommandAt !== undefined || isScript(command);
 }
 
-export function isScript({ group, isLogged: becomesItem }: Command): boolean {
-  return group === "scripting" && becomesItem;
+export function isScript({ group, isLogged }: Command): boolean {
+  return group === "scripting" && isLogged;
 }
 
 /** Whether MULTI queues the command instead of executing it at once. */

@@ -149,7 +149,7 @@ function withLongKey(command: Command, at: number): Buffer[] {
 }
 
 const writesWithKeys = commands.filter(
-  ({ isWrite, firstKey, isInternal: isOfMembers }) => isWrite && firstKey > 0 && !isOfMembers,
+  ({ isWrite, firstKey, isInternal }) => isWrite && firstKey > 0 && !isInternal,
 );
 const tooLong = `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
 

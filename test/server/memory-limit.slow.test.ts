@@ -149,8 +149,8 @@ test("a replica without free space refuses commands that may grow, whatever maxm
 test("every command that may grow is refused, and no other", async () => {
   await using live = await LiveServer.start({ maxmemoryBytes: 1 });
   live.server.stats.emptyProcessBytes = 1_000_000;
-  for (const { name, fullName, arity, denyOom, route, children, isInternal: isOfMembers } of commands) {
-    if (route === "local" || children.length > 0 || isOfMembers) continue;
+  for (const { name, fullName, arity, denyOom, route, children, isInternal } of commands) {
+    if (route === "local" || children.length > 0 || isInternal) continue;
     using client = await RawClient.connect(live.port);
     const words = [...fullName.split("|"), ...Array<string>(10).fill("1")].slice(0, Math.abs(arity));
     assert.equal((await client.call(...words)) === oom, denyOom, name);

@@ -27,7 +27,7 @@ export class ChildNode {
   hasEnded = false;
   readonly #process: ChildProcess;
 
-  constructor({ id, args, environment, onOutput: say, onReady }: ChildOptions) {
+  constructor({ id, args, environment, onOutput, onReady }: ChildOptions) {
     this.id = id;
     const child = spawn(process.execPath, [process.argv[1]!, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -36,8 +36,8 @@ export class ChildNode {
     });
     this.#process = child;
     child.on("message", onReady);
-    new Lines(child.stdout!, say);
-    new Lines(child.stderr!, (line) => say(textOfLine(line, process.stderr)));
+    new Lines(child.stdout!, onOutput);
+    new Lines(child.stderr!, (line) => onOutput(textOfLine(line, process.stderr)));
     this.ended = new Promise((resolve) => {
       child.once("error", (error) => this.#end(resolve, `cannot be started: ${error.message}`));
       // "close" comes after all output was read.

@@ -156,9 +156,9 @@ async function portsFor(
   wanted: string | undefined,
 ): Promise<readonly number[]> {
   if (wanted === "0") return [];
-  const { flag, defaultFirstPort: usual } = services[service];
+  const { flag, defaultFirstPort } = services[service];
   const isDefault = wanted === undefined && nodes[0]!.client.port === defaultPort;
-  const first = isDefault ? usual : numberOf(flag, wanted, basePortMax);
+  const first = isDefault ? defaultFirstPort : numberOf(flag, wanted, basePortMax);
   if (first === undefined) return [];
   const ports = nodes.map((_, i) => first + i);
   try {

@@ -63,7 +63,7 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
     notes,
     skipped,
     troubles,
-    problemCount: troubled,
+    problemCount,
   } = report;
   const { isVerifying, asJson } = options;
   if (asJson) {
@@ -81,21 +81,21 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
     if (users.length > 0) lines.push(`users created: ${users.join(", ")}`);
     await write(process.stdout, `${visible([...lines, ...notes].join("\n"))}\n`);
   }
-  if (troubled + skipped.length > 0) throw new ReportedError("the import is incomplete");
+  if (problemCount + skipped.length > 0) throw new ReportedError("the import is incomplete");
 }
 
-function compared({ same, problemCount: troubled, skipped }: ImportReport): string {
-  const different = troubled + skipped.length;
+function compared({ same, problemCount, skipped }: ImportReport): string {
+  const different = problemCount + skipped.length;
   return different === 0 ? `${same} keys are the same` : `${same} keys are the same, ${different} differ`;
 }
 
 function summary(report: ImportReport, seconds: number): string {
-  const { copied, again, same, removed, expired, problemCount: troubled, skipped } = report;
+  const { copied, again, same, removed, expired, problemCount, skipped } = report;
   const parts = [`copied ${copied} keys in ${seconds.toFixed(1)} s`];
   if (same > 0) parts.push(`${same} were there already`);
   if (again > 0) parts.push(`${again} copied again after they changed`);
   if (removed > 0) parts.push(`${removed} removed because they are not in the source`);
   if (expired > 0) parts.push(`${expired} have expired`);
-  if (troubled + skipped.length > 0) parts.push(`${troubled + skipped.length} not copied`);
+  if (problemCount + skipped.length > 0) parts.push(`${problemCount + skipped.length} not copied`);
   return parts.join("; ");
 }

@@ -65,10 +65,10 @@ const redisOnly: readonly string[] = ["asking", "sync", "psync"];
 export function blocks(words: readonly RequestArgument[]): boolean {
   const row = definitionOf(words);
   if (row === undefined) return false;
-  const { blocksConnection, flags, waitsWith, keysAfter: keysBehind, wrappedCommandAt: carriesAt } = row;
-  if (carriesAt !== undefined) return blocks(words.slice(carriesAt));
+  const { blocksConnection, flags, waitsWith, keysAfter, wrappedCommandAt } = row;
+  if (wrappedCommandAt !== undefined) return blocks(words.slice(wrappedCommandAt));
   if (waitsWith === undefined) return flags.includes("blocking") || blocksConnection === true;
-  const keysWord = keysBehind?.word.toLowerCase();
+  const keysWord = keysAfter?.word.toLowerCase();
   for (let i = 1; i < words.length && lower(words[i]) !== keysWord; i++) {
     if (lower(words[i]) === waitsWith) return true;
     // Skip the group and consumer names, which could be mistaken for keywords.

@@ -130,7 +130,7 @@ export class ClientCluster {
 
   /** The nodes to try if none is healthy: those that are not backing off after a failure. */
   get triable(): readonly ClientNode[] {
-    return this.#all().filter(({ isBackingOff: isResting }) => !isResting);
+    return this.#all().filter(({ isBackingOff }) => !isBackingOff);
   }
 
   node(name: string): ClientNode {

@@ -132,11 +132,11 @@ export class ClientNode {
 
   /** Returns a function that opens connections with this consistency, unless the circuit breaker is open. */
   #opener(consistency: Consistency, isPatient: boolean, listener?: Listener): Open {
-    const { settings, environment: outside, onConnected, onUnreachable, onLost } = this.#parts;
+    const { settings, environment, onConnected, onUnreachable, onLost } = this.#parts;
     const { username, password, name, database, tls, connectMs, silenceMs, heartbeatMs } = settings;
     const setup = [...(database === 0 ? [] : [["SELECT", database]]), ...consistency.setup];
     return async (onClosed): Promise<Connection> => {
-      const nowMs = (): number => outside.clock.monotonicMs();
+      const nowMs = (): number => environment.clock.monotonicMs();
       if (this.#isClosed) throw this.#closed();
       if (!this.#isProbing && !this.breaker.tryAcquire(nowMs())) throw this.#backoffError();
       const options = {
@@ -163,7 +163,7 @@ export class ClientNode {
         },
       };
       try {
-        const connection = await this.#introduced(dialled(options, outside));
+        const connection = await this.#introduced(dialled(options, environment));
         this.#connections++;
         this.hasAnswered = true;
         this.breaker.succeeded();

@@ -54,11 +54,11 @@ export class Dispatcher implements Owner {
   #whenIdle: (() => void) | undefined;
 
   constructor(parts: DispatcherParts) {
-    const { settings, environment: outside, random: chance, cluster, openSession } = parts;
-    const { clock } = outside;
+    const { settings, environment, random, cluster, openSession } = parts;
+    const { clock } = environment;
     this.#parts = parts;
     this.#freshness = new Freshness(settings.silenceMs);
-    this.#router = new Router(cluster, this.#freshness, settings.readFrom, chance);
+    this.#router = new Router(cluster, this.#freshness, settings.readFrom, random);
     this.#deadlines = new Deadlines(clock, stayAwake);
     this.#retries = new Retries(clock, (operation) => this.#begin(operation));
     this.#sessions = new WriteNumbering(

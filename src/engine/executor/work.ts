@@ -14,11 +14,8 @@ export function requestWork(command: Command, args: Arguments): number {
   );
 }
 
-function keysOf(
-  { firstKey, lastKey, keyStep, keyCount, keysAfter: keysBehind }: Command,
-  args: Arguments,
-): number {
-  if (keysBehind !== undefined) return keysWithIds(args)[1];
+function keysOf({ firstKey, lastKey, keyStep, keyCount, keysAfter }: Command, args: Arguments): number {
+  if (keysAfter !== undefined) return keysWithIds(args)[1];
   const counted = keyCount === undefined ? 0 : parseKeyCount(args, keyCount);
   if (firstKey === 0) return counted;
   const last = lastKey < 0 ? args.count + lastKey : lastKey;

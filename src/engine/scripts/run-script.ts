@@ -44,7 +44,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   const allowed = state.scriptTime.stepsOf(name, now, isRead);
   const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
   start({ rules: rulesOf(state), keys, argv, steps, seed: state.nextScriptSeed() });
-  const { randomState: chance } = luaRun;
+  const { randomState } = luaRun;
   client.begin(x, mayWrite);
   client.callerOut = out;
   try {
@@ -68,7 +68,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     } else throw error;
   } finally {
     // A script that used random numbers takes a revision, which seeds the next script.
-    if (luaRun.randomState !== chance && state.isInTransaction) x.changed = true;
+    if (luaRun.randomState !== randomState && state.isInTransaction) x.changed = true;
     client.end();
     finish();
   }

@@ -90,12 +90,12 @@ export class JsonCall implements Call {
   }
 
   #textOf(frames: Buffer, from: number, to: number): string {
-    const { response, streamsResponses: isMany } = this.#method;
+    const { response, streamsResponses } = this.#method;
     let text = "";
     for (let at = from; at < to; ) {
       const end = at + headBytes + frames.readUInt32BE(at + 1);
       const json = toJson(response, decode(response, frames, at + headBytes, end));
-      text += isMany ? `{"result":${json}}\n` : json;
+      text += streamsResponses ? `{"result":${json}}\n` : json;
       at = end;
     }
     return text;

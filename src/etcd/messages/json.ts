@@ -31,11 +31,11 @@ function listOf(field: Field, items: readonly unknown[]): string {
   return `[${nests ? texts.reduce((all, text) => `${all},${text}`) : texts.join(",")}]`;
 }
 
-function textOf({ message, scalar, enumNames: words }: Field, value: unknown): string {
+function textOf({ message, scalar, enumNames }: Field, value: unknown): string {
   if (message !== "") return toJson(message, value as Message<typeof message>);
   if (scalar === "bytes") return `"${(value as Buffer).toString("base64")}"`;
   if (scalar === "int64" || scalar === "uint64") return `"${value}"`;
-  return JSON.stringify(words?.[value as number] ?? value);
+  return JSON.stringify(enumNames?.[value as number] ?? value);
 }
 
 /**
@@ -79,18 +79,14 @@ function readObject(name: MessageName, value: unknown, depth: number): Record<st
   return values;
 }
 
-function readValue(
-  { name, message, scalar, enumNames: words }: Field,
-  given: unknown,
-  depth: number,
-): unknown {
+function readValue({ name, message, scalar, enumNames }: Field, given: unknown, depth: number): unknown {
   if (message !== "") return readObject(message, given, depth + 1);
   const expected = scalar ?? "name of a value";
   if (typeof given === "object" && given !== null)
     throw new JsonError(`${name}: an object or array is no ${expected}`);
-  if (words !== undefined) {
-    const value = typeof given === "number" ? given : words.indexOf(String(given));
-    if (words[value] !== undefined) return value;
+  if (enumNames !== undefined) {
+    const value = typeof given === "number" ? given : enumNames.indexOf(String(given));
+    if (enumNames[value] !== undefined) return value;
   } else if (scalar === "bool") {
     if (typeof given === "boolean") return given;
   } else if (scalar === "string") {

@@ -97,15 +97,15 @@ export const fieldsOf: Readonly<Record<MessageName, readonly Field[]>> = Object.
 
 function makeField(name: string, number: number, kind: string): Field {
   const item = kind.replace("[]", "");
-  const words = Object.hasOwn(enums, item) ? enums[item as EnumName] : undefined;
+  const enumNames = Object.hasOwn(enums, item) ? enums[item as EnumName] : undefined;
   const isMessage = Object.hasOwn(tables, item);
   return {
     name,
     number,
-    enumNames: words,
+    enumNames,
     camelName: name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()),
     isList: kind !== item,
     message: isMessage ? (item as MessageName) : "",
-    scalar: words === undefined && !isMessage ? (item as keyof Scalars) : undefined,
+    scalar: enumNames === undefined && !isMessage ? (item as keyof Scalars) : undefined,
   };
 }

@@ -65,14 +65,12 @@ interface EncodedBatch {
   frames: readonly Buffer[] | undefined;
 }
 
-function kindOf({
-  wantsPuts,
-  wantsDeletes,
-  wantsPrevious,
-  allowsFragments: takesParts,
-}: EventOptions): number {
+function kindOf({ wantsPuts, wantsDeletes, wantsPrevious, allowsFragments }: EventOptions): number {
   return (
-    Number(wantsPuts) | (Number(wantsDeletes) << 1) | (Number(wantsPrevious) << 2) | (Number(takesParts) << 3)
+    Number(wantsPuts) |
+    (Number(wantsDeletes) << 1) |
+    (Number(wantsPrevious) << 2) |
+    (Number(allowsFragments) << 3)
   );
 }
 

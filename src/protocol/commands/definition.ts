@@ -30,7 +30,7 @@ export interface CommandDefinition {
    * Keys whose position Redis reports as unknown: how each is used, and the keyword that precedes it. Without
    * a keyword, the key name is derived from stored values, as for BY and GET of SORT.
    */
-  readonly unknownKeys?: readonly (readonly [use: KeyUse, behind?: string])[];
+  readonly unknownKeys?: readonly (readonly [use: KeyUse, keyword?: string])[];
   /**
    * How the command uses its keys, as flags of Redis' key specifications. Holds either one entry for all keys
    * or one per key, where the last entry also covers all remaining keys. Defaults to "RW update" for a write
@@ -131,7 +131,7 @@ export interface CommandDefinition {
    * Arguments that the slow log redacts: all of them, or `count` arguments after each occurrence of a
    * keyword, such as the two after AUTH in HELLO.
    */
-  readonly secret?: "all" | { readonly behind: string; readonly count: number };
+  readonly secret?: "all" | { readonly keyword: string; readonly count: number };
   /**
    * Redis treats the second argument as an ordinary argument and not as a subcommand (DEBUG), so an unknown
    * subcommand and a wrong number of arguments produce the same error. Subcommands inherit this.

@@ -68,12 +68,12 @@ test("the syntax of every command agrees with its arity", () => {
 });
 
 test("the keys in every command's syntax are at the positions that its definition declares", () => {
-  for (const { fullName, syntax, firstKey, keyCount, keysAfter: keysBehind, keyUse } of commands) {
+  for (const { fullName, syntax, firstKey, keyCount, keysAfter, keyUse } of commands) {
     if (keyUse?.includes("not_key")) continue;
-    if (keysBehind !== undefined) {
+    if (keysAfter !== undefined) {
       assert.match(
         parseSyntax(syntax).map(shapeOf).join(" "),
-        new RegExp(`${keysBehind.word} \\w+:block\\(key:key\\*`),
+        new RegExp(`${keysAfter.word} \\w+:block\\(key:key\\*`),
       );
       continue;
     }

@@ -58,7 +58,7 @@ export function asRead(command: Command, args: Arguments): Command {
   const reading = readVariants[command.id];
   if (reading === undefined) return command;
   for (let i = -command.arity; i < args.count; i++)
-    if (reading.storeWords.some((word) => args.is(i, word))) return command;
+    if (reading.storeOptions.some((word) => args.is(i, word))) return command;
   return reading.command;
 }
 
@@ -67,11 +67,8 @@ export function mayWait(command: Command, args: Arguments): boolean {
   return !command.isPlain && waitsByArguments(command, args);
 }
 
-function waitsByArguments(
-  { waits, wrappedCommandAt: carriesAt, waitsWith }: Command,
-  args: Arguments,
-): boolean {
-  if (!waits) return carriesAt !== undefined && findCommand(args, carriesAt)?.waits === true;
+function waitsByArguments({ waits, wrappedCommandAt, waitsWith }: Command, args: Arguments): boolean {
+  if (!waits) return wrappedCommandAt !== undefined && findCommand(args, wrappedCommandAt)?.waits === true;
   if (waitsWith === undefined) return true;
   // The names of streams follow the options.
   for (let i = 1; i < args.count && !args.is(i, "streams"); i++) if (args.is(i, waitsWith)) return true;
@@ -87,15 +84,15 @@ export function routed(command: Command, route: "read" | "write"): Command {
 
 interface ReadVariant {
   readonly command: Command;
-  readonly storeWords: readonly string[];
+  readonly storeOptions: readonly string[];
 }
 
 const readVariants: readonly (ReadVariant | undefined)[] = commands.map((command) => {
-  const { storeOptions: storeWords = [], unknownKeys = [] } = command;
+  const { storeOptions = [], unknownKeys = [] } = command;
   const behind = unknownKeys.map(([use, word]) => (use.startsWith("OW") && word) || "").filter(Boolean);
-  const words = [...storeWords, ...behind].map((word) => word.toLowerCase());
+  const words = [...storeOptions, ...behind].map((word) => word.toLowerCase());
   if (words.length === 0) return undefined;
-  return { command: routed(command, "read"), storeWords: words };
+  return { command: routed(command, "read"), storeOptions: words };
 });
 
 /** Finds a command by its full name in lower case: "get", "config|get". */
@@ -132,15 +129,15 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
   const [firstKey, lastKey, keyStep] = row.keys ?? [0, 0, 0];
   const isEngineCommand = row.route === "read" || row.route === "write";
   const waits = isEngineCommand && row.flags.includes("blocking");
-  const { wrappedCommandAt: carriesAt, storeOptions: storeWords, unknownKeys } = row;
+  const { wrappedCommandAt, storeOptions, unknownKeys } = row;
   const accessesData = isEngineCommand || row.flags.includes("readonly") || row.flags.includes("write");
   const namesAllKeys =
-    (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined && (storeWords ?? unknownKeys) === undefined;
+    (row.keys ?? row.keyCount ?? row.keysAfter) !== undefined && (storeOptions ?? unknownKeys) === undefined;
   assert(
     !accessesData || namesAllKeys || row.reaches !== undefined,
     `${fullName} states which keys it reaches`,
   );
-  const dependsOnArguments = waits || (carriesAt ?? storeWords ?? unknownKeys) !== undefined;
+  const dependsOnArguments = waits || (wrappedCommandAt ?? storeOptions ?? unknownKeys) !== undefined;
   return {
     id,
     fullName,

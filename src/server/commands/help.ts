@@ -5,8 +5,8 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 export function writeHelp(out: ReplyWriter, container: Command): void {
   const lines = [`${container.name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   if (container.arity === -1) lines.push("(no subcommand)", `    ${container.summary}.`);
-  for (const { name, syntax, summary, isInternal: isOfMembers } of container.children) {
-    if (name !== "help" && !isOfMembers)
+  for (const { name, syntax, summary, isInternal } of container.children) {
+    if (name !== "help" && !isInternal)
       lines.push(`${name.toUpperCase()} ${syntax}`.trimEnd(), `    ${summary}.`);
   }
   lines.push("HELP", "    Prints this help.");

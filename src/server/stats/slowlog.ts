@@ -77,7 +77,7 @@ function shownArgument(args: Arguments, index: number): string {
 /** Whether an argument is a password or its user name. */
 export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
   if (secret === undefined || secret === "all") return secret === "all" && index > 0;
-  const { behind, count } = secret;
-  for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, behind)) return true;
+  const { keyword, count } = secret;
+  for (let i = Math.max(1, index - count); i < index; i++) if (args.is(i, keyword)) return true;
   return false;
 }

@@ -139,9 +139,9 @@ class SearchTask implements RetryJob {
 
   *#reply(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { out, command } = x;
-    const { hasDistance, hasHash, hasCoordinates: hasPlace, unit } = this.#asked;
+    const { hasDistance, hasHash, hasCoordinates, unit } = this.#asked;
     const found = this.#found;
-    const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasPlace);
+    const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasCoordinates);
     if (found.bytes + order.length * bytesPerMatch > limits.listingBytesMax) {
       out.error(tooLong(command.name, "search a smaller area or with COUNT"));
       return;
@@ -153,7 +153,7 @@ class SearchTask implements RetryJob {
       replySpan(x, found.read(index, member));
       if (hasDistance) replyDistance(out, found.distances[index]! / unit);
       if (hasHash) out.integer(found.scores[index]!);
-      if (hasPlace) replyPoint(out, pointOf(found.scores[index]!));
+      if (hasCoordinates) replyPoint(out, pointOf(found.scores[index]!));
       return stepsPerElement + member.length + (parts - 1) * stepsPerGeoNumber;
     });
   }

@@ -34,25 +34,21 @@ export function unitAt({ args }: Execution, index: number): TimeUnit | undefined
  * Reads the expiry time of a hash field, which may be in the past. Replies with an error and returns 0 on
  * invalid input.
  */
-export function readFieldDeadline(
-  x: Execution,
-  index: number,
-  { ms, isAbsolute: isPoint }: TimeUnit,
-): number {
+export function readFieldDeadline(x: Execution, index: number, { ms, isAbsolute }: TimeUnit): number {
   const time = readInteger(x, index);
   if (time === undefined) return 0;
   if (time < 0) {
     x.out.error("ERR invalid expire time, must be >= 0");
     return 0;
   }
-  const endMs = Number(time) * ms + (isPoint ? 0 : x.now);
+  const endMs = Number(time) * ms + (isAbsolute ? 0 : x.now);
   if (endMs > limits.fieldDeadlineMsMax) {
     refuseTime(x);
     return 0;
   }
   // Time 0 becomes 1, which is also in the past, because 0 means no deadline.
   const end = Math.max(1, endMs);
-  return isPoint ? absoluteDeadline(end, x.state.version) : end;
+  return isAbsolute ? absoluteDeadline(end, x.state.version) : end;
 }
 
 /**

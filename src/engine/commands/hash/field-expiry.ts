@@ -96,12 +96,12 @@ function setDeadline(x: Execution, deadline: number): void {
 }
 
 /** Replies with the TTL or the expiry time of each field, by wall time. Seconds are rounded up. */
-function replyTimes(x: Execution, { ms, isAbsolute: isPoint }: TimeUnit): void {
+function replyTimes(x: Execution, { ms, isAbsolute }: TimeUnit): void {
   if (!openToRead(x, hash)) return;
   const first = readFields(x, 2);
   if (first === 0) return;
   const { wallAheadMs } = x.state;
-  const sinceMs = isPoint ? 0 : x.now + wallAheadMs;
+  const sinceMs = isAbsolute ? 0 : x.now + wallAheadMs;
   x.out.array(x.args.count - first);
   for (let i = first; i < x.args.count; i++) {
     const isThere = hash.find(readArgument(x, i, field));

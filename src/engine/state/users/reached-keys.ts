@@ -16,7 +16,7 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   nothing: () => undefined,
   allKeys: ({ isWrite }) => allKeys(isWrite ? READ | WRITE : READ),
   range: () => range,
-  destinations: ({ storeOptions: storeWords = [], arity }) => destinations(storeWords, -arity),
+  destinations: ({ storeOptions = [], arity }) => destinations(storeOptions, -arity),
   sortOptions: () => sortOptions,
   readsLease: () => keysOfLease(READ),
   writesLease: () => keysOfLease(WRITE),
@@ -64,8 +64,8 @@ function keysOfQueue(rights: number): Check {
 }
 
 /** GEORADIUS stores behind the last of these words, while its key specification names the key behind the first. */
-function destinations(storeWords: readonly string[], firstOption: number): Check {
-  const words = storeWords.map((word) => word.toLowerCase());
+function destinations(storeOptions: readonly string[], firstOption: number): Check {
+  const words = storeOptions.map((word) => word.toLowerCase());
   return (args, patterns) => {
     for (let at = firstOption; at + 1 < args.count; at++)
       if (words.some((word) => args.is(at, word)) && !mayWrite(args, ++at, patterns)) return at;

@@ -91,7 +91,7 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         summary: "Creates a user or changes its rules",
         complexity: "O(N) where N is the number of rules",
         syntax: "username [rule [rule ...]]",
-        secret: { behind: "setuser", count: Number.POSITIVE_INFINITY },
+        secret: { keyword: "setuser", count: Number.POSITIVE_INFINITY },
       },
       {
         ...forAdmins,

@@ -55,12 +55,7 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
  */
 export function describeClient(connection: ClientContext): string {
   const { server, state, out, memory } = connection;
-  const {
-    keptBytes,
-    inputCapacityBytes: keptRoomBytes,
-    waitingBytes,
-    sendingBufferBytes: sendingRoomBytes,
-  } = memory;
+  const { keptBytes, inputCapacityBytes, waitingBytes, sendingBufferBytes } = memory;
   const { transaction, subscriptions } = state;
   const [sub, psub, ssub] = topicKinds.map((kind) => subscriptions?.countOf(kind) ?? 0);
   return (
@@ -68,10 +63,10 @@ export function describeClient(connection: ClientContext): string {
     ` age=${seconds(server.coarseMs - state.connectedMs)}` +
     ` idle=${seconds(server.coarseMs - state.lastActiveMs)}` +
     ` flags=${flagsOf(connection)} db=${state.db} sub=${sub} psub=${psub} ssub=${ssub} multi=${transaction?.queued.length ?? -1}` +
-    ` qbuf=${keptBytes} qbuf-free=${keptRoomBytes - keptBytes} argv-mem=${memory.argumentsCapacityBytes}` +
+    ` qbuf=${keptBytes} qbuf-free=${inputCapacityBytes - keptBytes} argv-mem=${memory.argumentsCapacityBytes}` +
     ` multi-mem=${transaction?.heldBytes ?? 0}` +
-    ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingRoomBytes > 0 ? 1 : 0}` +
-    ` omem=${sendingRoomBytes} tot-mem=${memory.heldBytes}` +
+    ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingBufferBytes > 0 ? 1 : 0}` +
+    ` omem=${sendingBufferBytes} tot-mem=${memory.heldBytes}` +
     ` events=${waitingBytes > 0 ? "rw" : "r"} cmd=${state.lastCommand} user=${state.user} redir=${state.tracker?.isOn ? state.tracker.redirect : -1}` +
     ` resp=${out.protocol} lib-name=${state.libraryName} lib-ver=${state.libraryVersion}\n`
   );

@@ -39,7 +39,7 @@ export function writeWords(out: ReplyWriter, words: readonly string[]): void {
 }
 
 function writeKeySpec(out: ReplyWriter, spec: KeySpec): void {
-  const { first, last, step, use, isCounted, keyword: behind } = spec;
+  const { first, last, step, use, isCounted, keyword } = spec;
   out.map(3);
   out.bulkText("flags");
   writeWords(out, use.split(" "));
@@ -50,10 +50,10 @@ function writeKeySpec(out: ReplyWriter, spec: KeySpec): void {
     writeSearch(out, "unknown", []);
     return;
   }
-  if (behind === undefined) writeSearch(out, "index", [["index", first]]);
+  if (keyword === undefined) writeSearch(out, "index", [["index", first]]);
   else {
     writeSearch(out, "keyword", [
-      ["keyword", behind],
+      ["keyword", keyword],
       ["startfrom", first],
     ]);
   }
@@ -67,7 +67,7 @@ function writeKeySpec(out: ReplyWriter, spec: KeySpec): void {
     return;
   }
   writeSearch(out, "range", [
-    ["lastkey", last < 0 || behind !== undefined ? last : last - first],
+    ["lastkey", last < 0 || keyword !== undefined ? last : last - first],
     ["keystep", step],
     ["limit", spec.hasIds ? 2 : 0],
   ]);

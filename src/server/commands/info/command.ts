@@ -119,8 +119,8 @@ function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
 
 /** Writes the keys of the command given after COMMAND GETKEYS. */
 function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
-  const { wrappedCommandAt: carriesAt = 0 } = innerCommand(args, firstName) ?? {};
-  const first = firstName + (args.count > firstName + carriesAt ? carriesAt : 0);
+  const { wrappedCommandAt = 0 } = innerCommand(args, firstName) ?? {};
+  const first = firstName + (args.count > firstName + wrappedCommandAt ? wrappedCommandAt : 0);
   const specs = keySpecsIn(args, first);
   if (typeof specs === "string") {
     out.error(specs);
