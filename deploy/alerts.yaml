@@ -11,7 +11,8 @@ groups:
         expr: up{job="kvorum"} == 0
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} is unreachable: the cluster tolerates fewer failures" }
+        annotations:
+          { summary: "{{ $labels.instance }} is unreachable: the cluster tolerates fewer failures" }
       - alert: KvorumElectsOften
         expr: changes(kvorum_term[10m]) > 3
         labels: { severity: warning }
@@ -58,8 +59,7 @@ groups:
           histogram_quantile(0.99, rate(kvorum_log_write_duration_seconds_bucket[5m])) > 0.05
         for: 10m
         labels: { severity: warning }
-        annotations:
-          { summary: "the p99 disk write latency of {{ $labels.instance }} has been over 50 ms" }
+        annotations: { summary: "the p99 disk write latency of {{ $labels.instance }} has been over 50 ms" }
       - alert: KvorumMemoryIsFull
         expr: kvorum_memory_max_bytes > 0 and kvorum_memory_used_bytes > 0.95 * kvorum_memory_max_bytes
         for: 5m
@@ -69,7 +69,8 @@ groups:
         expr: rate(kvorum_connections_ended_total[5m]) > 0
         for: 5m
         labels: { severity: info }
-        annotations: { summary: "{{ $labels.instance }} rejects or disconnects clients: {{ $labels.reason }}" }
+        annotations:
+          { summary: "{{ $labels.instance }} rejects or disconnects clients: {{ $labels.reason }}" }
       - alert: KvorumLoginsFail
         expr: rate(kvorum_logins_failed_total[5m]) > 0.1
         for: 10m

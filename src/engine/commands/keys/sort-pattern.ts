@@ -2,7 +2,7 @@ import { stepsPerHashedByte, stepsPerPatternKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
-import { Span } from "../../storage/trees/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 
 /**

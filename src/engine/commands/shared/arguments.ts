@@ -1,7 +1,7 @@
 import { type Int64, parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { Span } from "../../storage/trees/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 import { databaseOutOfRange, notAnInteger } from "./errors.ts";
 
 /** Reads an argument as an integer. Replies with an error and returns undefined on invalid input. */

@@ -2,7 +2,7 @@ import type { Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
-import { Span } from "../../storage/trees/item.ts";
+import type { Span } from "../../storage/trees/item.ts";
 
 /** Writes a record's value as a bulk string. */
 export function replyValue(x: Execution, handle: number): void {
