@@ -46,13 +46,14 @@ export class RequestLane implements Origin {
   readonly #taken = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<Held>();
   #heldBytes = 0;
+  #isOffering = false;
 
   constructor(store: Store, readMode: ReadMode, pool: OutputPool) {
     this.#store = store;
     this.out = new ReplyWriter(pool);
     this.#request = {
       command: undefined as unknown as Command,
-      args,
+      args: undefined as unknown as Arguments,
       db: 0,
       origin: this,
       readMode,
@@ -85,6 +86,8 @@ export class RequestLane implements Origin {
   }
 
   drain(): void {
+    // The request being offered may still be the first held one. If it has to wait, it registers for another `drain`.
+    if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: asker } = held;
       if (asker.isOver !== true && !this.#offer(command, body, 0, body.length, asker)) return;
@@ -110,8 +113,24 @@ export class RequestLane implements Origin {
 
   progressed(): void {}
 
+  /**
+   * Returns false if the request has to wait for `drain`. Admission may drain other lanes, which then offer their own requests, so
+   * the shared buffer is taken for the duration of the call.
+   */
   #offer(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): boolean {
-    encode(command, bytes, from, to);
+    const args = spareArgs ?? new Arguments();
+    spareArgs = undefined;
+    this.#isOffering = true;
+    try {
+      encode(args, command, bytes, from, to);
+      return this.#admitAndSubmit(command, args, asker);
+    } finally {
+      this.#isOffering = false;
+      spareArgs = args;
+    }
+  }
+
+  #admitAndSubmit(command: Command, args: Arguments, asker: ReplyReceiver): boolean {
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
@@ -119,6 +138,7 @@ export class RequestLane implements Origin {
       return true;
     }
     this.#request.command = command;
+    this.#request.args = args;
     const verdict = this.#store.replica.submit(this.#request);
     if (verdict === FULL) return false;
     if (verdict === LATER) this.#taken.push(asker);
@@ -142,11 +162,8 @@ export class RequestLane implements Origin {
   }
 }
 
-/**
- * Encodes the command (ETCD PUT body) into `args`. The replica copies what it keeps, so all lanes share one
- * buffer.
- */
-function encode(command: Command, bytes: Buffer, from: number, to: number): void {
+/** Encodes the command (ETCD PUT body) into `args`. */
+function encode(args: Arguments, command: Command, bytes: Buffer, from: number, to: number): void {
   const head = headOf(command);
   const size = to - from;
   const wanted = head.length + size + 32;
@@ -163,6 +180,7 @@ function encode(command: Command, bytes: Buffer, from: number, to: number): void
   out[at++] = carriageReturn;
   out[at++] = lineFeed;
   args.to = at;
+  args.count = 3;
   args.start[0] = nameOffset;
   args.end[0] = nameOffset + command.fullName.indexOf("|");
   args.end[1] = head.length - 3;
@@ -182,8 +200,8 @@ function headOf(command: Command): Buffer {
   return head;
 }
 
-const args = new Arguments();
-args.count = 3;
+/** The replica copies what it keeps, so all lanes share one buffer. Undefined while a lane is using it. */
+let spareArgs: Arguments | undefined;
 
 const bulk = 0x24;
 const carriageReturn = 13;

@@ -68,9 +68,10 @@ export class Evictor {
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
     this.#tighten();
-    this.isBehind = false;
-    // This can run while a log entry is applied, when held clients must not submit commands.
-    if (this.#held.size > 0) this.#clock.nextTurn(() => this.#release());
+    // This can run while a log entry is applied, when held clients must not submit commands. Until they are released, new writes
+    // wait too.
+    this.isBehind = this.#held.size > 0;
+    if (this.isBehind) this.#clock.nextTurn(() => this.#release());
   }
 
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */
