@@ -35,7 +35,8 @@ export function call(
  * linearizable read that proves it.
  */
 export async function catchUp(target: CallTarget): Promise<string> {
-  const reply = await call(target, ["EXISTS", ""]);
+  // DBSIZE never runs in slices, and names no key, so it causes no keymiss event.
+  const reply = await call(target, ["DBSIZE"]);
   return reply instanceof ReplyError ? reply.message : "";
 }
 
@@ -55,6 +56,8 @@ export class Call implements Origin {
   readonly #target: CallTarget;
   readonly #request: Request;
   readonly #onReply: (reply: Reply) => void;
+  /** The last verdict was FULL, and `drain` has not been called since. */
+  #awaitsDrain = false;
 
   /** `onReply` is called within `submit` if the verdict is DONE. The command may be submitted again after its reply. */
   constructor(target: CallTarget, args: Arguments, options: CallOptions, onReply: (reply: Reply) => void) {
@@ -67,6 +70,7 @@ export class Call implements Origin {
 
   submit(): Verdict {
     assert(!this.isWaiting, "a call is in flight at most once");
+    this.#awaitsDrain = false;
     const { trouble } = this.#target;
     const error = trouble?.everything ?? (this.#request.command.isWrite ? trouble?.everyWrite : undefined);
     if (error !== undefined) {
@@ -75,20 +79,25 @@ export class Call implements Origin {
     }
     const verdict = this.#target.submit(this.#request);
     if (verdict === LATER) this.isWaiting = true;
-    else if (verdict !== FULL) this.answered();
+    else if (verdict === FULL) this.#awaitsDrain = true;
+    else this.answered();
     return verdict;
   }
 
   answered(): void {
     this.isWaiting = false;
-    const decoder = new ReplyDecoder("bytes");
     decoder.push(this.out.buffer, this.out.length);
-    assert(decoder.next() === REPLY, "the replica writes one complete reply");
+    const found = decoder.next();
+    assert(found === REPLY, "the replica writes one complete reply");
+    const reply = decoder.value;
+    decoder.value = null;
     this.out.truncate(0);
-    this.#onReply(decoder.value);
+    this.#onReply(reply);
   }
 
   drain(): void {
+    if (!this.#awaitsDrain) return;
+    this.#awaitsDrain = false;
     this.onDrain();
   }
 
@@ -96,3 +105,6 @@ export class Call implements Origin {
 
   progressed(): void {}
 }
+
+/** Shared by all calls: each decodes one complete reply before it runs its callback. */
+const decoder = new ReplyDecoder("bytes");

@@ -160,7 +160,10 @@ export interface Origin {
   answered(): void;
   /** Called when part of a long reply is in `out` and may be sent. */
   progressed(): void;
-  /** Called when the origin should resubmit the command that got FULL. */
+  /**
+   * Called when the origin should resubmit the command that got FULL. The call may be spurious: an origin that has no such command
+   * must ignore it.
+   */
   drain(): void;
 }
 
