@@ -48,7 +48,8 @@ export class WaitQueue {
     this.#host = host;
     const controller = new AbortController();
     this.signal = controller.signal;
-    call.onOver = () => controller.abort(canceled);
+    if (call.isOver) controller.abort(canceled);
+    else call.onOver = () => controller.abort(canceled);
   }
 
   /** Adds an entry for the lease, or returns the one that it already has. */
