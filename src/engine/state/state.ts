@@ -325,6 +325,7 @@ export class State {
       this.revision === 0 && keys.length <= limits.databases,
       "a snapshot is loaded into an empty state",
     );
+    this.settings.snapshotLoads++;
     this.raiseVersion(version);
     this.context.wallAheadMs = wallAheadMs;
     this.revision = revision;

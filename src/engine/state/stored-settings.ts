@@ -16,6 +16,8 @@ export interface StoredSetting {
 export class StoredSettings {
   /** Called when rows or the engine version may have changed. It must not throw. Not part of the state. */
   onChange: () => void = () => {};
+  /** The number of snapshots that have begun to load. Not part of the state. */
+  snapshotLoads = 0;
   readonly #state: { readonly version: number };
   readonly #tables: Tables;
   readonly #rows: Rows;

@@ -35,6 +35,8 @@ export class Evictor {
   isBehind = false;
   /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
   leaderEvicts: boolean | undefined;
+  /** This member has not caught up since its start or its last snapshot install, so the cluster may have changed its policy. */
+  isCatchingUp = false;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #settings: MemorySettings;
@@ -62,7 +64,7 @@ export class Evictor {
     this.#followSettings();
   }
 
-  /** Must be called after the memory settings or `leaderEvicts` have changed. */
+  /** Must be called after the memory settings, `leaderEvicts` or `isCatchingUp` have changed. */
   reconfigure(): void {
     this.#followSettings();
     this.#creditBytes = 0;
@@ -76,9 +78,8 @@ export class Evictor {
 
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */
   get isOn(): boolean {
-    const { leads } = this.#replica;
     const { eviction } = this.#replica.store;
-    const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || leads);
+    const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || this.#leadsWithCurrentPolicy);
     return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
   }
 
@@ -88,6 +89,7 @@ export class Evictor {
    */
   get awaitsLeader(): boolean {
     if (this.leaderEvicts !== undefined || this.#replica.store.eviction.policy === undefined) return false;
+    if (this.isCatchingUp) return true;
     return this.#leaderKnownMs === undefined || this.#clock.monotonicMs() - this.#leaderKnownMs < policyMsMax;
   }
 
@@ -150,6 +152,12 @@ export class Evictor {
 
   close(): void {
     this.#isOpen = false;
+  }
+
+  /** A new leader may not have applied its whole log yet. A single node has, as soon as it serves. */
+  get #leadsWithCurrentPolicy(): boolean {
+    const replica = this.#replica;
+    return replica.leads && (!this.isCatchingUp || replica.status?.configuration.members.length === 1);
   }
 
   /**

@@ -2,6 +2,7 @@ import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { catchUp } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
 import { Invalid } from "../../settings/definition.ts";
 import type { SettingChanges, Settings } from "../../settings/settings.ts";
@@ -20,7 +21,7 @@ import { SettingsWriter } from "./settings-writer.ts";
 export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"> {
   readonly settings: Settings;
   readonly replica: Replica;
-  readonly evictor: Pick<Evictor, "leaderEvicts" | "reconfigure">;
+  readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "reconfigure">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
@@ -51,6 +52,9 @@ export class ReplicatedSettings {
   /** The last line that was logged about each setting. */
   readonly #logged = new Map<Setting, string>();
   #upgradeGraceEndMs = Number.NEGATIVE_INFINITY;
+  /** The value of `snapshotLoads` with which this member last caught up. */
+  #caughtUpAtLoad: number | undefined;
+  #isReadInFlight = false;
 
   constructor(parts: ReplicatedSettingsParts) {
     const { replica, clock, relay } = parts;
@@ -102,6 +106,7 @@ export class ReplicatedSettings {
   tick(): void {
     const { replica, clock } = this.#parts;
     if (replica.persistence === undefined || replica.trouble?.everything !== undefined) return;
+    if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
       if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
       if (replica.leads) this.#sendLeaderEvicts();
@@ -110,12 +115,29 @@ export class ReplicatedSettings {
     this.#applyStored();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
-    if (replica.leads) this.#recordLeaderEvicts();
+    if (replica.leads && this.#isCaughtUp) this.#recordLeaderEvicts();
     this.#writer.flush();
   }
 
   get #evicts(): boolean {
     return this.#parts.settings.maxmemoryPolicy !== noEviction;
+  }
+
+  /** Whether this member has caught up since its start or its last snapshot install. Until then, its rows may be arbitrarily old. */
+  get #isCaughtUp(): boolean {
+    return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
+  }
+
+  /** Makes one attempt to catch up. `tick` repeats it after a failure. */
+  async #catchUp(): Promise<void> {
+    const { replica } = this.#parts;
+    const { snapshotLoads } = replica.store.settings;
+    this.#isReadInFlight = true;
+    const error = await catchUp(replica);
+    this.#isReadInFlight = false;
+    if (error !== "") return;
+    this.#caughtUpAtLoad = snapshotLoads;
+    this.#applyStored();
   }
 
   /** Replicates this node's current values. Returns the write to the log, or undefined if it has to be deferred. */
@@ -163,8 +185,10 @@ export class ReplicatedSettings {
     }
     if (Object.keys(changes).length > 0) current.update(changes);
     const evicts = this.#storedLeaderEvicts;
-    if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
+    if (!this.#isCaughtUp) this.#setLeaderEvicts(undefined, true);
+    else if (evicts !== undefined || clock.monotonicMs() > this.#upgradeGraceEndMs)
       this.#setLeaderEvicts(evicts ?? false);
+    else this.#setLeaderEvicts(this.#parts.evictor.leaderEvicts);
   }
 
   /** Returns the stored row of a setting, unless this node has a change of it pending. */
@@ -237,9 +261,10 @@ export class ReplicatedSettings {
     this.#bridge.sendLeaderEvicts(this.#evicts);
   }
 
-  #setLeaderEvicts(evicts: boolean): void {
+  #setLeaderEvicts(evicts: boolean | undefined, isCatchingUp = false): void {
     const { evictor } = this.#parts;
-    if (evictor.leaderEvicts === evicts) return;
+    if (evictor.leaderEvicts === evicts && evictor.isCatchingUp === isCatchingUp) return;
+    evictor.isCatchingUp = isCatchingUp;
     evictor.leaderEvicts = evicts;
     evictor.reconfigure();
   }
