@@ -79,7 +79,8 @@ export class Evictor {
   /** Whether there is a limit, and a policy that evicts, here and at the leader. */
   get isOn(): boolean {
     const { eviction } = this.#replica.store;
-    const evicts = eviction.policy !== undefined && (this.leaderEvicts === true || this.#leadsWithCurrentPolicy);
+    const evicts =
+      eviction.policy !== undefined && (this.leaderEvicts === true || this.#leadsWithCurrentPolicy);
     return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
   }
 

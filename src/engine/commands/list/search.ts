@@ -72,7 +72,7 @@ function linsert(x: Execution): void {
 function* insertAtPivot(x: Execution, budget: Budget, opened: List): Steps {
   const pivot = readArgument(x, 3, new Span());
   for (let rank = 0; rank < opened.count; rank++) {
-    if (budget.spend(stepsToCompare(pivot))) yield;
+    if (budget.spendOnElement(stepsToCompare(pivot))) yield;
     step(opened, rank, false);
     if (!opened.isAt(pivot)) continue;
     opened.insert(x.args.is(2, "after") ? rank + 1 : rank, readArgument(x, 4, element));
@@ -101,7 +101,7 @@ function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, 
   let removed = 0;
   elements.seekRank(isFromEnd ? opened.count : 0);
   while (removed < most && (isFromEnd ? elements.back() : elements.isAtElement)) {
-    if (budget.spend(stepsToCompare(sought))) yield;
+    if (budget.spendOnElement(stepsToCompare(sought))) yield;
     if (opened.isAt(sought)) {
       const { rank } = elements;
       elements.remove();
@@ -170,7 +170,7 @@ function* findMatches(
   const found: number[] = [];
   let skipped = Math.abs(rank) - 1;
   for (let passed = 0; passed < compared && found.length < wanted; passed++) {
-    if (budget.spend(stepsToCompare(sought))) yield;
+    if (budget.spendOnElement(stepsToCompare(sought))) yield;
     step(opened, passed, isFromEnd);
     if (opened.isAt(sought) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
   }

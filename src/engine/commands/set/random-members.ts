@@ -58,7 +58,7 @@ function* replyAndRemove(x: Execution, budget: Budget, opened: MemberSet, drawn:
   }
   const ranks = yield* drawDistinct(x, budget, drawn, count);
   for (let i = 0; i < drawn; i++) {
-    if (budget.isSpent()) yield;
+    if (budget.spendOnElement()) yield;
     if (!reply.write(opened.readAt(ranks[i]!, member))) return;
   }
   // Remove from last to first, so that the remaining ranks stay valid.
@@ -131,7 +131,7 @@ function* replyRandomMembers(
   }
   const ranks = areDifferent ? yield* drawDistinct(x, budget, drawn, count) : undefined;
   for (let i = 0; i < drawn; i++) {
-    if (budget.isSpent()) yield;
+    if (budget.spendOnElement()) yield;
     if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
   }
 }
@@ -139,7 +139,7 @@ function* replyRandomMembers(
 /** Writes all members. Returns false if they are too long for a reply. */
 function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Steps<boolean> {
   for (let isThere = opened.first(); isThere; isThere = opened.next()) {
-    if (budget.isSpent()) yield;
+    if (budget.spendOnElement()) yield;
     if (!reply.write(opened.read(member))) return false;
   }
   return true;

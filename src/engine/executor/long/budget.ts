@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerShortElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerShortElement } from "../../costs.ts";
 
 /** The part of an Execution that a Budget counts on. */
 interface Counter {
@@ -37,6 +37,15 @@ export class Budget {
   spend(steps: number): boolean {
     this.#counter.work += steps;
     return this.isSpent();
+  }
+
+  /**
+   * Like `spend`, for an element that is counted with `stepsPerElement` and its bytes only. The rest of the typical cost of an
+   * element shortens the slice without being counted.
+   */
+  spendOnElement(steps: number = 0): boolean {
+    this.#counter.work += steps;
+    return this.spendUncounted(stepsPerShortElement - stepsPerElement);
   }
 
   /** Shortens the slice by `steps` without adding them to the work of the command, which only a new engine version may change. */
