@@ -167,14 +167,14 @@ export const points = {
     "late-read-answer": { of: [11], is: "receives a reply to a ReadIndex request that was already answered" },
     "read-asked-again": { of: [11], is: "receives a duplicate of a ReadIndex request in the open round" },
   },
-  "engine/sessions/session.ts": {
+  "engine/state/sessions/session.ts": {
     "forwarded-again-and-applied-once": {
       of: [24],
       is: "a node's batch is in the log twice, and applied once",
     },
     "forwarded-out-of-order": { of: [24], is: "a forwarded batch is out of sequence and is not applied" },
   },
-  "engine/commands/sessions.ts": {
+  "engine/commands/internal/sessions.ts": {
     "retry-answered-from-memory": { of: [19], is: "a retried write gets its stored reply" },
     "write-given-up-not-applied": {
       of: [19],

@@ -233,7 +233,7 @@ const preflight = {
 
 const deniedTexts = {
   unknown: "log in as a user who may use INFO",
-  forbidden: "this user may not use INFO, so it may not see these figures",
+  forbidden: "this user may not use INFO, so it may not see these metrics",
 } as const;
 
 const denials: Readonly<Record<Access, Answer | undefined>> = {

@@ -2,7 +2,7 @@
  * Log entry kinds. The numbers are stored on disk and sent to peers, so they must never be changed or reused.
  */
 export const entryKinds = {
-  /** A batch of commands: engine/batch.ts. */
+  /** A batch of commands: engine/executor/batch.ts. */
   commands: 1,
   /** The first entry of a leader's term. */
   noop: 2,

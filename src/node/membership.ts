@@ -135,7 +135,7 @@ export class MembershipManager {
         "ERR",
         `${id} is running elsewhere: give this node another --id, or stop that one`,
       );
-    logger.info(`${id} has a new data directory: it begins anew as a learner`);
+    logger.info(`${id} has a new data directory: it rejoins as a learner`);
     if (known.isVoter)
       await this.#change({ type: "demote", id, about: encodeAbout({ ...about, wantsVote: true }) }, from);
     else {
@@ -239,7 +239,7 @@ export class MembershipManager {
     if (own !== undefined && (about === undefined || about.incarnation === "")) return false;
     if (about?.incarnation === incarnation) return false;
     const why =
-      own === undefined ? "was removed from its cluster" : "has come anew with another data directory";
+      own === undefined ? "was removed from its cluster" : "has rejoined with another data directory";
     this.#parts.removed(
       `${nodeId} ${why}: this directory is no longer a member; to come back, start with --join and an empty directory`,
     );

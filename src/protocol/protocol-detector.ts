@@ -15,7 +15,7 @@ export type Protocol = "redis" | "text";
  *     SET a b, GET a, NO_SUCH       ambiguous: a later line may decide
  *
  * A client that waits for a reply to ambiguous lines is assumed to use the text protocol.
- * server/connection/first-lines.ts detects that with a timeout.
+ * server/connection/protocol-detector.ts detects that with a timeout.
  */
 export class Opening {
   /** Number of complete lines buffered so far. */

@@ -56,7 +56,7 @@ export class RdbReader {
     input.end += piece.length;
     if (!this.#isDone) this.#isDone = this.#steps.next().done === true;
     if (this.#isDone && !this.#isPreamble && input.hasBytes(1))
-      input.refuse("the file goes on behind its checksum, as one of AOF does: its last writes would be lost");
+      input.refuse("the file continues after its checksum, as an AOF does: its last writes would be lost");
   }
 
   end(): void {

@@ -232,7 +232,7 @@ test("a node that lost its disk rejoins, while other folders are left alone", as
   rmSync(join(local.dir, "n2"), { recursive: true });
   const running = local.start();
   await running.sees(serving);
-  await running.sees(/n2 has a new data directory: it begins anew as a learner/, "stderr");
+  await running.sees(/n2 has a new data directory: it rejoins as a learner/, "stderr");
   assert.equal(await local.call(2, "GET", "a"), "1");
 });
 

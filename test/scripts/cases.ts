@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const folder = join(import.meta.dirname, "../../../test/scripts");
 
-/** A script with the reply of a real Redis 7.0, as `show` in engine-harness.ts writes it. */
+/** A script with the reply of a real Redis 7.0, as `show` in harness.ts writes it. */
 export interface ScriptCase {
   readonly script: string;
   readonly keys?: readonly string[];

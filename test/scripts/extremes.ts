@@ -2,7 +2,7 @@
 export interface Extreme {
   readonly name: string;
   readonly script: string;
-  /** The reply as `show` in engine-harness.ts writes it, or a pattern for it. */
+  /** The reply as `show` in harness.ts writes it, or a pattern for it. */
   readonly reply: string | RegExp;
   /** Redis 7.0 gives the same reply. */
   readonly isAsInRedis?: boolean;

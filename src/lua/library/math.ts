@@ -78,7 +78,7 @@ function remainder(...args: Value[]): number {
   return numberAt(args, 0, "fmod") % numberAt(args, 1, "fmod");
 }
 
-/** Sine of any angle. Reduces it to [-π, π], the range that base/trigonometry.ts supports. */
+/** Sine of any angle. Reduces it to [-π, π], the range that base/math/trigonometry.ts supports. */
 function sine(angle: number): number {
   const turned = Math.abs(angle) <= Math.PI ? angle : angle - Math.round(angle / (2 * Math.PI)) * 2 * Math.PI;
   return Number.isFinite(angle) ? sin(Math.max(-Math.PI, Math.min(Math.PI, turned))) : Number.NaN;

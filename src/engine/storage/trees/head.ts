@@ -29,7 +29,7 @@ export const kindNames: readonly string[] = ["string", "list", "set", "hash", "z
  *          last  f64  bytes of the items in the first tree. Snapshots lack them: a member counts them while it loads
  *
  * A stream is always a tree, even when empty. Its rows are counted instead of elements, and its metadata is stored
- * before the height (structures/streams/facts.ts).
+ * before the height (streams/metadata.ts).
  */
 export const smallHeadBytes = 3;
 export const treeBit = 8;
@@ -125,7 +125,7 @@ export function savedTreeBytes(kind: number): number {
   return kind === kinds.stream ? 5 + streamFactsBytes : 5;
 }
 
-/** Bytes of a stream's metadata. See structures/streams/facts.ts. */
+/** Bytes of a stream's metadata. See streams/metadata.ts. */
 const streamFactsBytes = 52;
 
 /** The first byte of a collection's value. */
@@ -154,7 +154,7 @@ export function itemBytesOf(arena: Arena, handle: number): number {
 
 /**
  * Redis' reply to OBJECT ENCODING under its default thresholds, except for long lists. See
- * structures/collections/forms.ts.
+ * collections/encodings.ts.
  */
 export function collectionEncodingOf(arena: Arena, handle: number): string {
   const form = formOf(arena, handle);

@@ -7,7 +7,7 @@ const own = { since: "kvorum", complexity: "O(1)" } as const;
 /** Number of arguments of SESSION ID that precede the wrapped write. */
 export const sessionPrefixLength = 5;
 
-/** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/sessions.ts. */
+/** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/internal/sessions.ts. */
 export const sessionDefinitions: readonly CommandDefinition[] = family("transactions", [
   {
     ...own,
