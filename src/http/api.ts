@@ -32,7 +32,7 @@ export interface ClusterFacts {
   /** The cluster ID. Empty if the node does not belong to a cluster. */
   readonly id: string;
   readonly term: number;
-  /** Undefined while no leader is known. */
+  /** The leader's ID, or undefined while no leader is known. */
   readonly leader?: string;
   /** The number of voters that must have a write on disk before it is acknowledged. */
   readonly writeQuorum: number;
@@ -52,9 +52,9 @@ export interface MemberFacts {
   readonly http?: string;
   /** Whether the member has been added to the cluster but has not joined yet. */
   readonly isAwaited: boolean;
-  /** Whether the answering node has a connection to this member. Absent in releases before 0.2.0. */
+  /** Whether the responding node has a connection to this member. Absent in releases before 0.2.0. */
   readonly isConnected?: boolean;
-  /** The alarms that this member has reported to the answering node. Absent in releases before 0.2.0. */
+  /** The alarms that this member has reported to the responding node. Absent in releases before 0.2.0. */
   readonly alarms?: readonly Alarm[];
   /** The state of replication to this member. Only the leader reports this field and the following ones. */
   readonly link?: "online" | "loading" | "lost";
@@ -86,7 +86,7 @@ export interface NodeMetrics {
   readonly snapshotMs: number;
 }
 
-/** The metrics of one second. */
+/** The metrics for a one-second interval. */
 export interface Sample {
   readonly atMs: number;
   /** The number of commands executed. `errors` is the number of error replies. */

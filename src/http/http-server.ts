@@ -191,8 +191,8 @@ export class HttpServer {
   }
 
   /**
-   * Serves /healthz and /readyz over plain HTTP even if the port requires TLS, because health probes have no
-   * client certificate.
+   * Serves /healthz and /readyz over unencrypted HTTP even if the port requires TLS, because health probes
+   * have no client certificate.
    */
   #answerProbe(first: Buffer): string | undefined {
     const [, page] = /^GET \/(healthz|readyz)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];

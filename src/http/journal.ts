@@ -122,7 +122,7 @@ export class Journal {
       this.#recordLocal(`link ${id}`, "member", "good", `${id} is replicating again`);
   }
 
-  /** Records a membership change, using the same key and text on every member. */
+  /** Records a membership change. All members use the same event key and text for it. */
   #member(id: string, grade: ClusterEvent["grade"], text: string): void {
     const place = this.#server.replica.status?.configurationIndex ?? 0;
     this.events.record({ key: `members ${id} ${place}`, kind: "member", grade, text });

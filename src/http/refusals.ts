@@ -5,7 +5,7 @@ import type { ServerContext } from "../server/context.ts";
  */
 export type Refusals = ReadonlyMap<string, { readonly count: number; readonly text: string }>;
 
-/** Counts the connections that the node has rejected or closed on all client ports, by reason. */
+/** Returns the number of connections that the node has rejected or closed on all client ports, by reason. */
 export function endedConnectionsOf({
   stats,
   parts,

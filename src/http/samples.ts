@@ -63,8 +63,9 @@ class HistogramDelta {
 }
 
 /**
- * Returns the latency in milliseconds of the observation with rank `wanted`. Interpolates linearly within a
- * bucket, so that the chart does not jump between bucket boundaries.
+ * Returns the latency in milliseconds of the observation with rank `wanted`. `counts[i]` is the bucket that
+ * ends at 2^i µs. Interpolates linearly within a bucket, so that the chart does not jump between bucket
+ * boundaries.
  */
 function timeOf(counts: readonly number[], wanted: number): number {
   let sum = 0;

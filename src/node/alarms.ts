@@ -7,10 +7,12 @@ import type { ServerContext } from "../server/context.ts";
 const nearlyFull = 0.9;
 /** How long the memory alarm stays active after the last write that was refused with OOM. */
 const oomAlarmMs = 60_000;
-/** How long a repair stays visible. The repair itself is often over before anyone looks. */
+/** How long the warning about a repair stays active. The repair itself is often too brief to notice. */
 const repairAlarmMs = 600_000;
 
-/** Finds the alarms of this node. To add an alarm to `kvorum status` and the dashboard, add it to `current`. */
+/**
+ * Determines this node's active alarms. To add one to `kvorum status` and the dashboard, add it to `current`.
+ */
 export class LocalAlarms {
   readonly #server: ServerContext;
   #oomErrors = 0;
@@ -20,7 +22,9 @@ export class LocalAlarms {
     this.#server = server;
   }
 
-  /** Call this regularly: it also records when writes were last refused. */
+  /**
+   * Returns the active alarms. Call this regularly, because it also records the time of the last OOM error.
+   */
   current(): Alarm[] {
     const server = this.#server;
     return [
@@ -34,7 +38,9 @@ export class LocalAlarms {
     ].filter((alarm) => alarm !== undefined);
   }
 
-  /** A full cache is healthy as long as eviction makes room for writes. */
+  /**
+   * Returns the memory alarm, if any. A full cache raises none as long as eviction frees memory for writes.
+   */
   #memoryAlarm(): Alarm | undefined {
     const { settings, budget, evictor, replica, stats, clock } = this.#server;
     const oomErrors = stats.errors.get("OOM") ?? 0;

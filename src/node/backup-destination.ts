@@ -64,7 +64,7 @@ class BackupDirectory implements BackupDestination {
   ): Promise<SnapshotMeta> {
     const disk = this.#disk;
     await disk.makeDirectory(this.#path);
-    // A crash leaves a partial file, which no later backup overwrites.
+    // Remove partial files left by a crash, because no later backup overwrites them.
     for (const found of await this.names())
       if (found.endsWith(".partial") && isOwn(found.slice(0, -".partial".length))) await this.remove(found);
     return writeNewFile({
@@ -97,7 +97,7 @@ class BackupBucket implements BackupDestination {
     return (await this.#bucket.list(this.#folder)).map((key) => key.slice(this.#folder.length));
   }
 
-  /** Verifies the snapshot before uploading it. The server checks each part against its checksum. */
+  /** Verifies the snapshot, then uploads it. The S3 server verifies the checksum of each part. */
   async write(
     name: string,
     snapshot: HeldSnapshot,

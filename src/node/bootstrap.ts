@@ -24,11 +24,11 @@ export interface BootstrapParts {
   readonly isWanted: () => boolean;
 }
 
-/** A node's response to the request "who". */
+/** A node's response to the peer request "who", which asks what it knows about its cluster. */
 export interface Who {
   /** The --cluster list of a node that does not belong to a cluster yet. */
   readonly listed?: string;
-  /** The key of the hash function for keys, which all members of a cluster share. */
+  /** The seed of the function that hashes keys. All members of a cluster use the same seed. */
   readonly hashKey?: readonly [number, number];
   /** The initial members of the node's cluster. */
   readonly founders?: readonly Founder[];
@@ -95,7 +95,7 @@ interface PollResult {
   readonly address: Address;
   readonly hello?: Hello;
   readonly who?: Who;
-  /** Why this member does not count as present yet. */
+  /** Why the poll failed: the member is unreachable, or has an unexpected ID or --cluster list. */
   readonly problem?: string;
 }
 

@@ -68,12 +68,12 @@ export class ClusterLink {
   readonly #config: ClusterLinkConfig;
   readonly #parts: ClusterLinkParts;
   /**
-   * Summarizes repeated lines of the network, because probes, rejected nodes and broken connections would
+   * Aggregates repeated network log messages. Probes, rejected nodes and broken connections would otherwise
    * flood the log.
    */
   readonly #networkLogger: SummedLogger;
   #membership: MembershipManager | undefined;
-  /** The advertised addresses as HOST:PORT: one for clients, and one or more for members. */
+  /** The advertised addresses as HOST:PORT: one per client protocol, and one or more peer addresses. */
   #reached: Omit<AdvertisedAddresses, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
     peers: ["0.0.0.0:0"],
@@ -144,7 +144,7 @@ export class ClusterLink {
     return { peer, ...others };
   }
 
-  /** Bootstraps a cluster with the other members, or joins one. There is no timeout. */
+  /** Bootstraps or joins a cluster, and resolves with the cluster's identity. There is no timeout. */
   async bind(): Promise<Binding> {
     const { listed, join: address } = this.#config;
     if (address !== undefined) return this.#join(address);

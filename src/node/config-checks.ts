@@ -100,8 +100,8 @@ function clusterRefusalsOf({
 }
 
 /**
- * Checks that the write and read quorums are between a majority and all voters, if --cluster lists the
- * members.
+ * Checks that the write and read quorums are at least a majority and at most the number of voters in
+ * --cluster. Does nothing without --cluster.
  */
 function quorumRefusalsOf({ place, writeQuorum, server, sources }: NodeConfig): string[] {
   const voters = place.listed.size;

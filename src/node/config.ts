@@ -118,9 +118,9 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
 }
 
 /**
- * Returns this node's address in --cluster if its ports are published under other numbers, which is the case
- * if --announce has a different port than --listen and the same host as --cluster. Otherwise the list is not
- * used, because the node may have moved.
+ * Returns this node's address in --cluster if port mapping is in use (as in a container), or undefined. Port
+ * mapping is assumed if --announce has a different port than --listen and the same host as the --cluster
+ * entry. Otherwise the entry is ignored, because the node's address may have changed.
  */
 function publishedPeerAddress({ id, listen, announce, cluster }: SettingValues): Address | undefined {
   const listed = parseNodeList(cluster)!.get(id);
@@ -128,15 +128,15 @@ function publishedPeerAddress({ id, listen, announce, cluster }: SettingValues):
   return isMapped ? listed : undefined;
 }
 
-/** Expands --cache: it sets the limit, and the policy allkeys-lru unless another evicting policy is given. */
+/** Expands --cache into `maxmemory` and the policy allkeys-lru, unless another eviction policy is set. */
 function asCache(values: SettingValues): SettingValues {
   const maxmemoryPolicy = values.maxmemoryPolicy === noEviction ? "allkeys-lru" : values.maxmemoryPolicy;
   return { ...values, maxmemoryBytes: values.cacheBytes, maxmemoryPolicy };
 }
 
 /**
- * Returns the peer ports. A node that --cluster lists at the default port of earlier releases keeps that
- * port.
+ * Returns the peer address and the legacy peer port (the default of earlier releases). If --cluster lists
+ * this node at the legacy port, that port is the only peer port.
  */
 function peerPortsOf(values: SettingValues): Pick<NodeConfig, "peerListen" | "formerPeerPort"> {
   const { id, listen, cluster, peerListen: given } = values;

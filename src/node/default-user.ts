@@ -24,7 +24,8 @@ export class DefaultUser {
     const { access, settings, parts, replica } = this.#server;
     const hasPassword = settings.requirepass !== "";
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
-    // Removing the stored rules makes each member use its own requirepass again. Only a stored password reaches the others.
+    // Dropping the stored rules makes each member use its own requirepass again. To give the other members
+    // this node's password, it must be stored as an ACL rule instead.
     const words =
       hasPassword && !isAlone
         ? [
@@ -57,11 +58,12 @@ export class DefaultUser {
     });
   }
 
-  /** Logs an error if `requirepass` is set but does not log a client in, because ACL rules have replaced it. */
+  /** Logs an error if `requirepass` is set but has no effect, because ACL rules have overridden it. */
   async checkRequirepass(source: string): Promise<void> {
     const { access, settings, parts } = this.#server;
     if (settings.requirepass === "") return;
-    // After a linearizable read, this member has applied every change of users that was committed before its start.
+    // DBSIZE is a linearizable read: afterwards, this member has applied every ACL change committed before it
+    // started.
     if ((await this.#untilDone(["dbsize"], () => {})) !== "" || !access.isDefaultChanged) return;
     const { isOn, needsNoPassword, passwords } = access.users.get(defaultUser)!.rules;
     const matches = (await access.passwords.find(Buffer.from(settings.requirepass), passwords)) !== undefined;
@@ -75,8 +77,8 @@ export class DefaultUser {
   }
 
   /**
-   * Executes a command until it succeeds (""), fails permanently (the error) or the node stops (undefined). `delayed` is called
-   * with the first temporary error.
+   * Retries a command until it has a final outcome. Resolves with "" on success, the error text on a
+   * permanent failure, or undefined if the node stops. Calls `delayed` with the first transient error.
    */
   async #untilDone(args: readonly string[], delayed: (error: string) => void): Promise<string | undefined> {
     const { replica, clock } = this.#server;

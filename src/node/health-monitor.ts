@@ -11,7 +11,7 @@ import { LocalAlarms } from "./alarms.ts";
 const checkMs = 250;
 /** Active alarms are sent again at this interval, so that a member that has restarted learns of them. */
 const repeatMs = 2_000;
-/** Alarms that were not repeated for this long are dropped. */
+/** Received alarms expire if their member has not resent them within this time. */
 const expiryMs = 10_000;
 
 /** The alarms of one member, and when they were sent or received (monotonic ms). */
@@ -39,7 +39,7 @@ export class HealthMonitor implements HealthView {
     this.#clock = clock;
   }
 
-  /** `network` is undefined for a node that cannot have other members. */
+  /** Starts checking and sending alarms. `network` is undefined for a node that cannot have peers. */
   start(server: ServerContext, network: PeerNetwork | undefined): void {
     this.#local = new LocalAlarms(server);
     this.#network = network;
@@ -79,7 +79,7 @@ export class HealthMonitor implements HealthView {
     if (address === undefined || (network.engineVersionOf(id) ?? 0) < broughtBy.containment) return;
     this.#sending.add(id);
     this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });
-    // After a failure, active alarms are repeated and cleared ones expire at the receiver.
+    // Errors can be ignored: active alarms are resent, and cleared ones expire at the receiver.
     await network.ask(address, { type: "alarms", alarms }).catch(() => {});
     this.#sending.delete(id);
   }

@@ -8,7 +8,7 @@ import type { Logger } from "../platform/logger.ts";
 export interface JoiningParts {
   /** The address of any member: its peer port, or its client port if it uses the default peer port. */
   readonly address: Address;
-  /** Returns this node's addresses, its incarnation and whether it wants to vote. */
+  /** Returns this node's addresses, its incarnation (data directory ID) and whether it wants to vote. */
   readonly about: () => MemberMetadata;
   readonly ask: (address: Address, question: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
@@ -27,7 +27,7 @@ export interface Joined {
 }
 
 const retryIntervalMs = 500;
-/** A hint for the log: a joining node cannot discover a peer port that is not the default. */
+/** Appended to the log message of a failed join, because a non-default peer port cannot be discovered. */
 const peerAddressHint =
   " (where that member has set peer-listen or peer-announce, --join needs that address)";
 
@@ -56,8 +56,8 @@ export async function join(parts: JoiningParts): Promise<Binding> {
 }
 
 /**
- * Returns the given address and, because users usually give a client port, the default peer ports that belong
- * to it.
+ * Returns the addresses to try: the given one and, since users usually give a client port, the default peer
+ * ports derived from it.
  */
 function candidateAddresses(address: Address): Address[] {
   const ports = [address.port, peerPortFor(address.port), formerPeerPortFor(address.port)];
@@ -65,8 +65,8 @@ function candidateAddresses(address: Address): Address[] {
 }
 
 /**
- * Sends the join request to one address. Returns the binding, the leader's address, or the reason for the
- * failure.
+ * Sends the join request to one address. Returns the cluster's identity on success, the leader's address on a
+ * redirect, or an error message.
  */
 async function tryAt({ ask, about }: JoiningParts, address: Address): Promise<Binding | Address | string> {
   try {

@@ -24,7 +24,7 @@ export interface LeaderForwarderParts {
 }
 
 const retryMs = 50;
-/** How long a request is retried: enough for an election and the new leader's first entry. */
+/** Total time to retry a request. It covers an election and the commit of the new leader's first entry. */
 const retryTimeoutMs = 5_000;
 
 /** Changes the membership or the leader from any member, by forwarding the request to the leader. */
@@ -93,5 +93,8 @@ export class LeaderForwarder implements MemberChanges {
   }
 }
 
-/** Errors after which nothing has changed: another member leads, or another change is in progress. */
+/**
+ * Errors that are safe to retry because nothing has changed: the leader is unknown or has changed, or another
+ * change is in progress.
+ */
 const transientErrors: ReadonlySet<ErrorCode> = new Set(["CLUSTERDOWN", "NOT_LEADER", "BUSY"]);

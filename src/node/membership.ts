@@ -14,7 +14,10 @@ import type { Who } from "./bootstrap.ts";
 import { LeaderForwarder } from "./leader-forwarder.ts";
 
 export interface MembershipParts {
-  /** Whether this node was started with `fsync interval`, and therefore announces it to other members. */
+  /**
+   * Whether this node was started with `fsync interval`. If so, it tells the other members that a crash can
+   * lose its log entries.
+   */
   readonly syncsLate: boolean;
   readonly member: Member;
   readonly network: PeerNetwork;
@@ -27,8 +30,8 @@ export interface MembershipParts {
 
 const checkIntervalMs = 500;
 /**
- * The delay before retrying a change that was rejected as BUSY: another one is in progress, or the leader has
- * not committed its first entry.
+ * The delay before retrying a membership change that was rejected as BUSY, because another change is in
+ * progress or the leader has not committed its first entry yet.
  */
 const retryMs = 50;
 const retriesMax = 100;
@@ -86,7 +89,10 @@ export class MembershipManager {
     return { hashKey: directory.identity.hashKey, joinedAt };
   }
 
-  /** Rejects a node of an older release, which would stop at the first entry that it does not know. */
+  /**
+   * Rejects a node that does not support the cluster's engine version. It would stop at the first log entry
+   * that it cannot apply.
+   */
   #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;
     const known = versionKnownBy(from);
@@ -108,7 +114,8 @@ export class MembershipManager {
         "ERR",
         "its only voter syncs now and then (fsync interval): take replicas, or no others",
       );
-    // After a restart this node would no longer announce that it may have lost entries that the replica has.
+    // The relaxed fsync was set only with CONFIG SET. After a crash and restart, this node would not tell the
+    // replica that it may have lost entries that the replica already has.
     if (this.#parts.member.persistence?.fsync === "interval" && !this.#parts.syncsLate)
       throw new KvorumError(
         "ERR",
@@ -122,8 +129,8 @@ export class MembershipManager {
     const before = decodeAbout(known.about)?.incarnation;
     if (before === about.incarnation) return;
     if (before === "") {
-      // KVORUM ADD has announced the node. It becomes a voter only if both KVORUM ADD and the node ask for
-      // that.
+      // KVORUM ADD has registered the node in advance. It becomes a voter only if both that command and the
+      // node request it.
       const { wantsVote: _, ...plain } = about;
       const mayVote = decodeAbout(known.about)?.wantsVote === true;
       await this.#change({ type: "describe", id, about: mayVote ? text : encodeAbout(plain) }, from);
@@ -145,7 +152,8 @@ export class MembershipManager {
   }
 
   /**
-   * Records this node's addresses if they have changed, or were never recorded because the node was alone.
+   * Updates this node's addresses in the membership if they have changed, or are missing because it was the
+   * only member.
    */
   async #recordOwnAddresses(): Promise<void> {
     const { directory, network } = this.#parts;
@@ -206,15 +214,15 @@ export class MembershipManager {
   }
 
   /**
-   * Detects that this node was removed, of which it is not notified. While it knows no leader, it asks the
-   * others for the membership.
+   * Checks whether this node was removed, since removed nodes are not notified. While no leader is known, it
+   * asks the other members for the current membership.
    */
   async #follow(): Promise<void> {
     if (this.#leader !== undefined) return;
     const { network, directory, member } = this.#parts;
     const { nodeId, joinedAt = 0 } = directory.identity;
     const { index, configuration } = member.placed;
-    // A node that has joined also applies older entries, whose memberships do not include it.
+    // A newly joined node also replays entries from before its join, whose memberships do not include it.
     const from = Math.max(index, joinedAt);
     if (this.#isRemoved({ members: configuration.members, membersIndex: index }, joinedAt)) return;
     for (const { id } of this.#members) {
@@ -228,8 +236,8 @@ export class MembershipManager {
   }
 
   /**
-   * Returns whether a membership newer than log index `from` lacks this data directory. If so, reports the
-   * removal.
+   * Returns whether the membership is newer than log index `from` and no longer includes this node with its
+   * current data directory. If so, calls `removed`.
    */
   #isRemoved({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
     const { nodeId, incarnation } = this.#parts.directory.identity;
@@ -247,8 +255,8 @@ export class MembershipManager {
   }
 
   /**
-   * Whether the only voter has lost the entry that added this node. That can happen with `fsync interval`, when its machine stops
-   * before the next sync. If so, reports that this node is no longer a member.
+   * Returns whether the only voter has lost the log entry that added this node, and if so calls `removed`.
+   * This can happen with `fsync interval` if the voter's machine crashes before the next fsync.
    */
   #isForgotten({ members }: Pick<Who, "members">, { id, syncsLate }: Hello): boolean {
     const { nodeId } = this.#parts.directory.identity;

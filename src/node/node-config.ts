@@ -13,8 +13,8 @@ export interface NodeConfig {
   /** The address for other members. Port 0 selects any free port. */
   readonly peerListen: Address;
   /**
-   * The port at which members of earlier releases expect this node, if it differs. It is also opened if it is
-   * free.
+   * The default peer port of earlier releases, if it differs from `peerListen`. The node also listens on it
+   * if it is free, so that members of those releases can connect.
    */
   readonly formerPeerPort: number | undefined;
   /** The advertised address of the client port, if it differs from the listen address. */
@@ -35,7 +35,7 @@ export interface NodeConfig {
   /** The master name by which Sentinel clients ask for the leader. */
   readonly sentinelName: string;
   readonly place: ClusterLinkConfig;
-  /** Undefined if the node has no certificate. */
+  /** The TLS settings; undefined if the node has no certificate. */
   readonly tls: TlsConfig | undefined;
   /** The number of voters that must store a write before the reply; 0 means a majority. */
   readonly writeQuorum: number;
@@ -53,10 +53,13 @@ export interface NodeConfig {
   readonly otlpEndpoint: string;
   /** The schedule for automatic backups; undefined disables them. */
   readonly backups: BackupPlan | undefined;
-  /** The log size at which a snapshot is taken; 0 means only on request. */
+  /** The log size above which a snapshot is taken automatically; 0 disables automatic snapshots. */
   readonly snapshotLogBytes: number;
   readonly insecure: boolean;
-  /** --reset-default-user. It is not a setting, so that it cannot linger in a file or in the environment. */
+  /**
+   * Whether --reset-default-user was given. It is only a flag, so that it cannot be left in a file or the
+   * environment by accident.
+   */
   readonly resetsDefaultUser?: boolean;
   readonly loglevel: LogLevel;
   readonly server: Readonly<ServerSettings>;
@@ -65,8 +68,8 @@ export interface NodeConfig {
 }
 
 /**
- * Returns the initial settings of the server. A value that `NodeConfig` also has outside `server` takes
- * precedence.
+ * Returns the server's initial settings: `config.server`, overridden by the top-level `loglevel`, `fsync` and
+ * `tls`.
  */
 export function serverSettingsOf({ server, loglevel, fsync, tls }: NodeConfig): ServerSettings {
   const tlsSettings = tls && {

@@ -32,13 +32,13 @@ export interface Node {
   readonly address: string;
   readonly replica: PublicReplica;
   /**
-   * Resolves with true once the node serves clients, or with false if it was stopped before. Rejects with a KvorumError if its
-   * data is damaged; the node has stopped then.
+   * Resolves with true once the node serves clients, or with false if it is stopped first. If its data is
+   * damaged, the node stops and this rejects with a KvorumError.
    */
   readonly ready: Promise<boolean>;
   /**
-   * Resolves once the node has stopped: with the reason if it stopped on its own, or with undefined if it was
-   * asked to.
+   * Resolves once the node has stopped: with the reason if it stopped on its own, or with undefined after a
+   * requested shutdown.
    */
   readonly stopped: Promise<Ending | undefined>;
   /** Transfers leadership, finishes the accepted commands, then closes. */
@@ -69,7 +69,7 @@ export async function startNode(
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
-  // A failed disk call is retried by a timer, and no socket is open yet to keep the process alive until then.
+  // Keep the process alive: a failed disk operation is retried by a timer, and no socket is open yet.
   const opening = stayAwake();
   const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
@@ -155,8 +155,8 @@ export async function startNode(
       return;
     }
     isStopping = true;
-    // A wait for other members ends only after a delay. All sockets are closed by then, so without this
-    // Node.js would exit with code 13.
+    // Keep the process alive: shutdown can wait for a timeout after all sockets have closed, and Node.js
+    // would then exit with code 13 (unsettled top-level await).
     const awake = stayAwake();
     try {
       health.close();
@@ -212,7 +212,7 @@ interface Storage {
    */
   readonly changes: () => MemberChanges | undefined;
   start(): Promise<void>;
-  /** If this node leads, transfers leadership to another member, so that the others need not wait for an election. */
+  /** If this node is the leader, transfers leadership so that the others need not wait for an election. */
   handOver(): Promise<void>;
   close(saves: boolean): Promise<void>;
 }
@@ -300,7 +300,7 @@ async function durable(
       if (!durable.replica.leads) return;
       await new Promise<void>((resolve) => {
         const timer = clock.after(limits.handOverMsMax, resolve);
-        // If no member takes over, the others hold an election.
+        // A failed transfer is ignored, because the other members then hold an election.
         const finish = (): void => {
           timer.cancel();
           resolve();
@@ -330,8 +330,8 @@ async function listen(
 }
 
 /**
- * Opens the peer port, and that of earlier releases if it is free. Either is enough, because the open one is
- * advertised.
+ * Opens the peer port and, if it is free, the default peer port of earlier releases. Returns the open ports.
+ * One is enough, because only open ports are advertised.
  */
 async function openPeerPorts({ network }: ClusterLink, config: NodeConfig): Promise<number[]> {
   const { peerListen, formerPeerPort } = config;
@@ -344,10 +344,10 @@ async function openPeerPorts({ network }: ClusterLink, config: NodeConfig): Prom
 }
 
 /**
- * With `redirect: moved`, clients find the leader themselves. They should learn soon that there is none, but
- * not before an election can finish: node-redis passes CLUSTERDOWN to its caller at once, while ioredis
- * retries every 100 ms. So commands wait for twice the longest election timeout, which is four times the
- * shortest.
+ * How long a command waits for a leader with `redirect: moved`, in multiples of `election-timeout` (twice the
+ * longest randomized timeout). These clients find the leader themselves, so they should get CLUSTERDOWN soon,
+ * but not before an election can finish: node-redis passes the error straight to its caller, while ioredis
+ * retries every 100 ms.
  */
 const leaderWaitElections = 4;
 

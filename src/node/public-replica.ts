@@ -1,6 +1,9 @@
 import type { Replica, Store } from "../replica/contract.ts";
 
-/** `Node.replica` of the package's API. Besides `store`, it has the parts of the store that earlier releases exposed directly. */
+/**
+ * The type of `Node.replica` in the public API. For backward compatibility, it also exposes some members of
+ * `store` directly.
+ */
 export interface PublicReplica
   extends Replica,
     Pick<Store, "eviction" | "events" | "users" | "isFull" | "revisionOf"> {

@@ -34,22 +34,25 @@ export interface BackupParts {
  */
 export class ScheduledBackups implements BackupState {
   lastMs = 0;
-  /** The last check could not list the destination, write a backup or delete one. */
+  /** Whether the last check failed to list the destination, write a backup or delete one. */
   #hasFailed = false;
-  /** When this schedule was created, in ms since 1970. */
+  /** When this schedule was created, in Unix milliseconds. */
   readonly #startedMs: number;
   readonly #plan: BackupPlan;
   readonly #parts: BackupParts;
   readonly #destination: BackupDestination;
   #timer: Timer;
   #work: Promise<void> | undefined;
-  /** The new backup whose predecessors still have to be deleted. */
+  /** The name of the newest backup, until older backups beyond the retention limit have been deleted. */
   #unpruned: string | undefined;
-  /** The number of failed state checks when the newest backup began. One more makes that backup suspect. */
+  /**
+   * The number of failed state checks (comparisons of the members' data) when the newest backup began. If it
+   * increases, that backup may contain corrupt data.
+   */
   #failedChecks = 0;
   /** When a failure was last logged, in monotonic ms. */
   #loggedMs = Number.NEGATIVE_INFINITY;
-  /** The delay after the running check if it fails. */
+  /** The delay before the next check if the current one fails. */
   #retryMs = 0;
   #isClosed = false;
 
@@ -61,14 +64,17 @@ export class ScheduledBackups implements BackupState {
     this.#timer = this.#checkWhenServing(Math.min(checkMs, plan.everyMs));
   }
 
-  /** False after a failed check, and while a backup is overdue by more than one interval, for example because an attempt hangs. */
+  /**
+   * Whether backups are healthy. False after a failed check, and while a backup is overdue by more than one
+   * interval, for example because an attempt hangs.
+   */
   get isOk(): boolean {
     const { everyMs } = this.#plan;
     const dueMs = this.lastMs > 0 ? this.lastMs + everyMs : this.#startedMs;
     return !this.#hasFailed && this.#parts.clock.wallMs() - dueMs <= Math.max(everyMs, checkMs);
   }
 
-  /** Resolves once no backup is being written. */
+  /** Stops the schedule, aborts a backup in progress and waits for it to end. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
@@ -124,7 +130,7 @@ export class ScheduledBackups implements BackupState {
     const { clock, logger, nodeId, replica } = this.#parts;
     const { everyMs } = this.#plan;
     const nowMs = clock.wallMs();
-    // A backup dated far in the future was named while the clock was wrong, so it is ignored.
+    // Ignore backups dated far in the future: they were created while the clock was wrong.
     const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
     this.lastMs = last?.atMs ?? 0;
     if (last !== undefined && nowMs - last.atMs < everyMs) return;
@@ -138,7 +144,7 @@ export class ScheduledBackups implements BackupState {
     logger.info(`backup ${name}: ${keys.reduce((sum, count) => sum + count, 0)} keys`);
   }
 
-  /** Resolves with the number of keys in each database. */
+  /** Writes a backup, and resolves with the number of keys in each database. */
   async #write(name: string): Promise<readonly number[]> {
     this.#failedChecks = this.#parts.replica.persistence!.stateCheck.failed;
     const snapshot = await takeBackup(this.#parts.replica);
@@ -156,7 +162,10 @@ export class ScheduledBackups implements BackupState {
     this.#throwIfSuspect();
   }
 
-  /** Throws if a state check has failed since the newest backup began. That backup then never displaces older ones. */
+  /**
+   * Throws if a state check has failed since the newest backup began. That backup may be corrupt, so no older
+   * ones are deleted in its favor.
+   */
   #throwIfSuspect(): void {
     try {
       refuseDivergent(this.#parts.replica, this.#failedChecks);
@@ -166,7 +175,7 @@ export class ScheduledBackups implements BackupState {
     }
   }
 
-  /** Keeps the new backup and the newest ones before it. Deletes nothing unless the destination lists the new one. */
+  /** Deletes the oldest backups beyond the `keep` limit, but only if the destination lists the new backup. */
   async #prune(): Promise<void> {
     if (this.#unpruned === undefined) return;
     const names = (await this.#backups()).map(({ name }) => name);
@@ -190,7 +199,10 @@ export class ScheduledBackups implements BackupState {
   }
 }
 
-/** The delay before a failed write is retried. Each attempt takes a whole snapshot, so a larger store waits longer. */
+/**
+ * Returns the delay before a failed backup is retried. It grows with the store, because each attempt takes a
+ * full snapshot.
+ */
 function retryMsFor(storeBytes: number): number {
   const delayMs = limits.backupRetryMsMin + storeBytes / limits.backupRetryBytesPerMs;
   return Math.min(delayMs, limits.backupRetryMsMax);
@@ -214,7 +226,7 @@ function textOf(error: unknown): string {
 }
 
 const extension = ".kvorum";
-/** How often the node checks the destination, and logs a failure that persists. */
+/** The interval between checks for a due backup, and between log messages about a persistent failure. */
 const checkMs = 60_000;
-/** How often a starting node tests whether it can run the first check. */
+/** The interval at which a starting node polls whether it is ready for the first backup check. */
 const startPollMs = 1000;

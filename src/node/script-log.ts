@@ -1,7 +1,7 @@
 import type { Engine } from "../engine/engine.ts";
 import type { Logger } from "../platform/logger.ts";
 
-/** The maximum length of a line in bytes, as in Redis. */
+/** Maximum length of a logged script message in bytes, as in Redis. */
 const lineBytesMax = 1_024;
 /** LOG_NOTICE, the lowest level of `redis.log` that is logged at the level info. */
 const noticeLevel = 2;

@@ -2,18 +2,19 @@ import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 
 /**
- * The stack in use when a node starts, plus the 40 KiB that V8 needs free to compile the function of the
- * check.
+ * Stack bytes that the check cannot probe: those in use at startup, plus the 40 KiB that V8 needs to compile
+ * the probe function.
  */
 const usedBytes = 73_728;
 
 /**
- * Warns if the thread has less stack than scripts may use. Their limits do not depend on the real stack, so a script that overflows it
- * stops this member instead of giving it a result that differs from the other members'.
+ * Logs an error if the JavaScript stack is smaller than Lua scripts may need. Script limits are independent
+ * of the actual stack size, so a stack overflow stops this member instead of producing a result that differs
+ * from the other members'.
  */
 export function checkStack(logger: Logger): void {
   try {
-    // Each argument takes one word of the stack.
+    // Probe the stack with a huge argument list. Each argument uses 8 bytes of stack.
     Reflect.apply(() => {}, undefined, new Array((limits.stackBytesMin - usedBytes) / 8));
   } catch {
     const needed = `${limits.stackBytesMin / 1024} KiB`;

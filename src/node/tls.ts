@@ -72,7 +72,7 @@ function warningsOf(
 
 /** Adds TLS to a node's connections, and reloads the certificate when its files change. */
 export class NodeTls {
-  /** The network for the client ports. */
+  /** The network layer for the client ports, with TLS added. */
   readonly net: Net;
   /** The network and dialer for connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
@@ -131,7 +131,9 @@ export class NodeTls {
     this.#timer = clock.every(refreshMs, () => this.#reload(() => certificates.refresh()));
   }
 
-  /** Makes new connections follow the settings that CONFIG SET changes. Existing connections are not affected. */
+  /**
+   * Applies TLS settings changed with CONFIG SET to new connections. Existing connections are not affected.
+   */
   follow(settings: Settings): void {
     this.#settings = settings;
     settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile }) => {
@@ -165,7 +167,7 @@ function withTls(net: Net, tls: TlsTerms): Net {
     listen: (options) =>
       net.listen({
         ...options,
-        // Inherit from the terms instead of copying them, so that their getters stay live.
+        // Inherit from `tls` instead of copying it, so that its getters keep returning the current settings.
         tls: Object.assign(Object.create(tls) as TlsTerms, {
           protocols: options.protocols,
           answerProbe: options.answerProbe,
@@ -179,7 +181,7 @@ function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
     refusalOf: (certificate) => names.refusalOf(certificate),
     rejected(address, reason) {
       logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
-      // The peer logs this handshake line, also in earlier releases.
+      // This line is sent to the peer, which logs it. Earlier releases do so too.
       return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
     },
     handshakeFailed(address, { code, message }) {
@@ -192,7 +194,10 @@ function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
   };
 }
 
-/** Connects to other members with TLS. Their certificates need not name their addresses, since members may move. */
+/**
+ * Connects to other members with TLS. Certificates are not checked against the address, because a member's
+ * address may change.
+ */
 class MemberDialer implements Dialer {
   readonly #dialer: Dialer;
   readonly #certificates: Certificates;

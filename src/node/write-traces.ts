@@ -147,7 +147,7 @@ const kinds = { internal: 1, server: 2 } as const;
 const failed = 2;
 const sendEveryMs = 2_000;
 /**
- * At most one write is traced per interval: enough to see where time is spent, and negligible under full
- * load.
+ * Minimum time between two traced writes. This rate shows where time is spent, and its cost is negligible
+ * under full load.
  */
 const traceEveryMs = 100;

@@ -28,7 +28,7 @@ export class ClusterView {
     return Math.floor(voters / 2) + 1;
   }
 
-  /** The last log entry that a member is known to have. */
+  /** Returns the index of the last log entry that the member is known to have, or 0. */
   offsetOf(runId: string): number {
     return topologyOf(this.#server)?.members.find(({ name }) => name === runId)?.index ?? 0;
   }

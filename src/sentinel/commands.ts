@@ -19,7 +19,9 @@ import type { SentinelHost } from "./host.ts";
 import type { Leader } from "./leadership.ts";
 import { answerWithLeader, subcommands } from "./subcommands.ts";
 
-/** The commands of the Sentinel port. Those about the connection itself use the handlers of the Redis port. */
+/**
+ * The commands of the Sentinel port. Connection commands such as PING reuse the handlers of the Redis port.
+ */
 export class SentinelCommands {
   readonly #handlers: ReadonlyMap<string, LocalHandler>;
 
@@ -63,7 +65,10 @@ export class SentinelCommands {
   }
 }
 
-/** The Redis port has no definition of SENTINEL. It has the same arity and flags as CLIENT. */
+/**
+ * The definition of SENTINEL, which is not in the Redis command table. It has the same arity and flags as
+ * CLIENT.
+ */
 const sentinelCommand: Command = { ...commandNamed("client")!, name: "sentinel", fullName: "sentinel" };
 
 function sentinel(host: SentinelHost, client: ClientContext, args: Arguments): void {
@@ -117,7 +122,7 @@ function info(
   out.verbatim("txt", texts.join("\r\n"));
 }
 
-/** CLIENT: only the subcommands that client libraries send when they connect. */
+/** Handles CLIENT. Supports only the subcommands that client libraries send when they connect. */
 function clientCommand(client: ClientContext, args: Arguments, command: Command): void {
   const found = clientSubcommands.find(({ name, arity }) => args.is(1, name) && args.count === arity);
   if (args.is(1, "setinfo") && args.count === 4) client.out.ok();

@@ -24,7 +24,7 @@ export interface ClusterSample {
 
 export type SentinelEvent = readonly [channel: string, message: string];
 
-/** The events between two samples, with the names and order that Redis Sentinel uses. */
+/** Returns the events between two samples, with the names and order that Redis Sentinel uses. */
 export function eventsBetween(master: string, before: ClusterSample, now: ClusterSample): SentinelEvent[] {
   const events: SentinelEvent[] = [];
   const { lastLeader: former } = before;
@@ -50,7 +50,7 @@ export function eventsBetween(master: string, before: ClusterSample, now: Cluste
   return events;
 }
 
-/** The events for instances that are new, or have become unreachable or reachable. */
+/** Returns the events for instances that are new, or have become unreachable or reachable. */
 function changesOf(
   type: "slave" | "sentinel",
   before: readonly Instance[],

@@ -3,7 +3,7 @@ import type { ServerContext } from "../server/context.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { Leadership } from "./leadership.ts";
 
-/** What the Sentinel commands need from the server. */
+/** The server state that the Sentinel command handlers use. */
 export interface SentinelHost {
   readonly server: ServerContext;
   readonly name: string;

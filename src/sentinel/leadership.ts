@@ -8,13 +8,13 @@ import type { ServerContext } from "../server/context.ts";
 export type Leader = MemberInfo & { readonly client: Address };
 
 /**
- * Determines the current leader. A partitioned member may still know an old leader, so each result is based
- * on a read that a majority has just confirmed. Concurrent requests share one read.
+ * Determines the current leader. A partitioned member may have a stale view, so each result is confirmed by a
+ * recent linearizable read. Concurrent requests share one read.
  */
 export class Leadership {
   readonly #server: ServerContext;
   readonly #waiting = new Set<(leader: Leader | undefined) => void>();
-  /** A read is in flight. */
+  /** Whether a linearizable read is in flight. */
   #isAsking = false;
   /** The monotonic time of the last successful read, in ms. */
   #confirmedMs = Number.NEGATIVE_INFINITY;

@@ -15,7 +15,7 @@ export function writeFields(out: ReplyWriter, fields: Fields): void {
   }
 }
 
-/** The fields common to all instances. `downMs` is the silence after which an instance counts as down. */
+/** Returns the fields common to all instances. `downMs` is reported as `down-after-milliseconds`. */
 function common({ host, port, runId, isUp }: Instance, type: string, downMs: number): Fields {
   return [
     ["ip", host],
@@ -33,8 +33,8 @@ function common({ host, port, runId, isUp }: Instance, type: string, downMs: num
 }
 
 /**
- * The fields of the master. While no leader is known it has no address and is flagged as down, so clients ask
- * another Sentinel.
+ * Returns the fields of the master. While no leader is known, it has no address and is flagged as down, so
+ * that clients ask another Sentinel.
  */
 export function masterFields(
   name: string,

@@ -40,15 +40,17 @@ export class SentinelServer implements SentinelHost {
 
   readonly #connections = new Set<Connection>();
   /**
-   * The hosts whose clients have asked for the master, with the time of the last announcement. A member
-   * closes their connections when it loses leadership.
+   * Maps each client host that has asked for the master to the time of its last announcement, in monotonic
+   * ms. A leader that steps down closes the Redis connections from these hosts.
    */
   readonly #clientHosts = new Map<string, number>();
   readonly #guard: PortGuard;
   readonly #port: Port;
   readonly #pollTimer: Timer;
   #listener: Listener | undefined;
-  /** When a new leader became known that has not been published as an event yet. */
+  /**
+   * When a leader change was first seen, in monotonic ms. Undefined if no change is waiting to be published.
+   */
   #newLeaderMs: number | undefined;
   #seen: ClusterSample | undefined;
   #led = false;
@@ -107,7 +109,7 @@ export class SentinelServer implements SentinelHost {
     for (const connection of this.#connections) connection.closeWhenSent();
   }
 
-  /** Announces the client's host to all members, since the leader needs to know it. */
+  /** Announces the client's host to all members, so that the leader can disconnect it after a failover. */
   recordClientHost(remoteAddress: string): void {
     const host = hostOf(remoteAddress);
     if (
@@ -131,7 +133,8 @@ export class SentinelServer implements SentinelHost {
     if (refusal !== "") {
       connection.out.error(refusal);
       connection.closeWhenSent();
-      // Close at once: many may arrive in one event loop iteration, and few file descriptors are left for them.
+      // Flush to close immediately: many connections may arrive in one event loop iteration, and few file
+      // descriptors are reserved for them.
       connection.flush();
     }
     return connection;
@@ -196,10 +199,14 @@ export class SentinelServer implements SentinelHost {
  * same name.
  */
 const helloChannel = "__sentinel__:hello";
-/** A host is announced again after this time, for members that have started since. */
+/**
+ * Minimum time before a client host is announced again. Repeating it informs members that have started since.
+ */
 const reannounceMs = 1_000;
 
 /** The interval for sampling the cluster. */
 const pollMs = 25;
-/** The delay before a new leader is published. Clients that were asking for it have their reply by then. */
+/**
+ * The delay before +switch-master is published, so that pending queries for the master are answered first.
+ */
 const publishDelayMs = 1_000;

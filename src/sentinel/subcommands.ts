@@ -7,7 +7,7 @@ import type { Leader } from "./leadership.ts";
 import { type Fields, masterFields, replicaFields, sentinelFields, writeFields } from "./replies.ts";
 
 interface Subcommand {
-  /** The exact number of arguments, including both names; negative: any number. */
+  /** The exact number of arguments, including SENTINEL and the subcommand. Negative means any number. */
   readonly arity: number;
   readonly syntax: string;
   readonly summary: string;
@@ -96,7 +96,10 @@ export const subcommands: ReadonlyMap<string, Subcommand> = new Map<string, Subc
 
 type Answer = (client: ClientContext, leader: Leader | undefined, host: SentinelHost) => void;
 
-/** Replies with `answer` once a majority has confirmed the leader, or that has timed out. */
+/**
+ * Calls `answer` to write the reply once a majority has confirmed the leader, or without a leader after a
+ * timeout.
+ */
 export function answerWithLeader(host: SentinelHost, client: ClientContext, answer: Answer): void {
   let leader: Leader | undefined;
   const found = host.leadership.find().then((confirmed) => {
@@ -105,7 +108,7 @@ export function answerWithLeader(host: SentinelHost, client: ClientContext, answ
   client.late.when(found, () => answer(client, leader, host));
 }
 
-/** A subcommand whose argument is the master's name. */
+/** Defines a subcommand whose only argument is the master name. */
 function named(summary: string, answer: Answer): Subcommand {
   return {
     arity: 3,

@@ -25,7 +25,7 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const at = (offset: number): string => `${path}:${lineCounter.linePos(offset).line}`;
-  // The library's messages quote the input, so they are not used for secrets.
+  // The YAML library's messages quote the input, so they are suppressed for errors within secrets.
   const isSecret = ({ pos }: YAMLError): boolean => isWithinSecret(text, pos[0]);
   const problems = document.errors.map((error) => {
     const isHidden = isSecret(error) && !ownMessages.has(error.code);
@@ -54,7 +54,7 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
     };
     const doubt = isSecretName(entry.name) ? secretWarning(pair.value, document) : undefined;
     if (doubt === undefined) return entry;
-    // An empty secret would turn the protection off. Null is an error for every setting.
+    // An empty secret would disable authentication. Replace it with null, which every setting rejects.
     if (entry.value === "" || entry.value === null) return { ...entry, value: null };
     warnings.push(
       `${entry.name} (${entry.source}): ${doubt}; if that is not intended, put the value in single quotes`,
@@ -103,7 +103,8 @@ export class Nested {
 }
 
 function describeError({ code, message }: { code: string; message: string }): string {
-  // The library uses the text after an unknown tag as the value: "!secret name" becomes "name".
+  // After an unknown tag, the YAML library uses the remaining text as the value: "!secret name" becomes
+  // "name".
   if (code === "TAG_RESOLVE_FAILED") return `${message}: the text behind it is taken as it is`;
   return ownMessages.get(code) ?? message;
 }

@@ -12,7 +12,10 @@ export function isWithinSecret(text: string, offset: number): boolean {
   return isSecretName(keys.at(-1)?.[1] ?? "");
 }
 
-/** Explains how YAML's reading of a secret differs from the characters in the file; undefined if it does not. Never quotes the secret. */
+/**
+ * Returns a warning if the parsed value of a secret differs from the text in the YAML file, or undefined. The
+ * warning never contains the secret.
+ */
 export function secretWarning(value: unknown, document: Document): string | undefined {
   const node = isAlias(value) ? value.resolve(document) : value;
   if (!isScalar(node)) return undefined;

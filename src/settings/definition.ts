@@ -7,7 +7,10 @@
  */
 export type Scope = "start" | "node" | "cluster";
 
-/** Everything that is known about one setting. The flag, variable, file key, CONFIG parameter and docs all derive from it. */
+/**
+ * The definition of one setting. Its flag, environment variable, file key, CONFIG parameter and docs are
+ * derived from it.
+ */
 export interface Definition<T> {
   /** The key in the configuration file and the name in CONFIG. A name that Redis also has means the same as there. */
   readonly name: string;
@@ -18,31 +21,36 @@ export interface Definition<T> {
   readonly default: string;
   readonly scope: Scope;
   readonly help: string;
-  /** Replaces the placeholder of the type in --help. */
+  /** The placeholder for the value in --help. Overrides the type's placeholder. */
   readonly placeholder?: string;
-  /** The value never appears in errors or in `kvorum config`. CONFIG exposes a secret only if it can change it. */
+  /**
+   * Whether the value is hidden in errors and `kvorum config`. CONFIG GET returns a secret only if CONFIG SET
+   * can change it.
+   */
   readonly isSecret?: true;
-  /** CONFIG GET returns the setting only when asked for its exact name, not for a pattern. */
+  /** Whether CONFIG GET omits the setting from pattern matches and returns it only for its exact name. */
   readonly isHidden?: true;
 }
 
 /**
- * Where a value is written. `start` (flags, variables and the file) is lenient: "1.5 GiB", "on". `config` (CONFIG GET and SET)
- * follows Redis exactly, and its texts are latin1 strings of the bytes on the wire.
+ * The syntax of a setting's value. `start` (flags, environment variables and the file) is lenient: "1.5 GiB",
+ * "on". `config` (CONFIG GET and SET) follows Redis exactly, and its strings hold the raw bytes as latin1.
  */
 export type Syntax = "start" | "config";
 
-/** Converts the values of one kind from and to text. */
+/** Parses and formats the values of one type of setting. */
 export interface SettingType<T> {
   /** Describes the valid values in startup errors: "expected …, got …". */
   readonly expected: string;
-  /** Stands for the value in --help, such as BYTES. Absent for a flag without a value. */
+  /** The placeholder for the value in --help, such as BYTES. Absent for a flag without a value. */
   readonly placeholder?: string;
-  /** Values are taken from the file as written, even if YAML reads them as numbers: 0123 keeps its zero. */
+  /**
+   * Whether to use the file's literal text even if YAML parses it as a number, so that 0123 keeps its zero.
+   */
   readonly isText?: true;
-  /** `current` is the value being replaced, for types whose text may specify only a part of the value. */
+  /** Parses a value. `current` is the value being replaced, for types that allow partial updates. */
   parse(text: string, syntax: Syntax, current?: T): T | Invalid;
-  /** Defaults to the value itself. */
+  /** Formats a value for output. If this method is absent, the value is output unchanged. */
   format?(value: T, syntax: Syntax): string | number;
 }
 

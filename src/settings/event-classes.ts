@@ -1,8 +1,9 @@
 import { Invalid, type SettingType } from "./definition.ts";
 
 /**
- * The letters of `notify-keyspace-events` that A stands for, and the others, in the order in which Redis reports them. K and E select
- * the channels `__keyspace@0__:key` and `__keyevent@0__:event`. The class d is for modules, which kvorum does not have.
+ * The `notify-keyspace-events` flags that the alias A includes, in the order in which Redis reports them.
+ * `otherClasses` has the rest. K and E select the channels `__keyspace@0__:key` and `__keyevent@0__:event`.
+ * The flag d is for modules, which kvorum does not support.
  */
 const allClasses = "g$lshzxetd";
 const otherClasses = "nKEm";
@@ -23,7 +24,7 @@ export const eventClasses: SettingType<string> = {
     const classes = expandEventClasses(value);
     const enabled = (letters: string): string =>
       [...letters].filter((letter) => classes.has(letter)).join("");
-    // As in Redis, A hides the letter n.
+    // As in Redis, n is omitted from the output when A is present.
     return enabled(allClasses) === allClasses ? `A${enabled("KEm")}` : enabled(allClasses + otherClasses);
   },
 };

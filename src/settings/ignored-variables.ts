@@ -27,7 +27,8 @@ export function ignoredVariables(
     const meant = suggestSetting(variable.slice(prefix.length), names);
     if (meant === undefined) return [variable];
     const right = `${prefix}${meant.toUpperCase().replaceAll("-", "_")}`;
-    // If the right variable is set too, this one is meant for another program, as KVORUM_PASSWORD is for clients.
+    // If the suggested variable is also set, this one is meant for another program (such as KVORUM_PASSWORD
+    // for clients).
     return environment[right] ? [] : [`${variable} (did you mean ${right}?)`];
   });
   if (ignored.length === 0) return undefined;
@@ -35,8 +36,9 @@ export function ignoredVariables(
 }
 
 /**
- * Whether a container platform made the variable from a service's name. Kubernetes: KVORUM_SERVICE_HOST, KVORUM_PORT=tcp://…,
- * KVORUM_PORT_6379_TCP_ADDR; Docker's links: KVORUM_NAME, KVORUM_ENV_….
+ * Whether a container platform generated the variable from a service name. Kubernetes generates
+ * KVORUM_SERVICE_HOST, KVORUM_PORT=tcp://… and KVORUM_PORT_6379_TCP_ADDR; Docker links generate KVORUM_NAME
+ * and KVORUM_ENV_….
  */
 function isMadeByPlatform(variable: string, value: string): boolean {
   return (

@@ -1,7 +1,10 @@
 import { Invalid, type SettingType } from "./definition.ts";
 import { bytes, int32Max, seconds } from "./types.ts";
 
-/** A client is disconnected when its unsent output exceeds `hardBytes`, or `softBytes` for longer than `softMs`. 0: no limit. */
+/**
+ * A client is disconnected when its unsent output exceeds `hardBytes`, or exceeds `softBytes` for longer than
+ * `softMs`. A size of 0 means no limit.
+ */
 export interface OutputLimit {
   readonly hardBytes: number;
   readonly softBytes: number;
@@ -13,7 +16,7 @@ export type OutputLimits = Readonly<Record<"normal" | "slave" | "pubsub", Output
 const clientClasses: readonly (keyof OutputLimits)[] = ["normal", "slave", "pubsub"];
 const softTime = seconds(0, int32Max);
 
-/** The type of `client-output-buffer-limit`. Client classes that a text does not mention keep their limits. */
+/** The type of `client-output-buffer-limit`. Client classes omitted from the value keep their limits. */
 export const outputLimits: SettingType<OutputLimits> = {
   expected: 'groups of CLASS HARD SOFT SECONDS, such as "pubsub 32mb 8mb 60"',
   placeholder: "LIMITS",

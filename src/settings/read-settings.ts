@@ -23,7 +23,10 @@ export interface StartupSettings {
 /** The environment variable that names the configuration file if `--config` is not given. */
 export const configFileVariable = "KVORUM_CONFIG";
 
-/** An alias of KVORUM_DATA that many images use. A node that ignored it would start with an empty store elsewhere. */
+/**
+ * An alias of KVORUM_DATA that many container images use. Ignoring it would start the node with an empty
+ * store in another directory.
+ */
 const dataDirectoryVariable = "KVORUM_DATA_DIR";
 
 type Given = Pick<FileEntry, "value" | "source">;

@@ -4,8 +4,8 @@ import type { ListenOptions } from "../platform/net/net.ts";
 import { defaults, type SettingValues } from "./table.ts";
 
 /**
- * The initial settings of a server; omitted ones have their defaults. This type is public through `startNode`, so the list of
- * required settings never grows.
+ * The initial settings of a server; omitted ones have their defaults. This type is public through
+ * `startNode`, so new settings must be optional.
  */
 export type ServerSettings = Partial<SettingValues> &
   Pick<
@@ -35,8 +35,8 @@ export type ServerSettings = Partial<SettingValues> &
 export type SettingChanges = Readonly<Partial<SettingValues>>;
 
 /**
- * A fast command with a small request takes less than this, so it is timed only if the slow log threshold is lower. The
- * exceptions are replies with a large value and pauses of the machine.
+ * Upper bound on the duration of a fast command with a small request, unless its reply is large or the
+ * machine stalls. Such commands are timed for the slow log only if its threshold is lower.
  */
 const quickMicros = 1000;
 
@@ -60,7 +60,7 @@ export class Settings extends Values {
   readonly #memoryBytes: number;
   readonly #listeners: ((changes: SettingChanges) => void)[] = [];
 
-  /** `memoryBytes` is the memory of the machine, and `openFilesMax` is the process' open file limit. */
+  /** `memoryBytes` is the machine's total memory, and `openFilesMax` is the process' open file limit. */
   constructor(initial: ServerSettings, memoryBytes: number, openFilesMax: number = Number.POSITIVE_INFINITY) {
     super(initial);
     this.initial = initial;
@@ -93,13 +93,16 @@ export class Settings extends Values {
     return wantsQuick || this.latencyThresholdMs > 0;
   }
 
-  /** The listen options that make a client port follow `tcp-keepalive`. */
+  /** Returns the listen options that apply the current `tcp-keepalive` value to a client port. */
   keepAliveOptions(): Pick<ListenOptions, "keepAliveMs" | "currentKeepAliveMs"> {
     return { keepAliveMs: this.tcpKeepAliveMs, currentKeepAliveMs: () => this.tcpKeepAliveMs };
   }
 }
 
-/** Returns how many clients fit into the open file limit, less a reserve for other members and for rejected clients. */
+/**
+ * Returns the maximum number of clients for an open file limit. Some descriptors are reserved for peers and
+ * for rejecting clients.
+ */
 function clientsMax(openFilesMax: number): number {
   const accepted = acceptedMax(openFilesMax);
   return Math.max(1, accepted - Math.min(limits.connectionsKept, Math.ceil(accepted / 4)));

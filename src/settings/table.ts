@@ -29,9 +29,9 @@ export type SettingKey = keyof SettingValues;
 export interface Setting extends Definition<unknown> {
   /** The property of `SettingValues` that holds the value. */
   readonly key: SettingKey;
-  /** For example, "--tcp-keepalive". */
+  /** The command-line flag, such as "--tcp-keepalive". */
   readonly flag: string;
-  /** For example, "KVORUM_TCP_KEEPALIVE". */
+  /** The environment variable, such as "KVORUM_TCP_KEEPALIVE". */
   readonly variable: string;
 }
 
@@ -49,7 +49,10 @@ export const sections: ReadonlyMap<string, readonly Setting[]> = new Map([
 /** The settings that have a flag, a variable and a file key. */
 export const settings: readonly Setting[] = [...sections.values()].flat();
 
-/** The settings that exist only in CONFIG. No code reads the ignored parameters, so their names serve as their keys. */
+/**
+ * The settings that exist only in CONFIG. The ignored Redis parameters have no property name, so they are
+ * keyed by parameter name.
+ */
 export const configOnlySettings: readonly Setting[] = settingsOf({
   ...new CompatibilitySettings(),
   ...Object.fromEntries(ignoredParameters.map((definition) => [definition.name, definition])),

@@ -7,7 +7,10 @@ import { Invalid, type SettingType, type Syntax } from "./definition.ts";
 
 export const int32Max: number = 2 ** 31 - 1;
 
-/** An integer from `min` to `max`. CONFIG SET accepts values up to `configMax`, where Redis allows more. */
+/**
+ * An integer from `min` to `max`. CONFIG SET accepts up to `configMax`, for settings where Redis has a higher
+ * limit.
+ */
 export function integer(
   min: number,
   max: number = Number.MAX_SAFE_INTEGER,
@@ -27,7 +30,10 @@ export function integer(
   };
 }
 
-/** A duration that is written in seconds and held in milliseconds. The limits are those of `integer`, in seconds. */
+/**
+ * A duration that is written in seconds and stored in milliseconds. The parameters are those of `integer`, in
+ * seconds.
+ */
 export function seconds(min: number, max: number, configMax: number = max): SettingType<number> {
   const count = integer(min, max, configMax);
   return {
@@ -56,13 +62,16 @@ export const bytes: SettingType<number> = {
   },
 };
 
-/** Captures the number, the unit prefix and the suffix that makes the unit binary. As in Redis, CONFIG reads no digits as 0. */
+/**
+ * Patterns that capture a size's number, unit prefix (k, m, g) and binary suffix. As in Redis, CONFIG treats
+ * a missing number as 0.
+ */
 const sizePatterns: Readonly<Record<Syntax, RegExp>> = {
   start: /^(\d{1,16}(?:\.\d{1,3}(?= *[a-z]))?) *(?:b|([kmg])(b|ib?)?)?$/i,
   config: /^(\d{0,20})(?:b|([kmg])(b)?)?$/i,
 };
 
-/** A size, or a percentage, which is held as a negative number as in Redis. */
+/** A size in bytes, or a percentage. As in Redis, a percentage is stored as a negative number. */
 export const bytesOrPercent: SettingType<number> = {
   expected: "a number of bytes, such as 500mb, or a share, such as 10%, or 0",
   placeholder: "BYTES",
@@ -79,8 +88,8 @@ export const bytesOrPercent: SettingType<number> = {
 };
 
 /**
- * One of `words`, in any case. `redisWords` maps Redis' words to their closest equivalents; CONFIG GET reports a value as the
- * first of them that maps to it.
+ * A case-insensitive enum of `words`. `redisWords` maps Redis' values to their closest equivalents; CONFIG
+ * GET reports the first Redis value that maps to the current one.
  */
 export function oneOf<const T extends string>(
   words: readonly T[],
@@ -161,7 +170,7 @@ export function parseNodeList(list: string): ReadonlyMap<string, Address> | unde
 
 const addressExpected = "HOST:PORT, such as 127.0.0.1:6379 or [::1]:6379";
 
-/** HOST:PORT, or a port of 127.0.0.1. */
+/** An address as HOST:PORT. A port alone means 127.0.0.1:PORT. */
 export const address: SettingType<Address> = {
   expected: addressExpected,
   placeholder: "HOST:PORT",
@@ -169,10 +178,10 @@ export const address: SettingType<Address> = {
   format: (value) => formatAddress(value),
 };
 
-/** HOST:PORT, or "" for none. */
+/** An address as HOST:PORT, or "" for none. */
 export const optionalAddress: SettingType<Address | ""> = optional(parseAddress);
 
-/** HOST:PORT, a port of 127.0.0.1, or "" for none. */
+/** An address as HOST:PORT, or "" for none. A port alone means 127.0.0.1:PORT. */
 export const optionalAddressOrPort: SettingType<Address | ""> = optional(parseAddressOrPort);
 
 function optional(parse: (value: string) => Address | undefined): SettingType<Address | ""> {

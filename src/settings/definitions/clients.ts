@@ -4,7 +4,7 @@ import { eventClasses } from "../event-classes.ts";
 import { type OutputLimits, outputLimits } from "../output-limits.ts";
 import * as types from "../types.ts";
 
-/** Client connections and what is sent to them. */
+/** Settings for client connections, their limits and keyspace notifications. */
 export class ClientSettings {
   readonly inlineProtocol: Definition<"auto" | "text" | "redis"> = {
     name: "inline-protocol",

@@ -2,7 +2,7 @@ import type { Address } from "../../base/address.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** Membership, consistency and consensus. */
+/** Settings for membership, consistency and consensus. */
 export class ClusterSettings {
   readonly cluster: Definition<string> = {
     name: "cluster",

@@ -54,7 +54,7 @@ export class CompatibilitySettings {
   readonly listSize: Definition<number> = encoding("listSize", "list-max-listpack-size", int32);
 }
 
-/** Redis' snapshot schedule, which can only be empty. */
+/** The type of Redis' `save` parameter (the snapshot schedule). Only the empty value is accepted. */
 const saveSchedule: SettingType<string> = {
   expected: "nothing",
   parse(text) {
@@ -66,7 +66,10 @@ const saveSchedule: SettingType<string> = {
   },
 };
 
-/** Redis parameters that tools and test suites set. CONFIG validates and reports them, and nothing else reads them. */
+/**
+ * Redis parameters that tools and test suites set. CONFIG validates and reports them, but they have no
+ * effect.
+ */
 export const ignoredParameters: readonly Definition<unknown>[] = [
   ignored("save", saveSchedule, ""),
   constant("hll-sparse-max-bytes", limits.sparseSketchBytesMax),
@@ -93,7 +96,10 @@ function readOnly<T>(name: string, type: SettingType<T>, value: string, help: st
   return { name, type, default: value, scope: "start", help };
 }
 
-/** A size limit of one of Redis' compact encodings. Those of hashes, sorted sets and lists also have Redis 6's ziplist names. */
+/**
+ * Defines a size limit for one of Redis' compact encodings. Limits for hashes, sorted sets and lists get
+ * Redis 6's ziplist name as an alias.
+ */
 function encoding(limit: keyof FormLimits, name: string, type: SettingType<number>): Definition<number> {
   const aliases = name.startsWith("set-") ? [] : [name.replace("listpack", "ziplist")];
   const help = "affects only what OBJECT ENCODING reports";
@@ -104,7 +110,7 @@ function ignored<T>(name: string, type: SettingType<T>, value: string): Definiti
   return { name, type, default: value, scope: "node", help: "has no effect" };
 }
 
-/** A size that CONFIG SET accepts only with the value that kvorum uses. */
+/** Defines a size parameter that is fixed at `value`. CONFIG SET rejects any other value. */
 function constant(name: string, value: number): Definition<number> {
   const parse: SettingType<number>["parse"] = (text, syntax) => {
     const parsed = types.bytes.parse(text, syntax);

@@ -3,7 +3,7 @@ import { noEviction, policyNames } from "../../engine/state/eviction/policy.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** The memory limit, eviction and the key history. */
+/** Settings for the memory limit, eviction and the key history. */
 export class MemorySettings {
   readonly maxmemoryBytes: Definition<number> = {
     name: "maxmemory",

@@ -3,7 +3,7 @@ import type { LogLevel } from "../../platform/logger.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** Logging, tracing and latency monitoring. */
+/** Settings for logging, tracing and latency monitoring. */
 export class MonitoringSettings {
   readonly slowlogMicros: Definition<number> = {
     name: "slowlog-log-slower-than",

@@ -3,7 +3,7 @@ import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** The name of the node and the addresses of its ports. */
+/** Settings for the node's ID and its listen and advertised addresses. */
 export class NetworkSettings {
   readonly id: Definition<string> = {
     name: "id",

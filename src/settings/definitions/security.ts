@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** Authentication and TLS. */
+/** Settings for authentication and TLS. */
 export class SecuritySettings {
   readonly requirepass: Definition<string> = {
     name: "requirepass",

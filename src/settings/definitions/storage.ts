@@ -1,7 +1,7 @@
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
-/** The data directory, durability and backups. */
+/** Settings for the data directory, durability and backups. */
 export class StorageSettings {
   readonly data: Definition<string> = {
     name: "data",
