@@ -7,7 +7,7 @@ const http2 = "PRI";
  * Detects a connection's protocol from its first bytes. `choose` then returns the handler that receives those
  * bytes and all later ones.
  */
-export class ProtocolDetector implements StreamHandler {
+export class HttpVersionDetector implements StreamHandler {
   readonly #choose: (isHttp2: boolean) => StreamHandler;
   readonly #closed: () => void;
   #handler: StreamHandler | undefined;

@@ -20,7 +20,7 @@ import { GrpcCall } from "./grpc/grpc-call.ts";
 import { Http2Connection } from "./http2/connection.ts";
 import { identityOf } from "./identity.ts";
 import { pagesOf } from "./pages.ts";
-import { ProtocolDetector } from "./protocol-detector.ts";
+import { HttpVersionDetector } from "./protocol-detector.ts";
 import { Services } from "./services/index.ts";
 import { withPermissionCheck } from "./services/permission-checks.ts";
 
@@ -62,7 +62,7 @@ export class EtcdServer implements CallHost {
   readonly #stats = new EtcdStats();
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
-  readonly #open = new Map<Stream, ProtocolDetector>();
+  readonly #open = new Map<Stream, HttpVersionDetector>();
   readonly #grpc = new Set<Http2Connection>();
   readonly #toFlush: Http2Connection[] = [];
   #isFlushing = false;
@@ -195,7 +195,7 @@ export class EtcdServer implements CallHost {
       this.#guard.leave(stream);
       client.close();
     };
-    const opening = new ProtocolDetector(closed, (isHttp2) =>
+    const opening = new HttpVersionDetector(closed, (isHttp2) =>
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
     this.#open.set(stream, opening);

@@ -17,7 +17,7 @@ export type Protocol = "redis" | "text";
  * A client that waits for a reply to ambiguous lines is assumed to use the text protocol.
  * server/connection/protocol-detector.ts detects that with a timeout.
  */
-export class Opening {
+export class ProtocolDetector {
   /** Number of complete lines buffered so far. */
   lineCount = 0;
   /** After the result "ping": where the next line begins. */

@@ -75,7 +75,7 @@ test("a damaged or truncated file is rejected", () => {
     damaged[at]! ^= 1;
     assert.throws(() => read(damaged), { code: "ERR", message: /^Bad data format: .*, at byte \d+$/ });
   }
-  assert.throws(() => read(Buffer.concat([file, Buffer.from("*1\r\n")])), /goes on behind its checksum/);
+  assert.throws(() => read(Buffer.concat([file, Buffer.from("*1\r\n")])), /continues after its checksum/);
   assert.throws(() => read(fileOf(Buffer.alloc(0), "0013")), /version 13 .* is newer than 12/);
   assert.throws(() => read(Buffer.from("not a file of Redis")), /no RDB file/);
 });

@@ -3,7 +3,7 @@ import type { Protocol } from "../../protocol/protocol-detector.ts";
 import { RequestDecoder } from "../../protocol/request-decoder.ts";
 import { TextDecoder } from "../../protocol/text.ts";
 import { InputBuffer } from "./input-buffer.ts";
-import { ProtocolDetector } from "./protocol-detector.ts";
+import { BufferingDetector } from "./protocol-detector.ts";
 
 const STAR = 42;
 
@@ -28,7 +28,7 @@ export class Input {
   decoder: RequestDecoder | TextDecoder | undefined;
   readonly #parts: InputParts;
   /** Detects the protocol of a connection that does not start with `*`, the first byte of a RESP command. */
-  #firstLines: ProtocolDetector | undefined;
+  #firstLines: BufferingDetector | undefined;
 
   constructor(parts: InputParts) {
     this.#parts = parts;
@@ -57,7 +57,7 @@ export class Input {
         this.#selectProtocol(known);
         break;
       }
-      this.#firstLines ??= new ProtocolDetector(isUnauthenticated, clock, () => this.endDetection());
+      this.#firstLines ??= new BufferingDetector(isUnauthenticated, clock, () => this.endDetection());
       const found = this.#firstLines.next(bytes, p, end);
       if (found === undefined) break;
       if (found !== "ping") {

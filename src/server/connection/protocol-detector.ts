@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../../platform/clock.ts";
-import { likelyProtocol, Opening, type Protocol } from "../../protocol/protocol-detector.ts";
+import { likelyProtocol, type Protocol, ProtocolDetector } from "../../protocol/protocol-detector.ts";
 
 /**
  * Detects the protocol of a connection that starts with inline commands. After 50 ms without input, the
@@ -7,8 +7,8 @@ import { likelyProtocol, Opening, type Protocol } from "../../protocol/protocol-
  * between them, so the timeout is 50 ms per line, up to half a second. If lines keep arriving, the protocol
  * is decided after one second.
  */
-export class ProtocolDetector {
-  readonly #opening: Opening;
+export class BufferingDetector {
+  readonly #detector: ProtocolDetector;
   readonly #clock: Clock;
   readonly #onWait: () => void;
   #timer: Timer | undefined;
@@ -19,14 +19,14 @@ export class ProtocolDetector {
 
   /** `onWait` is called once, when the client appears to be waiting for a reply to the buffered lines. */
   constructor(isUnauthenticated: () => boolean, clock: Clock, onWait: () => void) {
-    this.#opening = new Opening(isUnauthenticated);
+    this.#detector = new ProtocolDetector(isUnauthenticated);
     this.#clock = clock;
     this.#onWait = onWait;
   }
 
   /** The offset after the PING line, once `next` has returned "ping". */
   get position(): number {
-    return this.#opening.position;
+    return this.#detector.position;
   }
 
   /**
@@ -34,11 +34,11 @@ export class ProtocolDetector {
    * input is needed.
    */
   next(bytes: Buffer, at: number, end: number): Protocol | "ping" | undefined {
-    const found = this.#opening.next(bytes, at, end);
+    const found = this.#detector.next(bytes, at, end);
     if (found !== undefined) return found;
     if (this.#ticks > ticksMax) return likelyProtocol(bytes, at, end);
     this.#idleTicks = 0;
-    if (this.#opening.lineCount > 0) this.#timer ??= this.#clock.every(tickMs, () => this.#tick());
+    if (this.#detector.lineCount > 0) this.#timer ??= this.#clock.every(tickMs, () => this.#tick());
     return undefined;
   }
 
@@ -53,7 +53,7 @@ export class ProtocolDetector {
    */
   #tick(): void {
     this.#ticks++;
-    if (++this.#idleTicks < 2 * Math.min(this.#opening.lineCount, countedLinesMax)) return;
+    if (++this.#idleTicks < 2 * Math.min(this.#detector.lineCount, countedLinesMax)) return;
     this.cancel();
     this.#onWait();
   }
