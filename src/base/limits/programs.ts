@@ -74,7 +74,7 @@ export const programLimits = {
   etcdWatchesMax: 100_000,
   /** Bytes of requests of one connection that wait while the store is full. Later ones are refused. */
   etcdHeldBytesMax: 16_777_216, // 16 MiB
-  /** A buffer for requests or answers that has grown beyond this is not kept for the next one. */
+  /** A buffer for responses that has grown beyond this is not kept for the next one. */
   etcdSpareBytesMax: 4_194_304, // 4 MiB
 
   /** Bytes of buffered log and other output: hours of normal logging, or seconds of debug logging. */

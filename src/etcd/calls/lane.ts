@@ -167,7 +167,8 @@ function encode(args: Arguments, command: Command, bytes: Buffer, from: number, 
   const head = headOf(command);
   const size = to - from;
   const wanted = head.length + size + 32;
-  if (args.bytes.length < wanted || args.bytes.length > limits.etcdSpareBytesMax)
+  // The replica does not copy a longer command, and may still be reading the previous one.
+  if (args.bytes.length < wanted || args.bytes.length > limits.wholeArgumentBytesMax)
     args.bytes = Buffer.allocUnsafeSlow(Math.max(wanted, 65_536));
   const out = args.bytes;
   let at = head.copy(out);
@@ -200,7 +201,7 @@ function headOf(command: Command): Buffer {
   return head;
 }
 
-/** The replica copies what it keeps, so all lanes share one buffer. Undefined while a lane is using it. */
+/** All lanes encode into one buffer. Undefined while a lane is using it. */
 let spareArgs: Arguments | undefined;
 
 const bulk = 0x24;
