@@ -62,6 +62,7 @@ test("a client that connected while the users were loading needs the default use
   using early = await RawClient.connect(node.port);
   await early.call("PING");
   const { state } = [...node.server.clients.values()].at(-1)!;
+  const { remoteAddress } = state;
   Object.defineProperty(state, "remoteAddress", { value: "192.0.2.1:50000" });
   assert.equal(await early.call("CONFIG", "SET", "timeout", "1"), "-LOADING");
   using listener = await RawClient.connect(node.port);
@@ -71,6 +72,8 @@ test("a client that connected while the users were loading needs the default use
   await listener.rest();
   assert.match(String(await early.call("GET", "a")), /^-NOAUTH/);
   assert.equal(await admin.call("GET", "a"), null);
+  // The connection was counted under its real address.
+  Object.defineProperty(state, "remoteAddress", { value: remoteAddress });
 });
 
 test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait for the hash", async (t) => {
