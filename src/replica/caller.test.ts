@@ -28,3 +28,17 @@ test("a read-only node refuses a call that writes without submitting it", async 
   assert.deepEqual(await call(target, ["DEL", "a"]), new ReplyError("MISCONF the disk has failed"));
   assert.equal(await call(target, ["EXISTS", "a"]), 1);
 });
+
+test("a call ignores a drain unless its last verdict was FULL", async () => {
+  const requests: Request[] = [];
+  const target: CallTarget = { submit: (request) => (requests.push(request) === 1 ? FULL : LATER) };
+  const reply = call(target, ["SET", "k", "v"]);
+  const { origin } = requests[0]!;
+  origin.drain();
+  origin.drain();
+  origin.out.ok();
+  origin.answered();
+  origin.drain();
+  assert.equal(requests.length, 2);
+  assert.equal(await reply, "OK");
+});

@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { makeServer } from "../../../test/support/server/make-server.ts";
+import { TurnClock } from "../../../test/support/server/turn-clock.ts";
+import { limits } from "../../base/limits.ts";
+import { Engine } from "../../engine/engine.ts";
+import type { Net } from "../../platform/net/net.ts";
+import { commandNamed } from "../../protocol/commands/table.ts";
+import { LATER } from "../../replica/contract.ts";
+import { MemoryReplica } from "../../replica/memory.ts";
+import { ADMIT, HOLD } from "../../server/admission.ts";
+import { RequestLane } from "./lane.ts";
+
+/** Two lanes of a cache. `submitted` collects views of the bodies that reach the replica, and `copies` their text at that time. */
+function setUp() {
+  const clock = new TurnClock();
+  const replica = new MemoryReplica(new Engine([1, 2]), clock);
+  const server = makeServer(
+    { replica, clock, net: {} as Net },
+    { maxmemoryBytes: 1 << 30, maxmemoryPolicy: "allkeys-lru" },
+  );
+  const submitted: Buffer[] = [];
+  const copies: string[] = [];
+  replica.submit = ({ args }) => {
+    submitted.push(args.bytes.subarray(args.start[2], args.end[2]));
+    copies.push(args.text(2));
+    return LATER;
+  };
+  const newLane = () => new RequestLane(server, "linearizable", server.outputPool);
+  return { clock, server, submitted, copies, first: newLane(), second: newLane() };
+}
+
+function put(lane: RequestLane, body: string): void {
+  const receiver = { replied() {}, refused: assert.ifError };
+  lane.submit(commandNamed("etcd|put")!, Buffer.from(body), 0, body.length, receiver);
+}
+
+test("a put that follows a change of settings waits for the puts that eviction holds", () => {
+  const { clock, server, copies, first, second } = setUp();
+  server.evictor.isBehind = true;
+  put(first, "held");
+  server.evictor.reconfigure();
+  put(second, "next");
+  assert.deepEqual(copies, []);
+  clock.run(() => false);
+  assert.deepEqual(copies, ["held", "next"]);
+});
+
+test("each request is submitted once and intact when admission drains lanes", () => {
+  const { server, copies, first, second } = setUp();
+  server.admission.decide = () => HOLD;
+  put(first, "first");
+  put(second, "second");
+  server.admission.decide = () => {
+    first.drain();
+    second.drain();
+    return ADMIT;
+  };
+  first.drain();
+  assert.deepEqual(copies, ["second", "first"]);
+});
+
+test("a request that the replica does not copy stays intact until it is answered", () => {
+  const { submitted, first, second } = setUp();
+  const long = "x".repeat(limits.wholeArgumentBytesMax + 1);
+  put(first, long);
+  put(second, "short");
+  assert.ok(submitted[0]!.equals(Buffer.from(long)));
+});
