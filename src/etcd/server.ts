@@ -176,8 +176,8 @@ export class EtcdServer implements CallHost {
   }
 
   /**
-   * Makes the store record its history, which etcd clients rely on. The command enters the log before the
-   * first client request, and has no effect if history is already enabled.
+   * Enables key history, which etcd clients rely on. The command enters the log before the first client
+   * request, and has no effect if history is already enabled.
    */
   #keepHistory(): void {
     this.#keepsHistory = true;

@@ -3,9 +3,8 @@ import type { Unavailability } from "./contract.ts";
 import { corrupt, failedInstalling, loading } from "./errors.ts";
 
 /**
- * The stage of a member's life cycle. A member that is loading, or installing a snapshot from the leader, has
- * only part of the state. The only voter is starting until it has applied everything that was committed
- * before.
+ * The stage of a member's life cycle. While "loading", or "installing" a snapshot from the leader, the state
+ * is incomplete. A sole voter is "starting" until it has applied all previously committed entries.
  *
  *     loading ─► starting ─► serving ⇄ installing
  *        └──────────────────────▲
@@ -17,9 +16,9 @@ type Stage = "loading" | "starting" | "serving" | "installing";
  * and a lack of disk space.
  */
 export class Condition {
-  /** The writes that are rejected because the disk is full or almost full. */
+  /** Which writes are rejected because the disk is full or almost full; undefined if none are. */
   shortage: Unavailability | undefined;
-  /** Whether the state is being replaced because it failed the state check. */
+  /** Whether the state is being replaced because its hash differs from that of the majority. */
   isCorrupt = false;
   /** The code of the disk error that stopped all writing. */
   diskFailure: string | undefined;
@@ -42,7 +41,7 @@ export class Condition {
     return this.#failure !== undefined;
   }
 
-  /** Whether the engine has no state from which reads may be answered. */
+  /** Whether the engine's state is not ready to serve reads. */
   get isLoading(): boolean {
     return this.#stage !== "serving" || this.#failure === loading;
   }
@@ -52,8 +51,8 @@ export class Condition {
   }
 
   /**
-   * Records that the engine has a complete state. At the only voter it may be outdated until the rest of the
-   * log is applied.
+   * Records that recovery has finished. A sole voter (`isAlone`) stays in "starting" until it has applied the
+   * rest of its log.
    */
   loaded(isAlone: boolean): void {
     assert(this.#stage === "loading", "a member starts once");

@@ -31,24 +31,24 @@ import { EngineStore } from "./store.ts";
 import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 
 /**
- * The life cycle of a node with a data directory. It recovers the state, builds the `Member`, reports on the directory, and decides
- * what the node still serves after a failure.
+ * Manages the life cycle of a node with a data directory. It recovers the state, builds the `Member`, reports
+ * persistence status, and decides what the node still serves after a failure.
  *
  *     constructor ─► start: Loader.recover ─► Supervisor builds the Member ─► serving ─► close
  *     └──────── `replica` replies LOADING ────────┘
  */
 export class DurableMember implements Persistence, FailureHandler {
-  /** What the server holds. It exists from the beginning. */
+  /** The `Replica` to which the server submits commands. It is available before recovery finishes. */
   readonly replica: DurableReplica;
   fsync: "always" | "interval";
   readonly #parts: SupervisorParts;
   readonly #condition = new Condition();
   readonly #loader: Loader;
-  /** Undefined during recovery. */
+  /** Runs the member and its background tasks. Undefined during recovery. */
   #supervisor: Supervisor | undefined;
   #isShortOfSpace = false;
   #started: Promise<void> = Promise.resolve();
-  /** Ends a start that is waiting for disk space. */
+  /** Aborts a `start` that is waiting for disk space. */
   #abortStart: () => void = () => {};
 
   constructor(
@@ -84,7 +84,7 @@ export class DurableMember implements Persistence, FailureHandler {
     return this.#supervisor;
   }
 
-  /** Only to be used after recovery. */
+  /** The running member. Only to be used after recovery. */
   get member(): Member {
     return this.supervisor.member;
   }
@@ -131,7 +131,7 @@ export class DurableMember implements Persistence, FailureHandler {
     await directory.close();
   }
 
-  // Persistence
+  // Implementation of Persistence
 
   get loaded(): number {
     return this.#loader.progress;
@@ -194,7 +194,10 @@ export class DurableMember implements Persistence, FailureHandler {
     return this.#supervisor?.snapshotter.saveAndHold() ?? rejectWhileLoading();
   }
 
-  /** The log could not create its next segment ahead of time, or could again. No write has failed. */
+  /**
+   * Called when the log fails to preallocate its next segment, and when it succeeds again. No write has
+   * failed.
+   */
   #spaceChanged(isEnough: boolean): void {
     if (this.#condition.hasFailed || this.#isShortOfSpace !== isEnough) return;
     const { logger } = this.#parts;
@@ -205,7 +208,7 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#supervisor?.upkeep.spaceChanged(isEnough);
   }
 
-  // FailureHandler
+  // Implementation of FailureHandler
 
   failed(error: unknown): void {
     const message = error instanceof Error ? error.message : String(error);
@@ -213,7 +216,10 @@ export class DurableMember implements Persistence, FailureHandler {
     else this.#diskFailed(error instanceof DiskError ? error.code : "EIO", message);
   }
 
-  /** Discards the log and the state, because applied entries cannot be undone. */
+  /**
+   * Handles a leader that has lost committed entries from `index` on. This node discards its log and state,
+   * because applied entries cannot be undone.
+   */
   diverged(index: LogIndex): void {
     const { directory, logger, options } = this.#parts;
     const hadFailed = this.#condition.hasFailed;

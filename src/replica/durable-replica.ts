@@ -18,13 +18,14 @@ import type { Member } from "./member.ts";
 import { notAvailable } from "./members/changes.ts";
 
 /**
- * The replica that the server of a durable node holds. The server listens during recovery, when no `Member` exists yet. Until
- * `attach` is called, this object rejects commands with LOADING and reports a node without consensus.
+ * The `Replica` of a node with a data directory. The server already listens during recovery, before the
+ * `Member` exists. Until `attach` is called, this object rejects commands with LOADING and reports no Raft
+ * status.
  */
 export class DurableReplica implements Replica {
   readonly store: Store;
   readonly persistence: Persistence;
-  /** Undefined during recovery. */
+  /** The member to which calls are delegated. Undefined during recovery. */
   member: Member | undefined = undefined;
   waiting: WaitingCommands = {
     has: () => false,

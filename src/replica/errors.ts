@@ -6,7 +6,10 @@ export const loading: Unavailability = {
   growth: undefined,
 };
 
-/** Refuses every command while a member that failed the state check waits for a snapshot. Clients retry after LOADING. */
+/**
+ * Rejects every command while a member whose data differs from the majority's waits for a snapshot. The code
+ * is LOADING so that clients retry.
+ */
 export const corrupt: Unavailability = {
   everything:
     "LOADING this member's data differs from the majority's and is being replaced: retry, or use another member",
@@ -26,7 +29,7 @@ export function diskFailed(code: string): Unavailability {
   };
 }
 
-/** The disk failed while a snapshot was being installed. The state is incomplete, so every command is refused. */
+/** Rejects every command after a disk failure during snapshot installation left the state incomplete. */
 export const failedInstalling: Unavailability = {
   everything:
     "MISCONF the disk failed while the leader's state was being loaded: this node answers nothing; mend the disk and restart the node",
@@ -34,7 +37,7 @@ export const failedInstalling: Unavailability = {
   growth: undefined,
 };
 
-/** Refuses every command after applying an entry has thrown: the state may contain half of a command. */
+/** Rejects every command after applying an entry threw, because a command may be partly applied. */
 export const applyFailed: Unavailability = {
   everything: "MISCONF this member failed to apply a log entry and is exiting: see its log",
   everyWrite: undefined,
@@ -78,13 +81,10 @@ export function unknownOutcome(code: string): string {
 export const unknownSinceOutdated =
   "UNKNOWN_OUTCOME this node is too old to apply what is committed: this may be applied by others, or not";
 
-/**
- * The errors for writes that were never proposed: the leader's snapshot was installed, or no leader was found
- * in time.
- */
+/** The error for writes that had not been proposed when the leader's snapshot replaced the state. */
 export const notApplied = "CLUSTERDOWN the leader has changed: this was not applied, try again";
 export const noLeader = "CLUSTERDOWN no leader is known: this was not applied, try again";
-/** The error for a quorum read that did not get R replies in time. */
+/** The error for a quorum read that did not get replies from enough voters (R) in time. */
 export const tooFewAnswers =
   "CLUSTERDOWN too few voters have answered for this quorum read: nothing was read, try again";
 /** The error for a read whose read index this node did not apply in time. */
@@ -107,21 +107,21 @@ export function tooFewReplicas(wanted: number, reached: number): string {
 }
 
 /**
- * The error for a forwarded write whose quorum the leader cannot reach. Only the leader knows the reachable
- * number.
+ * The error for a forwarded write whose quorum the leader cannot reach. It omits the number of reachable
+ * voters, which only the leader knows.
  */
 export function tooFewAtLeader(wanted: number): string {
   return `NOREPLICAS ${wanted} voters are wanted for this write and the leader cannot reach so many`;
 }
 
-/** The error for a command that a member of an older release could not apply. */
+/** The error for a command that `member` cannot apply because it runs an older release. */
 export function olderMember(command: string, member: string): string {
   return `ERR '${command}' needs a newer release than ${member} runs: upgrade ${member} first`;
 }
 
 /**
- * The error for a command that a member may not support, because it has not connected since this node
- * started.
+ * The error for a command that `member` may not support. Its release is unknown because it has not connected
+ * since this node started.
  */
 export function releaseUnknown(command: string, member: string): string {
   return `CLUSTERDOWN '${command}' waits until ${member} tells which release it runs: this was not applied, start ${member} and try again`;
@@ -132,15 +132,15 @@ export function versionNotRaised(command: string): string {
   return `CLUSTERDOWN '${command}' waits for a leader that knows the releases of all members: this was not applied, try again`;
 }
 
-/** The error for a command with a long argument, part of which did not reach the log. */
+/** The error for a command whose large argument is logged in chunks, if a chunk did not reach the log. */
 export const partLost =
   "CLUSTERDOWN not all parts of a long argument were taken in time: this was not applied, try again";
 
-/** The error for a blocked command whose outcome this node has missed. */
+/** The error for a blocked command whose result is unknown because this node was cut off while it waited. */
 export const unknownWait =
   "UNKNOWN_OUTCOME this node was cut off while the command waited: it may have taken something, or not";
 
-/** The error for forwarded writes after this node's session has expired. */
+/** The error for in-flight writes when the session that deduplicates this node's batches has expired. */
 export const sessionLost = "UNKNOWN_OUTCOME this node's session has expired: it may be applied, or not";
 
 export const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";

@@ -26,14 +26,14 @@ import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recov
 export interface Recovered {
   readonly log: Wal;
   readonly hardState: StoredHardState;
-  /** The initial members, which count until the log or a snapshot has a configuration. */
+  /** The initial configuration, used until the log or a snapshot contains one. */
   readonly first: Configuration;
   readonly state: AppliedState;
   /** Index of the snapshot that was loaded; 0 if there was none. */
   readonly snapshotIndex: LogIndex;
 }
 
-/** The callbacks with which the log is opened. */
+/** The callbacks through which the log reports durable writes, failures and free space. */
 export type LogEvents = Pick<Parameters<DataDirectory["openLog"]>[0], "onStable" | "onFailed" | "onSpace">;
 
 /** Loads the engine's state from the data directory: at startup, and after a snapshot has arrived from the leader. */
@@ -42,7 +42,7 @@ export class Loader {
   progress = 0;
   /** The log, as soon as it is open. The owner closes it, even if recovery fails afterwards. */
   log: Wal | undefined;
-  /** Set to abort loading: it then rejects with LOADING. */
+  /** Set this to abort loading. The load then rejects with LOADING. */
   isAborted = false;
   readonly #engine: Engine;
   readonly #directory: DataDirectory;
@@ -96,13 +96,13 @@ export class Loader {
     const { snapshots } = this.#directory;
     const onProgress = this.#phase("loading the leader's snapshot", 0, 1);
     const { base, damage } = await loadNewest(this.#engine, snapshots, this.#clock, this.#logger, onProgress);
-    // An older snapshot does not help, because the log continues from this one.
+    // Falling back to an older snapshot is impossible, because the log continues from this one.
     if (damage !== undefined) throw damage;
     assert(base.index === index, "the installed snapshot is loaded");
     return { index, term: base.term, placed: placedOf(base, emptyConfiguration) };
   }
 
-  /** Waits until the directory belongs to a cluster. Resolves with the initial members of its log. */
+  /** Waits until the data directory is assigned to a cluster. Resolves with the initial configuration. */
   async #bind(): Promise<Configuration> {
     const { cluster } = this.#options;
     const directory = this.#directory;
@@ -113,7 +113,10 @@ export class Loader {
     return cluster?.first ?? firstOf(directory.identity);
   }
 
-  /** Opens the log, which must continue from `base`. If it does not because a newer snapshot is damaged, rejects with `damage`. */
+  /**
+   * Opens the log, which must continue from the snapshot `base`. If that fails and a newer snapshot was
+   * skipped as damaged, rejects with that snapshot's error, `damage`.
+   */
   async #openLog(base: EntryId, damage: Error | undefined, events: LogEvents): Promise<Wal> {
     const { fsync, segmentBytes } = this.#options;
     const onProgress = this.#phase("checking the log", 0.5, 0.6);
@@ -130,7 +133,7 @@ export class Loader {
     }
   }
 
-  /** Applies the entries that are known to be committed. The leader decides about the rest. */
+  /** Applies the entries known to be committed. Later ones wait for the leader's commit index. */
   async #replay(log: Wal, base: Base, first: Configuration): Promise<AppliedState> {
     const configurations = configurationsOf(log);
     const inForce = configurations.at(-1)?.configuration ?? base.configuration ?? first;
@@ -144,7 +147,7 @@ export class Loader {
     const onProgress = this.#phase("replaying the log", 0.6, 1);
     const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
     await replay(log, base, index, applier, this.#clock, onProgress);
-    // This is logged even without entries after the snapshot, because all of them may have been lost.
+    // Log this even if no entries follow the snapshot, because all of them may have been lost.
     if (syncsLate && log.lastIndex > 0) {
       this.#logger.info(
         `fsync interval: if the machine stopped, up to a second of writes behind entry ${log.lastIndex} may be lost`,
@@ -154,7 +157,10 @@ export class Loader {
     return { index, term: log.termOf(index) ?? base.term, placed };
   }
 
-  /** Returns the progress callback of a phase that covers `from` to `to` of the whole load. The callback throws after an abort. */
+  /**
+   * Returns the progress callback for the phase that spans the fractions `from` to `to` of the whole load.
+   * The callback throws once loading is aborted.
+   */
   #phase(what: string, from: number, to: number): (part: number) => void {
     const report = progressLogger(this.#logger, this.#clock, what);
     return (part) => {

@@ -39,8 +39,8 @@ export interface MemberParts {
 }
 
 /**
- * A loaded member of a cluster, or a single durable node, as the server and the node's maintenance tasks see it. It is constructed
- * after recovery, with its log and its consensus. `Pipeline` has the stages that execute commands.
+ * A running cluster member or standalone durable node: the interface for the server and for background tasks.
+ * It is constructed after recovery, and delegates command execution to `Pipeline`.
  */
 export class Member implements Replica, Administration {
   readonly store: EngineStore;
@@ -81,8 +81,8 @@ export class Member implements Replica, Administration {
   }
 
   /**
-   * Joins consensus. Resolves when clients are served: immediately, except at the only voter, which must first lead and apply its
-   * whole log.
+   * Joins consensus. Resolves when clients can be served. That is immediate, except that a sole voter must
+   * first become leader and apply its whole log.
    */
   start(): Promise<void> {
     return this.#pipeline.start();
@@ -95,7 +95,7 @@ export class Member implements Replica, Administration {
     this.#pipeline.tick();
   }
 
-  // Replica
+  // Implementation of Replica
 
   submit(request: Request): Verdict {
     const { args, origin } = request;
@@ -135,7 +135,7 @@ export class Member implements Replica, Administration {
     this.#ticks.cancel();
   }
 
-  // Administration
+  // Implementation of Administration
 
   changeMembers(change: Change): Promise<void> {
     return this.#pipeline.changes.change(change);
@@ -157,7 +157,7 @@ export class Member implements Replica, Administration {
     return Math.max(this.#configuredQuorum, Math.floor(voters / 2) + 1);
   }
 
-  // State, for snapshots, the state check and membership
+  // State accessors for snapshots, the state check and membership changes
 
   /** Whether no entry is partly applied, so that a snapshot may begin. */
   get isBetweenEntries(): boolean {
@@ -195,24 +195,30 @@ export class Member implements Replica, Administration {
     return this.#pipeline.time.estimate();
   }
 
-  /** Whether all accepted commands are answered. */
+  /** Whether all accepted commands have been answered. */
   get isAtRest(): boolean {
     return this.#pipeline.queue.isIdle;
   }
 
-  /** See ApplyLoop.whenApplied. */
+  /**
+   * Calls `notify(true)` when entry `index` is the last one applied, or `notify(false)` if that moment was
+   * missed.
+   */
   whenApplied(index: LogIndex, notify: (isExact: boolean) => void): void {
     this.#pipeline.loop.whenApplied(index, notify);
   }
 
-  // Control, for the same callers
+  // Control methods for snapshots, the state check and disk maintenance
 
   /** Sets which writes are rejected for lack of disk space; undefined means none. */
   set shortage(shortage: Unavailability | undefined) {
     this.#condition.shortage = shortage;
   }
 
-  /** Turns backpressure on new writes on or off. A snapshot needs it while too much of its data waits in memory for the disk. */
+  /**
+   * Turns backpressure on new writes on or off. A snapshot turns it on while it buffers too much unwritten
+   * data.
+   */
   hold(isHeld: boolean): void {
     const { queue } = this.#pipeline;
     queue.isHeld = isHeld;
@@ -232,7 +238,7 @@ export class Member implements Replica, Administration {
 
   /** Resumes serving after the engine has loaded a snapshot with this state. */
   installed(state: AppliedState): void {
-    // A failure during the load has stopped consensus, and decides what this node answers.
+    // If a failure stopped consensus during the load, the node must stay in the failed state.
     if (this.#condition.hasFailed) return;
     assert(state.index >= this.appliedIndex, "an installed snapshot contains every applied entry");
     this.#pipeline.loop.resume(state);

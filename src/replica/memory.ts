@@ -86,7 +86,7 @@ export class MemoryReplica implements Replica {
     return DONE;
   }
 
-  /** Executes a blocking command. */
+  /** Executes a blocking command. Returns LATER if the client is now blocked. */
   #submitWaiting(entry: Arguments, db: number, origin: Origin): Verdict {
     const { waiters } = this.#engine;
     this.#engine.executor.execute(commandOf(entry), entry, db, origin.out);
@@ -113,7 +113,10 @@ export class MemoryReplica implements Replica {
     return LATER;
   }
 
-  /** Answers a read during a long write, from the state before that write. Any other command has to wait. */
+  /**
+   * Handles a command while a time-sliced write is running. Reads see the state before that write, and other
+   * commands wait for it.
+   */
   #submitDuringLongWrite({ command, args, db, origin }: Request): Verdict {
     if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {
       const { out } = origin;
@@ -124,13 +127,13 @@ export class MemoryReplica implements Replica {
         this.#longReads.add(origin, rest);
         return LATER;
       }
-      // The read met an expired key, which can be removed only after the write.
+      // The read found an expired key, which cannot be removed until the write ends.
       out.truncate(before);
     }
     return this.#longWrite.later(origin);
   }
 
-  /** Reports no holders, because there are no other members. */
+  /** Reports 0 replicas for WAIT, because there are no other members. */
   countHolders(heard: (others: number) => void): Count {
     heard(0);
     return { end() {} };

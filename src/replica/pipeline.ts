@@ -27,13 +27,13 @@ import { WriteQueue } from "./write/write-queue.ts";
 import { Writes } from "./write/writes.ts";
 
 export interface MemberSettings {
-  /** Voters that must hold a write before it is answered, if that is more than a majority; 0 means a majority. */
+  /** Number of voters that must store a write before it is acknowledged; 0 means a majority. */
   readonly writeQuorum: number;
   /** Time after which a pending command fails with UNKNOWN_OUTCOME or CLUSTERDOWN. */
   readonly writeTimeoutMs: number;
   /** Time without a known leader after which commands that need one are rejected immediately. */
   readonly leaderWaitMs: number;
-  /** Idle timeout of the session under which this node numbers its batches, in cluster time. */
+  /** Idle timeout, in cluster time, of the session that deduplicates this node's write batches. */
   readonly nodeSessionMs: number;
 }
 
@@ -42,10 +42,10 @@ export interface PipelineParts {
   readonly clock: Clock;
   readonly settings: MemberSettings;
   readonly condition: Condition;
-  /** What the engine has applied during recovery. */
+  /** The last entry and the configuration that recovery applied. */
   readonly state: AppliedState;
   readonly consensus: ConsensusParts;
-  /** Receives the peer messages of the state check. */
+  /** Receives the peer messages with which members compare their state hashes. */
   readonly onMessage: (message: PeerMessage) => void;
 }
 
@@ -84,9 +84,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   #isOpen = true;
   /** When the leader was lost, in monotonic ms; Infinity while one is known. */
   #leaderlessSinceMs: number;
-  /** Called when all commands are answered. */
+  /** Called when all accepted commands have been answered. */
   #onIdle: (() => void) | undefined;
-  /** Called when the only voter begins to serve clients. */
+  /** Called when a sole voter becomes ready to serve clients. */
   #onServing: (() => void) | undefined;
 
   constructor(parts: PipelineParts) {
@@ -161,15 +161,16 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.changes = new MembershipChanges({ id, clock, writeQuorum, writeTimeoutMs, consensus, condition });
   }
 
-  /** See Member.start. */
+  /** Joins consensus. Resolves when clients can be served. */
   start(): Promise<void> {
     const { consensus, time } = this;
-    // After a pause of the whole cluster its wall clocks may be far apart, so cluster time continues from the last applied entry.
+    // After the whole cluster was down, the members' wall clocks may disagree widely. So only a sole voter
+    // resumes from its wall clock. Others continue from the time of the last applied entry.
     if (consensus.isAlone) time.resume(this.#engine.now);
     else time.heard(this.#engine.now);
     this.#condition.loaded(consensus.isAlone);
     this.waiting.loaded();
-    // The disk has failed during recovery, so only reads are served.
+    // If the disk failed during recovery, serve only reads.
     if (this.#condition.hasFailed) {
       this.#halt();
       return Promise.resolve();
@@ -189,7 +190,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.waiting.failAll(outcome);
     this.changes.failAll();
     this.#onIdle?.();
-    // A pending start ends too, because reads are still served.
+    // Resolve a pending `start` too, because reads are still served.
     this.#onServing?.();
   }
 
@@ -243,7 +244,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.turned();
   }
 
-  // ConsensusHost
+  // Implementation of ConsensusHost
 
   mayApply(index: LogIndex): void {
     this.loop.mayApply(index);
@@ -263,18 +264,22 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.time.leads = role === "leader";
     if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());
-    // Another voter may have joined this node and lead now, so reads need a read index again.
+    // A newly added voter may be the leader now, so reads need a read index again.
     if (role !== "leader") this.reads.isAtOnce = false;
     this.time.notBefore(this.#engine.now);
     this.#proposer.runSoon();
   }
 
-  /** Proposes this node's open batch first, so that it is written and sent together with the entries of other members. */
+  /**
+   * Schedules the proposer for the end of this event loop iteration. It proposes this node's open batch
+   * before consensus continues, so that the batch shares a log write and a message with other members'
+   * entries.
+   */
   turnSoon(): void {
     this.#proposer.runSoon();
   }
 
-  /** Applies the entries and answers the commands that consensus has released. */
+  /** Applies newly committed entries and answers ready commands, after consensus has processed its input. */
   turned(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -310,7 +315,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     }
   }
 
-  // ProposerHost
+  // Implementation of ProposerHost
 
   readsSealed(batch: Batch): void {
     this.#quorums.ask(batch);
@@ -322,7 +327,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.turned();
   }
 
-  // ApplyListener
+  // Implementation of ApplyListener
 
   configurationApplied(entry: EntryId): void {
     this.changes.placed(entry);

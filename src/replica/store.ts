@@ -16,7 +16,7 @@ import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import type { KeyspaceView, Store, ValueFacts } from "./contract.ts";
 
-/** The `Store` of an engine. */
+/** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
   readonly eviction: Eviction;
   readonly events: Changes;
@@ -38,7 +38,7 @@ export class EngineStore implements Store {
     this.#removeExpired = removeExpired;
   }
 
-  /** Refreshes `isFull`. */
+  /** Refreshes `isFull`, which caches whether memory is almost full. */
   tick(): void {
     this.isFull = this.#engine.executor.isAlmostFull;
   }
@@ -136,7 +136,7 @@ export class EngineStore implements Store {
     return reloadFault(this.#engine);
   }
 
-  /** The first line of the reply to a read. */
+  /** Executes a read command and returns the first line of its RESP reply. */
   #ask(db: number, ...words: readonly (string | Buffer)[]): string {
     const args = encodeArguments(words.map((word) => Buffer.from(word)));
     const out = new ReplyWriter();
@@ -145,5 +145,5 @@ export class EngineStore implements Store {
   }
 }
 
-/** Bytes of a payload of DUMP around the value: its type, the version and the checksum. */
+/** Bytes that a DUMP payload adds to the value: type, version and checksum. */
 const dumpFrameBytes = 11;

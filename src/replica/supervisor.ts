@@ -33,10 +33,10 @@ export interface SupervisorParts {
   readonly failures: FailureHandler;
 }
 
-/** Interval of disk maintenance and of the state check's timers. */
+/** Interval at which disk maintenance and the state check are polled. */
 const maintenanceMs = 200;
 
-/** The peers of a node that has none. */
+/** A no-op transport for a standalone node. */
 const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
 
 /** Builds the member from its recovered state and runs its background tasks: snapshots, disk maintenance and the state check. */
@@ -121,7 +121,10 @@ export class Supervisor implements SnapshotKeeper {
     };
   }
 
-  /** Starts the member, and continues a repair that a restart has interrupted. See Member.start for the result. */
+  /**
+   * Starts the member and resumes a state repair that a restart interrupted. Resolves when clients can be
+   * served.
+   */
   start(): Promise<void> {
     const served = this.member.start();
     this.guard.repair.resume();
@@ -145,7 +148,7 @@ export class Supervisor implements SnapshotKeeper {
     await this.member.close();
     guard.check.cancel();
     if (this.isCorrupt) await Promise.allSettled([this.#repairing, guard.repair.settled()]);
-    // The directory is unlocked next, so no snapshot may still be written in it.
+    // The data directory is unlocked next, so finish any snapshot that is being written.
     if (snapshotter.isSaving) await snapshotter.save(true).catch(() => {});
     const maySave =
       persistence.diskState === "ok" &&
@@ -156,7 +159,7 @@ export class Supervisor implements SnapshotKeeper {
     await snapshotter.save(true).catch(() => {});
   }
 
-  // SnapshotKeeper
+  // Implementation of SnapshotKeeper
 
   async install({ index }: Snapshot): Promise<void> {
     this.guard.check.cancel();
@@ -185,7 +188,10 @@ export class Supervisor implements SnapshotKeeper {
     return this.#repairing;
   }
 
-  /** Members that join later need a snapshot that includes the last skipped command: see StoredLog.firstIndex. */
+  /**
+   * Whether a snapshot is due because none covers the last command skipped with `kvorum skip`. Members that
+   * join later must receive a snapshot instead of that entry (see StoredLog.firstIndex).
+   */
   get #isSaveDueAfterSkip(): boolean {
     const { directory, clock } = this.#parts;
     const index = directory.lastSkippedIndex;

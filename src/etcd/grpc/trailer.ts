@@ -20,8 +20,8 @@ function text(value: string): Buffer {
 }
 
 /**
- * The maximum length of an error message, which may echo client input. After percent-encoding it must fit in
- * one 16 KiB frame.
+ * The maximum length in bytes of an error message, which may echo client input. After percent-encoding it
+ * must fit in one 16 KiB frame.
  */
 const messageBytesMax = 1_024;
 const none: Buffer = Buffer.alloc(0);

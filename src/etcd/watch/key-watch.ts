@@ -74,8 +74,8 @@ export class KeyWatch implements Watcher {
   }
 
   /**
-   * Whether a progress notification is due: the client asked for them, and has had no events since the last
-   * call.
+   * Returns whether a progress notification is due: the client requested them, and there have been no events
+   * since the previous call.
    */
   isQuiet(): boolean {
     const isQuiet = this.#wantsProgress && !this.#wasBusy && this.#watch !== undefined && !this.#isBehind;

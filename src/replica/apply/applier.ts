@@ -24,8 +24,8 @@ import { ApplyError } from "./apply-error.ts";
 import { decodeWallAhead } from "./wall-time-entry.ts";
 
 /**
- * Applies committed entries to the engine, in order. An entry that this node proposed writes replies to its
- * callers, and the replies of any other entry are dropped. Throws ApplyError if the engine throws.
+ * Applies committed entries to the engine, in order. Replies are written only for entries that this node
+ * proposed, to the clients ("callers") that wait for them. Throws ApplyError if the engine throws.
  */
 export class Applier {
   readonly #engine: Engine;
@@ -37,15 +37,18 @@ export class Applier {
   readonly #dropped = new ReplyWriter();
   /** When the current time slice ends, in monotonic ms. */
   #untilMs = 0;
-  /** The continuation of a long command. No other command is applied until it is done. */
+  /**
+   * The continuation of a command that needs several time slices. No other command is applied until it is
+   * done.
+   */
   #rest: Slice | undefined;
-  /** Receives the reply of the long command. */
+  /** Receives the reply of the command in `#rest`. */
   #restOut: ReplyWriter = this.#dropped;
-  /** The long command's reply so far, if the replies of its batch are buffered. */
+  /** The partial reply of the command in `#rest`, if the replies of its batch are buffered. */
   #restReply: Buffer[] = [];
-  /** Whether the long command is a read, which is not in the log. */
+  /** Whether the command in `#rest` is a read, which is not in the log. */
   #isRestRead = false;
-  /** Position of the current write in its entry, from 1. */
+  /** 1-based position of the current write in its entry. */
   #position = 0;
   readonly #skipped: readonly SkippedCommand[];
   /** Positions of the commands to skip in the current entry. */
@@ -85,15 +88,15 @@ export class Applier {
     return this.#clock.monotonicMs() >= this.#untilMs;
   }
 
-  /** Reads a batch's session (0 if it has none) and its sequence number in that session. */
+  /** Returns a batch entry's session ID (0 if it has none) and its sequence number in that session. */
   numberOf({ payload }: Entry): { readonly session: number; readonly sequence: number } {
     this.#reader.begin(payload);
     return this.#reader;
   }
 
   /**
-   * Applies a whole entry without callers. Throws KvorumError and changes nothing if the entry raises the
-   * engine version to one that this release does not support.
+   * Applies a whole entry and discards its replies. Throws KvorumError and changes nothing if the entry
+   * raises the engine version to one that this release does not support.
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
@@ -104,8 +107,8 @@ export class Applier {
   }
 
   /**
-   * Applies an entry without callers until the time slice ends. Returns whether it is fully applied. If not,
-   * call `resume`.
+   * Starts applying an entry and discards its replies. Returns false if the time slice ended first. Call
+   * `resume` to continue.
    */
   beginEntry(entry: Entry): boolean {
     if (entry.kind === entryKinds.commands || entry.kind === entryKinds.time)
@@ -125,7 +128,10 @@ export class Applier {
     return true;
   }
 
-  /** Applies a batch without callers if its session admits it. Returns the admission. */
+  /**
+   * Applies a whole batch, discarding replies, if it is next in its session. Returns the result of that
+   * check.
+   */
   applyBatchEntry(entry: Entry): Admission {
     const admission = this.admit(entry);
     const reader = this.#reader;
@@ -149,8 +155,8 @@ export class Applier {
   }
 
   /**
-   * Applies a batch with its callers, from its next item until the time slice ends. Returns whether the batch
-   * is done. Callers that already got an error because the disk failed get no second reply.
+   * Applies a local batch and writes its replies, from its next item until the time slice ends. Returns
+   * whether the batch is done. Clients that already got a disk failure error get no second reply.
    */
   applyBatch(batch: Batch): boolean {
     if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
@@ -179,8 +185,8 @@ export class Applier {
   }
 
   /**
-   * The engine ignores a correction that would revive expired keys. The leader then retries after they are
-   * removed.
+   * Applies a wall time correction. The engine ignores one that would revive expired keys, and the leader
+   * retries after they are removed.
    */
   #correctWallTime(payload: Buffer): void {
     this.#begin(payload, true);
@@ -221,7 +227,8 @@ export class Applier {
   }
 
   /**
-   * Continues a long item whose reply continues at offset `before`. Returns whether the time slice has ended.
+   * Continues a time-sliced command of `batch`. `before` is the offset in the output buffer at which its new
+   * reply bytes start. Returns whether the time slice has ended.
    */
   #finishItem(batch: Batch, before: number = this.#restOut.length): boolean {
     const out = this.#restOut;
@@ -236,7 +243,7 @@ export class Applier {
     return this.isTurnOver;
   }
 
-  /** Continues a long command until the time slice ends. Returns whether the command is done. */
+  /** Continues the command in `#rest` until the time slice ends. Returns whether it is done. */
   #continueRest(): boolean {
     while (this.#rest !== undefined) {
       if (this.#runSlice(this.#rest)) this.#rest = undefined;
@@ -254,7 +261,7 @@ export class Applier {
     }
   }
 
-  /** Executes the next slice of a long command. Returns whether the command is done. */
+  /** Executes the next slice of a time-sliced command. Returns whether the command is done. */
   #runSlice(rest: Slice): boolean {
     try {
       return rest();
@@ -271,7 +278,10 @@ export class Applier {
     return ((item & (commandsPerClockCheck - 1)) === 0 || !isQuick(command)) && this.isTurnOver;
   }
 
-  /** Whether the command that was just applied has blocked, so that its caller is answered later. */
+  /**
+   * Registers the command that was just applied if it blocked. Returns whether it did, so that its reply
+   * comes later.
+   */
   #hasBegunToWait(origin: Origin | undefined, batch?: Batch): boolean {
     const { waiters } = this.#engine;
     if (waiters.begun === 0) return false;
@@ -280,7 +290,10 @@ export class Applier {
     return true;
   }
 
-  /** Applies a write without a caller. A skipped command is from before the last restart, so it never has one. */
+  /**
+   * Applies a write that no client waits for, unless the operator marked it as skipped. Skipped commands
+   * predate the last restart, so they always take this path.
+   */
   #writeAlone(command: Command, args: Arguments, db: number): void {
     if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
       this.#position++;
@@ -310,9 +323,9 @@ export class Applier {
   }
 
   /**
-   * Executes a queued read at the time at which its batch was sealed, so that TTLs and idle times advance in
-   * a cluster without writes. That time stops before the next expiration, so the read never has to be
-   * repeated. A long read delays the entries after it.
+   * Executes a queued read as of the time when its batch was sealed, so that TTLs and idle times advance even
+   * without writes. That time is capped just before the next expiry, so the read never needs a retry. A
+   * time-sliced read delays the entries after it.
    */
   #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
     if (command.route === "local" || command.route === "transaction") {
@@ -347,7 +360,7 @@ const none: Buffer = Buffer.alloc(0);
 /** Number of fast commands between two checks of the clock. */
 const commandsPerClockCheck = 64;
 
-/** The origin of entries that were not proposed here. It ignores all replies. */
+/** A placeholder origin for commands that no local client waits for. It ignores all replies. */
 export const noOrigin: Origin = {
   out: new ReplyWriter(),
   isGone: true,

@@ -1,10 +1,13 @@
 import { KvorumError } from "../../base/errors.ts";
 import type { EntryId } from "../../raft/types.ts";
 
-/** The engine threw while it applied an entry. This is always a bug, and the engine's state must not be served or saved afterwards. */
+/**
+ * Wraps an exception that the engine threw while applying an entry. It always indicates a bug, and the
+ * engine's state must not be served or saved afterwards.
+ */
 export class ApplyError extends Error {
   override readonly name = "ApplyError";
-  /** Position of the command in its entry, from 1; 0 if no command was executing. */
+  /** 1-based position of the command in its entry; 0 if no command was executing. */
   readonly #position: number;
   readonly #command: string;
 
@@ -14,7 +17,7 @@ export class ApplyError extends Error {
     this.#command = command;
   }
 
-  /** The error for the operator: one line with the entry, the command and the offline procedure. */
+  /** Returns a one-line error for the operator with the entry, the command and the recovery procedure. */
   inEntry({ index, term }: EntryId): KvorumError {
     const position = this.#position;
     const problem =
@@ -26,5 +29,5 @@ export class ApplyError extends Error {
 }
 
 const manual = 'docs/operations/troubleshooting.md, "A command crashes every member"';
-/** An error message can quote client data of any length. */
+/** Maximum length of the cause's message, which may quote client data of any length. */
 const causeLengthMax = 200;

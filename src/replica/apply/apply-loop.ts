@@ -22,7 +22,7 @@ import { ApplyError } from "./apply-error.ts";
 import type { AppliedState, ApplyProgress } from "./progress.ts";
 
 export interface ApplyListener {
-  /** Called when an entry that changes the members has been applied. */
+  /** Called when a configuration entry has been applied. */
   configurationApplied(entry: EntryId): void;
   /** Called when a batch of this node has been applied, with its number of writes. */
   batchApplied(writes: number): void;
@@ -36,7 +36,7 @@ export interface ApplyLoopParts {
   readonly log: Wal;
   readonly progress: ApplyProgress;
   readonly queue: WriteQueue;
-  /** Absent at a node without clients. */
+  /** The clients blocked in commands such as BLPOP. Absent on a node without clients. */
   readonly waiting?: WaitingClients;
   readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened">;
   readonly quorums: Pick<Quorums, "isBeyond" | "isHeld">;
@@ -47,19 +47,19 @@ export interface ApplyLoopParts {
 }
 
 /**
- * Applies committed entries in order, a few milliseconds per event loop iteration, and answers the callers
- * that wait for them:
+ * Applies committed entries in order, for a few milliseconds per event loop iteration, and answers the
+ * clients that wait for them. It matches the local queue against the committed log:
  *
  *     queue of this node   [ reads ] [ entry 8 ] [ reads ] [ entry 9 ]
  *     committed entries     … 7        8 (ours)              9 …
  *
- * - An entry of this node is applied with its callers, any other entry without.
+ * - Replies are written for this node's entries and discarded for all others.
  * - Reads wait until their read index is applied, or until this node's next queued write is about to be
  *   applied. That write was proposed after the reads arrived, so everything committed before them precedes it
- *   in the log. Its commit therefore proves as much as a read index.
- * - An entry of the only voter is never replaced: a new leader would need its vote, and does not get it
- *   without that entry. Other nodes number their batches, and propose them again if another entry replaces
- *   them (numbering.ts).
+ *   in the log. Its commit therefore gives the same guarantee as a read index.
+ * - A sole voter's entry is never overwritten: a new leader would need its vote, and cannot get it without
+ *   that entry. Other nodes give their batches sequence numbers, and propose them again if their entries are
+ *   overwritten (write/numbering.ts).
  */
 export class ApplyLoop {
   readonly #parts: ApplyLoopParts;
@@ -69,20 +69,20 @@ export class ApplyLoop {
   /** Entries up to this index may be applied. */
   #target: LogIndex;
   /**
-   * The last log entry when this member started. A member applies only durable entries, so no earlier run
-   * applied a later one.
+   * The last log entry at startup. A member applies only durable entries, so later entries cannot have been
+   * applied before the restart.
    */
   readonly #lastAtStart: EntryId;
   #isPaused = false;
-  /** The batch of an entry with local callers, if it is partly applied. */
+  /** The local batch that is partly applied, if any. */
   #begun: Batch | undefined;
-  /** Whether an entry without local callers is partly applied. */
+  /** Whether an entry that no local client waits for is partly applied. */
   #isPartlyApplied = false;
   #runsSoon = false;
   #isLoading = false;
-  /** Entries that were read from the disk, since the log no longer has them in memory. */
+  /** Entries read from disk because the log no longer caches them. */
   #loaded: readonly Entry[] = [];
-  /** The caller of `whenApplied` that is still waiting. */
+  /** The pending `whenApplied` request, if any. */
   #awaited: { readonly index: LogIndex; readonly notify: (isExact: boolean) => void } | undefined;
 
   constructor(parts: ApplyLoopParts) {
@@ -104,7 +104,7 @@ export class ApplyLoop {
     return this.#progress.applied.index < this.#target;
   }
 
-  /** Continues from the state of a snapshot that has replaced the engine's. */
+  /** Resumes applying after a snapshot has replaced the engine's state. */
   resume({ term, index, placed }: AppliedState): void {
     assert(this.#isPaused, "nothing is applied while a snapshot is loaded");
     this.#progress.applied = { term, index };
@@ -124,8 +124,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Calls `notify(true)` when the state is exactly that after this entry, or `notify(false)` if that moment is missed. A later call
-   * replaces an earlier one.
+   * Calls `notify(true)` when entry `index` is the last one applied, or `notify(false)` if that moment was
+   * missed. A later call replaces an earlier one.
    */
   whenApplied(index: LogIndex, notify: (isExact: boolean) => void): void {
     this.#awaited = { index, notify };
@@ -189,7 +189,8 @@ export class ApplyLoop {
     const batch = this.#begun ?? this.#parts.queue.oldestWrite;
     const isOurs = batch !== undefined && batch.index === index && batch.term === term;
     const { changes } = this.#parts.engine;
-    // A later term means that this entry has replaced an uncommitted one, so no earlier run has applied it.
+    // Flag entries that may have been applied before the restart. An entry with a later term overwrote an
+    // uncommitted one, so it is new.
     changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
     changes.isRepeated = false;
@@ -203,7 +204,8 @@ export class ApplyLoop {
     const { queue } = this.#parts;
     this.#begun = batch;
     if (batch.isDone) {
-      // The disk has failed meanwhile, and the callers have an error. The entry is still applied whole, and once.
+      // The clients already got a disk failure error. The entry must still be applied completely, exactly
+      // once.
       if (!this.#applier.applyBatch(batch)) return false;
     } else {
       while (queue.next !== batch) if (!this.#execute(queue.next!)) return false;
@@ -247,8 +249,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Applies a batch that any member may have proposed. This node recognizes its own by the number, since
-   * their callers may still be waiting.
+   * Applies a batch from any member. This node recognizes its own batches by session and sequence number, and
+   * answers the clients that still wait for them.
    */
   #applyBatch(entry: Entry): boolean {
     if (this.#isPartlyApplied) return this.#isApplied(this.#applier.resume());
@@ -271,8 +273,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Returns whether the session has admitted the batch. If the session has expired, all in-flight batches
-   * fail.
+   * Records and returns whether the batch passed its session's sequence check. If the session has expired,
+   * all in-flight batches fail.
    */
   #admitted(batch: Batch, admission: Admission): boolean {
     if (admission === "unknown") {
@@ -297,7 +299,7 @@ export class ApplyLoop {
     return undefined;
   }
 
-  /** Reads committed entries from the disk. They are never replaced, so they can be kept. */
+  /** Reads committed entries from disk. They are never overwritten, so caching them is safe. */
   #load(index: LogIndex): void {
     if (this.#isLoading) return;
     reached("committed-read-from-disk");
@@ -331,7 +333,8 @@ export class ApplyLoop {
       if (Number.isFinite(readIndex)) reached("read-waits-for-entries");
       return false;
     }
-    // If a key had expired when the reads were sealed, they wait for an entry with that time, which removes the key.
+    // Linearizable reads must not see a key that had expired when their batch was sealed, so they wait for
+    // the entry that removes it.
     return readMode !== "linearizable" || engine.now >= sealedAtMs || !engine.isDue(sealedAtMs);
   }
 

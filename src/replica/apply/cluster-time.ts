@@ -6,23 +6,23 @@ import type { Clock } from "../../platform/clock.ts";
 import type { NodeId } from "../../raft/types.ts";
 
 /**
- * Cluster time is the time that log entries carry. It advances with the leader's monotonic clock and never
- * goes back, so a jump of a machine's clock neither expires all keys nor keeps them from expiring.
+ * Estimates cluster time, the timestamp in log entries. It advances with the leader's monotonic clock and
+ * never goes back, so a system clock jump neither expires all keys nor keeps them from expiring.
  *
  * The engine's state contains the offset between wall time and cluster time. While the leader's wall clock
  * agrees with that offset to within a second, cluster time slews until they match. A larger difference means
- * that a wall clock was set. Cluster time then continues unchanged, and an entry corrects the offset once
+ * that a wall clock was stepped. Cluster time then continues unchanged, and an entry corrects the offset once
  * wall time has been steady for a few seconds.
  *
  * Wall time is the leader's clock, unless that is more than a second from the median of the voters' clocks.
- * So the state never follows a single member whose clock is wrong:
+ * So the state never follows a single wrong clock. Examples, as offsets from cluster time:
  *
  *     offset in the state   0 h                 median
- *     voters' clocks        1 h   0 h   0 h      0 h     one is wrong, and nothing changes
- *     voters' clocks        1 h   1 h   0 h      1 h     most of them were set: corrected
- *     voters' clocks        1 h   0 h   (0 h)    0 h     with an even number of voters, the state breaks the tie
+ *     voters' clocks        1 h   0 h   0 h      0 h     one is wrong: no change
+ *     voters' clocks        1 h   1 h   0 h      1 h     most were stepped: the offset is corrected
+ *     voters' clocks        1 h   0 h   (0 h)    0 h     two voters: the state's offset breaks the tie
  *
- * In engine version 1 the offset is always 0, and cluster time slews toward wall time from any distance.
+ * In engine version 1 the offset is always 0, and cluster time slews toward wall time however far off it is.
  *
  * A follower uses the highest time that a leader has sent it, plus the monotonic time since then. It ignores
  * its own wall clock, which may be far off, even at the moment when it becomes leader.
@@ -31,15 +31,18 @@ export class ClusterTime {
   readonly #clock: Clock;
   readonly #engine: Pick<Engine, "version" | "wallAheadMs">;
   #leads: boolean;
-  /** The estimate at `#monotonicMs`. */
+  /** Estimated cluster time at the monotonic time `#monotonicMs`. */
   #timeMs: number;
   #monotonicMs: number;
   /** The highest cluster time that other nodes are known to have seen. */
   #knownMs = 0;
-  /** The offset of the wall clock after it was set. It has been steady since `#setAtMs`, in monotonic ms. */
+  /**
+   * The offset from cluster time to a stepped wall clock. It has been steady since the monotonic time
+   * `#setAtMs`.
+   */
   #setAheadMs = 0;
   #setAtMs = Number.POSITIVE_INFINITY;
-  /** How far this leader's wall clock is ahead of the voters' median, if it counts as wrong. */
+  /** How far this leader's wall clock is ahead of the voters' median; 0 if it is within tolerance. */
   #wrongMs = 0;
   /** How far each other member's wall clock is ahead of cluster time, as reported to this leader. */
   readonly #othersAheadMs = new Map<NodeId, number>();
@@ -74,8 +77,8 @@ export class ClusterTime {
   }
 
   /**
-   * Returns the new offset between wall time and cluster time if wall time was set and has been steady long
-   * enough, and undefined otherwise. A leader calls it at each tick.
+   * Returns the new offset between wall time and cluster time if the wall clock was stepped and has since
+   * been steady long enough; otherwise undefined. A leader calls this at each tick.
    */
   correctedWallAheadMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
@@ -111,8 +114,8 @@ export class ClusterTime {
   }
 
   /**
-   * Records another member's wall clock, if this node is the leader. A delayed message makes the clock appear
-   * slow, so the highest of the values within one second counts.
+   * Records another member's wall clock, if this node is the leader. Message delay makes a clock appear slow,
+   * so if two readings differ by at most a second, the higher offset is kept.
    */
   heardWall(from: NodeId, wallMs: number): void {
     if (!this.#leads) return;
@@ -149,8 +152,8 @@ export class ClusterTime {
   }
 
   /**
-   * Initializes the estimate at the only voter after a restart, whose state has the time `timeMs`. Only the
-   * wall clock can show how long the node was down.
+   * Initializes the estimate after a sole voter restarts, because only the wall clock shows how long it was
+   * down. `timeMs`, the time of the recovered state, is the lower bound.
    */
   resume(timeMs: number): void {
     this.#resetTo(this.#clock.wallMs() - this.#engine.wallAheadMs);

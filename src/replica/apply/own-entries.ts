@@ -18,24 +18,24 @@ export interface OwnEntriesParts {
 }
 
 /**
- * Proposes the entries that a leader writes without a client command, because all members must change at the
- * same log index:
+ * Proposes the entries that a leader writes without a client command, so that all members make these changes
+ * at the same log index:
  *
- *     all members support a higher engine version   ──► the engine version is raised
- *     most voters' wall clocks show another time    ──► wall time is corrected
- *     a member seems to be down                     ──► its blocked clients are removed
+ * - Raise the engine version, when all members support a higher one.
+ * - Correct wall time, when most voters' wall clocks disagree with it.
+ * - Remove the blocked clients of a member that seems to be down.
  *
- * The first two are proposed only after the previous one is applied. The third precedes all client entries of
- * a new leader, because elements could otherwise go to clients of the dead leader.
+ * At most one entry of the first two kinds is in flight. The third kind precedes all client entries of a new
+ * leader, because elements could otherwise be popped for clients of the dead leader.
  */
 export class OwnEntries {
   readonly #parts: OwnEntriesParts;
   /** The highest engine version that this node has proposed. */
   proposedVersion = 1;
-  /** Index and term of the last entry that was proposed here. */
+  /** Index and term of the last engine version or wall time entry that this node proposed. */
   #index = 0;
   #term = 0;
-  /** The last term in which this node logged the present members, which are in `#present`. */
+  /** The last term for which `beginTerm` has logged the live members, or found that unnecessary. */
   #loggedTerm = 0;
   #present: readonly NodeId[] = [];
 
@@ -45,7 +45,7 @@ export class OwnEntries {
 
   /** Proposes an entry if one is due. Called at each tick. */
   tick(): void {
-    // The entry of a deposed leader may never be committed.
+    // Forget a version proposed in an earlier term, because that entry may never be committed.
     if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
     if (this.raisesVersion()) return;
     const { engine, time, consensus } = this.#parts;
@@ -57,8 +57,8 @@ export class OwnEntries {
   }
 
   /**
-   * Must be called before this node appends a client's entry. In a new term it first logs which members are
-   * present.
+   * Must be called before this node appends a client's entry. In a new term, it first logs which members are
+   * alive, which removes the blocked clients of the others.
    */
   beginTerm(): void {
     const { engine, consensus, progress } = this.#parts;
@@ -69,7 +69,7 @@ export class OwnEntries {
       this.#loggedTerm = consensus.term;
   }
 
-  /** Removes the blocked clients of members that have gone down since they were logged as present. */
+  /** Removes the blocked clients of members that have gone down since the last check. */
   #removeAbsent(): void {
     const { consensus } = this.#parts;
     if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent();

@@ -15,7 +15,7 @@ export class ConsensusLog {
     this.#logger = logger;
   }
 
-  /** Logs a message, unless its type accompanies every write and read. */
+  /** Logs a Raft message at debug level, except the frequent types that every read or write causes. */
   message(arrow: "→" | "←", other: NodeId, message: Message): void {
     if (this.#logger.isDebugging !== true || withEveryCommand.has(message.type)) return;
     this.#logger.debug(`${arrow} ${other} ${messageText(message)}`);
@@ -29,7 +29,7 @@ export class ConsensusLog {
     else this.#logger.info("the lost log entries have been received from the leader");
   }
 
-  /** Logs each new leader once. Elections without a result are logged on the debug level. */
+  /** Logs each leader change once. Elections without a winner are logged at debug level. */
   status({ role, leaderId }: Status, term: Term): void {
     const logger = this.#logger;
     if (leaderId === undefined && this.#loggedLeader === undefined)

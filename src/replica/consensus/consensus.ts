@@ -31,16 +31,16 @@ import { Persister } from "./persister.ts";
 import { Roster } from "./roster.ts";
 import { SnapshotExchange } from "./snapshot-exchange.ts";
 
-/** Delay before saving the hard state is retried on a full disk. */
+/** Delay before retrying to save the hard state on a full disk. */
 const spaceRetryMs = 1000;
 
-/** Delay before the core may ask again for entries that could not be read. */
+/** Delay before the Raft core may retry a failed read of log entries. */
 const loadRetryMs = 200;
 
 export interface ConsensusParts {
   readonly config: Config;
   readonly restored: Omit<Restored, "log">;
-  /** The initial members, which count until the log or a snapshot has a configuration. */
+  /** The initial configuration, used until the log or a snapshot contains one. */
   readonly first: Configuration;
   readonly directory: DataDirectory;
   readonly log: Wal;
@@ -53,7 +53,7 @@ export interface ConsensusParts {
 }
 
 /**
- * Drives the Raft core (raft/README.md): feeds it time, messages and proposals, and executes its decisions.
+ * Drives the Raft core (raft/README.md): feeds it ticks, messages and proposals, and executes its output.
  *
  *     inputs ──► core ──ready──┬─► log, hard state ──persisted──► core
  *                              ├─► peers, in parallel with the write
@@ -71,12 +71,12 @@ export class Consensus {
   readonly #view: StoredLog;
   readonly #persister: Persister;
   readonly #snapshots: SnapshotExchange;
-  /** The configuration that was last passed to the peers. */
+  /** The configuration that was last passed to the peer transport. */
   #members: Configuration | undefined;
   /** The current voters other than this node. */
   otherVoters: readonly NodeId[] = [];
   #isTurning = false;
-  /** Whether the decisions of the current input may be deferred to the end of the event loop iteration. */
+  /** Whether the Raft output for the current input may be deferred to the end of the event loop iteration. */
   #isGathering = false;
   #hasGathered = false;
   /** The term and leader that were last reported to the host. */
@@ -134,7 +134,7 @@ export class Consensus {
     });
   }
 
-  /** Starts participating. The only voter campaigns immediately. */
+  /** Starts participating in Raft. A sole voter starts an election immediately. */
   start(): void {
     this.#input(() => {
       if (this.isAlone) this.#node.campaign();
@@ -146,7 +146,7 @@ export class Consensus {
     this.#input(noInput);
   }
 
-  /** Executes the decisions that were deferred to the end of this event loop iteration. */
+  /** Executes the Raft output that was deferred to the end of this event loop iteration. */
   finishTurn(): void {
     if (this.#hasGathered) this.#input(noInput);
   }
@@ -202,7 +202,10 @@ export class Consensus {
     if (!this.#isStopped) this.#parts.peers.send(message);
   }
 
-  /** Sends the newest snapshot to a member that has asked for it, if this node leads and is not sending it one already. */
+  /**
+   * Sends the newest snapshot to a member that requested it. Does nothing if this node is not the leader or a
+   * transfer to that member is running.
+   */
   sendSnapshot(to: NodeId): void {
     const { config } = this.#parts;
     if (!this.leads || this.#snapshots.sender.isSendingTo(to)) return;
@@ -269,7 +272,10 @@ export class Consensus {
     return lastIndex === stableIndex;
   }
 
-  /** Returns the highest index that this leader knows `count` voters to hold durably; 0 at other nodes. */
+  /**
+   * Returns the highest index known to be durable on at least `count` voters; 0 if this node is not the
+   * leader.
+   */
   heldBy(count: number): LogIndex {
     return this.#node.heldBy(count);
   }
@@ -293,8 +299,8 @@ export class Consensus {
   }
 
   /**
-   * Defers decisions, unless the term, leader or members have changed: the host must know that before it
-   * answers a client.
+   * Defers the Raft output to the end of the event loop iteration. A change of term, leader or configuration
+   * is processed immediately, because the host must know of it before it answers a client.
    */
   #turnSoon(): void {
     const { term, leaderId, configuration } = this.#node;
@@ -307,8 +313,8 @@ export class Consensus {
   }
 
   /**
-   * Counts all elapsed ticks before the core sees an input that may have waited during them (raft/README.md,
-   * duty 5).
+   * Advances the Raft core by all elapsed ticks before it sees an input, which may have been queued during a
+   * stall (raft/README.md, duty 5).
    */
   #passTime(): void {
     const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.roster.nowMs) / tickMs);
@@ -332,8 +338,8 @@ export class Consensus {
   }
 
   /**
-   * Passes a changed configuration to the peers. It is in force from when its entry is appended until that
-   * entry is truncated.
+   * Passes a changed configuration to the peer transport. A configuration takes effect when its entry is
+   * appended, and is reverted if that entry is truncated.
    */
   #updatePeers(): void {
     const { configuration } = this.#node;
@@ -398,7 +404,8 @@ export class Consensus {
         this.#turn();
         this.#view.forget(load.to);
       });
-    // The log has reported a failed read, and DiskUpkeep replaces the damaged segment by a snapshot.
+    // After a failed read, just retry later. The log has reported the error, and DiskUpkeep replaces the
+    // damaged segment with a snapshot.
     this.#view.load(load).then(resume, () => this.#parts.clock.after(loadRetryMs, resume));
   }
 

@@ -5,21 +5,20 @@ import type { Load } from "../../raft/raft.ts";
 import type { Entry, LogIndex, LogView, NodeId, Snapshot, Term } from "../../raft/types.ts";
 
 /**
- * The log and the newest snapshot in the form that the Raft core reads (raft/README.md, duty 4).
+ * Presents the log and the newest snapshot to the Raft core (raft/README.md, duty 4). Only recent entries are
+ * in memory. Older ones are read from disk for a lagging member, one message at a time:
  *
- *     snapshot │ firstIndex … on the disk only … │ … in memory … lastIndex
+ *     snapshot │ firstIndex … on disk only … │ … in memory … lastIndex
  *                └ loaded for one member ┘
- *
- * Entries for a member that lags may be on the disk only. They are read for that member, one message at a time.
  */
 export class StoredLog implements LogView {
   readonly #log: Wal;
   readonly #store: SnapshotStore;
-  /** The initial members, which count until the log or a snapshot has a configuration. */
+  /** The initial configuration, used until the log or a snapshot contains one. */
   readonly #first: Configuration;
   readonly #loaded = new Map<NodeId, readonly Entry[]>();
   #snapshot: Snapshot | undefined;
-  /** The last entry with a command that this member skips; 0 if there is none. */
+  /** Index of the last entry with a command skipped by `kvorum skip`; 0 if there is none. */
   readonly #lastSkipped: LogIndex;
 
   constructor(log: Wal, store: SnapshotStore, first: Configuration, lastSkipped: LogIndex = 0) {
@@ -30,9 +29,9 @@ export class StoredLog implements LogView {
   }
 
   /**
-   * An entry with a skipped command counts as compacted once a snapshot includes it. A member that lacks the entry then receives the
+   * The first index that may be sent to other members. An entry with a skipped command, or in a damaged
+   * segment, counts as compacted once a snapshot covers it. A member that lacks the entry then receives the
    * snapshot, so it does not need to know what to skip.
-   * The same holds for the entries of a damaged segment.
    */
   get firstIndex(): LogIndex {
     const { firstIndex, damagedIndex, unreadableIndex } = this.#log;
@@ -40,7 +39,10 @@ export class StoredLog implements LogView {
     return Math.max(firstIndex, this.#firstAfter(this.#lastSkipped), afterDamage);
   }
 
-  /** The index after an entry that must not be sent, if there is one (not 0) and the snapshot includes it; else 0. */
+  /**
+   * Returns the index after an unsendable entry if the snapshot covers it. Returns 0 otherwise, or if `index`
+   * is 0.
+   */
   #firstAfter(index: LogIndex): LogIndex {
     return index > 0 && this.snapshot.index >= index ? index + 1 : 0;
   }
@@ -80,7 +82,7 @@ export class StoredLog implements LogView {
     this.#loaded.delete(id);
   }
 
-  /** The loaded entries, up to the first that was replaced in the log meanwhile. */
+  /** Returns the loaded entries up to the first one that has since been overwritten in the log. */
   #stillTrue(entries: readonly Entry[]): readonly Entry[] | undefined {
     const replaced = entries.findIndex(({ index, term }) => this.#log.termOf(index) !== term);
     if (replaced < 0) return entries;

@@ -7,7 +7,9 @@ export interface PersisterParts {
   readonly log: Wal;
   /** Resolves when term and vote are durable. */
   readonly saveHardState: (state: HardState) => Promise<void>;
-  /** Replaces log and engine by a received snapshot. Resolves when that is durable and loaded. */
+  /**
+   * Replaces the log and the engine's state with a received snapshot. Resolves when it is durable and loaded.
+   */
   readonly install: (snapshot: Snapshot) => Promise<void>;
   /** Called when this write and all before it are durable. */
   readonly onPersisted: (write: Write) => void;
@@ -16,23 +18,25 @@ export interface PersisterParts {
 
 interface Pending {
   readonly write: Write;
-  /** Sequence of the last record of its entries; Infinity until they are appended. */
+  /** Log sequence number of the write's last record; Infinity until its entries are appended. */
   sequence: number;
 }
 
 /**
- * Makes the writes of the Raft core durable, and reports them in their order (raft/README.md, duties 1 and 2).
+ * Persists the writes of the Raft core and reports their completion in order (raft/README.md, duties 1 and
+ * 2). Each write goes through these steps:
  *
  *     begin ──► hard state ──► snapshot ──► entries ──► persisted
  *
- * While a hard state or a snapshot is being saved, which is rare, later writes wait. Entries go to the log without waiting for
- * those before them. So the log never has an entry of a higher term than the hard state; a node that finds one at its start
- * knows that it has lost its vote (log/README.md). After a failure nothing is reported any more.
+ * While a hard state or a snapshot is being saved, which is rare, later writes wait. Entries are appended
+ * without waiting for earlier entries. So the log never has a higher term than the hard state, and a node
+ * that finds one at startup knows that it has lost its vote (log/README.md). Nothing is reported after a
+ * failure.
  */
 export class Persister {
   readonly #parts: PersisterParts;
   readonly #pending: Pending[] = [];
-  /** Number of writes in `#pending` that were begun. */
+  /** Number of writes in `#pending` that have been started. */
   #begun = 0;
   #isPreparing = false;
   #hasFailed = false;
@@ -85,7 +89,7 @@ export class Persister {
     const before = log.appendedSequence;
     for (const entry of entries) log.append(entry);
     pending.sequence = log.appendedSequence;
-    // A log that has failed takes no records and has reported that itself. The write never becomes durable.
+    // A failed log accepts no records and has already reported the failure. This write never becomes durable.
     if (pending.sequence < before + entries.length) this.#hasFailed = true;
     if (entries.length === 0) this.#report();
   }

@@ -7,14 +7,14 @@ import type { NodeId } from "../../raft/types.ts";
 import { isAloneIn, isVoterIn } from "../members/members.ts";
 import { tickMs } from "../tick.ts";
 
-/** What this node knows about the other members: which ones are reachable, and how they run. */
+/** Tracks the other members: reachability, fsync mode and supported engine version. */
 export class Roster {
   /** The clock of the Raft core in monotonic ms, which advances in whole ticks. */
   nowMs: number;
   readonly #node: RawNode;
   readonly #config: Config;
   readonly #peers: Peers;
-  /** When the last message of each member arrived. */
+  /** When the last message from each member arrived, in monotonic ms. */
   readonly #heardMs = new Map<NodeId, number>();
   /** Members that have refused a connection since their last message. */
   readonly #refused = new Set<NodeId>();
@@ -40,12 +40,16 @@ export class Roster {
   statusChanged({ role, leaderId }: Status): void {
     if (leaderId !== undefined && leaderId !== this.#config.id) this.#formerLeader = leaderId;
     if (role !== "leader") return;
-    // Only the former leader sent regular messages to this node, so the silence of the others means nothing yet.
+    // Followers hear regularly only from the leader, so a new leader restarts the timeouts of all other
+    // members.
     for (const { id } of this.#node.configuration.members)
       if (id !== this.#formerLeader) this.#heardMs.set(id, this.nowMs);
   }
 
-  /** Whether this leader considers a member down: it refused a connection, was silent for an election timeout, or was removed. */
+  /**
+   * Whether this leader considers a member down: it refused a connection, sent nothing for an election
+   * timeout, or was removed.
+   */
   isAbsent(id: NodeId): boolean {
     if (id === this.#config.id) return false;
     const silentMs = this.nowMs - (this.#heardMs.get(id) ?? Number.NEGATIVE_INFINITY);
@@ -56,7 +60,10 @@ export class Roster {
     );
   }
 
-  /** The reachable other voter with the longest log. Only a leader knows one. */
+  /**
+   * The reachable other voter with the longest log. Undefined if there is none or this node is not the
+   * leader.
+   */
   get bestSuccessor(): NodeId | undefined {
     return this.#activeVoters.sort((a, b) => b.match - a.match)[0]?.id;
   }

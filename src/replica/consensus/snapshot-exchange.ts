@@ -20,11 +20,14 @@ export interface SnapshotExchangeParts {
   readonly directory: DataDirectory;
   readonly peers: Peers;
   readonly keeper: SnapshotKeeper;
-  /** Size of the piece of a snapshot in one message. */
+  /** Bytes of snapshot data per message. */
   readonly pieceBytes: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Runs `put`, which may call the Raft core, and then executes the core's decisions. Does nothing after `close`. */
+  /**
+   * Runs `put`, which may call the Raft core, and then executes the core's output. Does nothing once
+   * consensus has stopped.
+   */
   readonly input: (put: () => void) => void;
   /** Called when a corrupt state has been replaced, so that entries can be applied again. */
   readonly onRepaired: () => void;
@@ -36,7 +39,10 @@ export class SnapshotExchange {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly #parts: SnapshotExchangeParts;
-  /** Why a received snapshot is being adopted and loaded; undefined if none is. */
+  /**
+   * Why a received snapshot is being loaded: to catch up ("install") or to replace a corrupt state
+   * ("repair").
+   */
   #loading: "install" | "repair" | undefined;
   #isClosed = false;
 
@@ -87,10 +93,13 @@ export class SnapshotExchange {
     this.receiver.close();
   }
 
-  /** The core installs a snapshot only if the log lacks its entries. A corrupt member needs it in the other case too. */
+  /**
+   * Handles a fully received snapshot. The Raft core installs it only if the log lacks its entries. Otherwise
+   * it can still repair a corrupt state.
+   */
   #arrived(message: InstallSnapshot): void {
     const { node, view, keeper, input, onRepaired, onFailed } = this.#parts;
-    // The leader sends it again if it is still needed.
+    // Ignore a snapshot during a repair. The leader resends it if it is still needed.
     if (this.#loading === "repair") return;
     input(() => node.step(message));
     const { snapshot } = message;

@@ -54,8 +54,7 @@ export class MembershipChanges {
     if (consensus instanceof KvorumError) return Promise.reject(consensus);
     const problem = this.#tooFewFor(change, consensus.configuration) ?? syncsTooLate(change, consensus);
     if (problem !== undefined) return Promise.reject(problem);
-    // Read the term first: a proposal also executes the pending decisions of consensus, which may end the
-    // term.
+    // Read the term first, because proposing also runs pending Raft output, which may end the term.
     const { term } = consensus;
     const index = consensus.proposeChange(change);
     if (typeof index === "string") return Promise.reject(refused(index, change.id));
@@ -65,8 +64,9 @@ export class MembershipChanges {
   }
 
   /**
-   * Transfers leadership to `to`, or to the voter with the longest log. A lagging voter gets a moment to
-   * catch up. Resolves when another node leads, and rejects with KvorumError if this one still does.
+   * Transfers leadership to `to`, or to the voter with the longest log. A lagging voter gets
+   * `limits.transferCatchUpMs` to catch up. Resolves when another node is the leader, and rejects with
+   * KvorumError if this one still is.
    */
   transfer(to?: NodeId): Promise<void> {
     const consensus = this.#leading();
@@ -189,7 +189,7 @@ function votersIn({ members }: Configuration): number {
   return members.filter(({ isVoter }) => isVoter).length;
 }
 
-/** Rejects a membership change at a node that is not part of consensus at the moment. */
+/** Returns the error for a membership change on a node that is loading or has failed. */
 export function notAvailable(): KvorumError {
   return new KvorumError("CLUSTERDOWN", "this node is loading or its disk failed: ask another member");
 }

@@ -20,19 +20,19 @@ interface Waiting {
   others: number;
 }
 
-/** The round number of polls for WAIT. The rounds of quorum-rounds.ts count from 1. */
+/** The round number that marks a poll as one for WAIT. Quorum reads and writes number their rounds from 1. */
 export const noRound = 0;
 const askTicks = 2;
 
 /**
- * Counts the other members, including learners, that durably hold what is applied here, for WAIT. A leader
- * knows this already. Any other node polls the members while a count is running. A member never loses a
- * committed entry, so old replies stay true.
+ * Implements the count for WAIT: the other members, including learners, that durably store all entries
+ * applied here. A leader already knows this. Other nodes poll the members while a WAIT is pending. A member
+ * never loses a committed entry, so old replies remain valid.
  */
 export class Holders {
   readonly #parts: HoldersParts;
   readonly #waiting = new Set<Waiting>();
-  /** The last committed entry that each member has reported to hold. */
+  /** The index of the last committed entry that each member has reported as durable. */
   readonly #held = new Map<NodeId, LogIndex>();
   #ticksToAsk = 0;
 
@@ -40,7 +40,7 @@ export class Holders {
     this.#parts = parts;
   }
 
-  /** See Replica.countHolders. */
+  /** Starts a count. Calls `heard` immediately, and again whenever the count grows, until `end` is called. */
   count(heard: (others: number) => void): Count {
     const { index } = this.#parts.progress.applied;
     const waiting: Waiting = { index, heard, others: this.#holding(index) };
@@ -67,7 +67,7 @@ export class Holders {
     this.report();
   }
 
-  /** Handles another member's reply. */
+  /** Handles another member's reply to a poll. */
   answered({ from, boot, heldIndex }: LogEnd): void {
     if (boot !== this.#parts.boot) return;
     this.#held.set(from, heldIndex);

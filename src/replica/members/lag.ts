@@ -4,9 +4,9 @@ import type { LogIndex } from "../../raft/types.ts";
 /** Replication lag: the part of the leader's log that a member does not have yet. */
 export interface Lag {
   readonly entries: number;
-  /** Size of the payloads of these entries. */
+  /** Total payload bytes of the missing entries. */
   readonly bytes: number;
-  /** Upper bound on the age of the first of these entries. */
+  /** Upper bound on the age of the oldest missing entry. */
   readonly ms: number;
 }
 
@@ -22,9 +22,10 @@ interface Mark {
 
 /**
  * Records when the log grew, to express a member's replication lag in bytes and milliseconds. The log is
- * sampled once per tick, so the cost does not depend on the write rate.
+ * sampled once per tick, so the cost does not depend on the write rate. Older samples (marks) are merged, so
+ * they are less precise:
  *
- *     marks    ─┼───────┼───┼──┼─┼┼┼     older marks are sparser, and so less precise
+ *     marks    ─┼───────┼───┼──┼─┼┼┼
  *              old                now
  */
 export class LagHistory {
@@ -58,7 +59,7 @@ export class LagHistory {
     return { entries, bytes, ms: Math.ceil(nowMs - mark.sinceMs) };
   }
 
-  /** Returns the position of the first mark after this entry. */
+  /** Returns the position in `#marks` of the first mark after entry `index`. */
   #markAfter(index: LogIndex): number {
     let [from, to] = [0, this.#marks.length];
     while (from < to) {
@@ -90,5 +91,5 @@ export class LagHistory {
 
 /** Largest fraction by which the age of old entries is overestimated. */
 const coarseness = 1 / 16;
-/** Most marks left after thinning, so that it is not needed again soon. */
+/** Maximum number of marks left after merging. It is below the limit so that merging runs rarely. */
 const thinnedMarks = limits.lagMarks * 0.75;

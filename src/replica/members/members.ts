@@ -27,7 +27,10 @@ export async function bootstrap(directory: DataDirectory, log: Wal, first: Confi
     );
 }
 
-/** The initial members of a directory: its founders, or its own node as the only voter. */
+/**
+ * Returns the initial configuration of a data directory: its bootstrap members, or this node as the sole
+ * voter.
+ */
 export function firstOf({ founders, nodeId }: Identity): Configuration {
   const members = founders ?? [{ id: nodeId, about: "" }];
   return { members: members.map(({ id, about }) => ({ id, isVoter: true, about })) };
@@ -37,7 +40,7 @@ export function isVoterIn({ members }: Configuration, id: NodeId): boolean {
   return members.some((member) => member.id === id && member.isVoter);
 }
 
-/** The configurations that the log had when it was opened, in order. */
+/** Returns the configurations that the log contained when it was opened, in log order. */
 export function configurationsOf(log: Wal): PlacedConfiguration[] {
   return log.configurations.map(({ index, payload }) => ({
     index,

@@ -5,8 +5,8 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 
 /**
- * Runs long reads round-robin, a few milliseconds per event loop iteration. An origin submits no other
- * command while it has a long read.
+ * Runs time-sliced reads round-robin, for a few milliseconds per event loop iteration. A connection (origin)
+ * can submit no other command while its read is running.
  */
 export class LongReads {
   readonly #clock: Clock;

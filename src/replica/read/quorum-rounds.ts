@@ -3,7 +3,7 @@ import type { LogEnd, LogEndRequest, PeerMessage } from "../../peers/message.ts"
 import type { LogIndex, NodeId } from "../../raft/types.ts";
 import type { Batch } from "../write/batch.ts";
 
-/** What this node knows about itself and the members. */
+/** This node's identity, log position and view of the configuration. */
 export interface OwnState {
   readonly id: NodeId;
   readonly boot: number;
@@ -18,18 +18,19 @@ export interface OwnState {
 }
 
 /**
- * Polls the voters for the end of their logs, in rounds, while reads or writes wait for the replies:
+ * Polls the voters for their last log index, in rounds, on behalf of quorum reads and writes. N is the number
+ * of voters, R the read quorum and W the write quorum.
  *
- * - A quorum read must see every acknowledged write. W voters hold each of them and W + R > N, so at least
- *   one of any R voters does. The read may be answered when everything is applied that R voters had in
- *   **one** round that began after the read arrived. A later round may end at a lower index, if an earlier
- *   one saw entries that are never committed.
- * - A write with quorum W is answered when W voters report that they hold it as committed.
+ * - A quorum read must see every acknowledged write. W voters store each of them and W + R > N, so at least
+ *   one of any R voters does. The read may be answered once this node has applied the highest index that R
+ *   voters reported in **one** round that began after the read arrived. A later round may yield a lower
+ *   index, if an earlier one saw entries that are never committed.
+ * - A write with quorum W is answered when W voters report it as committed and durable.
  *
- * A reply does not count if the voter has a newer configuration than this node, committed or not, because
- * later writes may be on voters that were not asked. If that configuration is committed, every majority
- * includes such a voter. No reply counts while this node itself has a newer configuration in its log: a new
- * member may have replaced a voter that lost its disk, and reply in its name.
+ * A reply is ignored if the voter has a newer configuration than this node, committed or not, because later
+ * writes may be on voters that were not asked. If that configuration is committed, every majority includes
+ * such a voter. All replies are ignored while this node has an unapplied configuration in its log, because a
+ * new member may have replaced a voter that lost its disk and reply under the same ID.
  */
 export class QuorumRounds {
   readonly #own: () => OwnState;
@@ -53,8 +54,8 @@ export class QuorumRounds {
   }
 
   /**
-   * Begins a round if a read is waiting, or a write (`isHoldWanted`). Reads of earlier rounds wait for this
-   * one too.
+   * Starts a polling round if a read or a write (`isHoldWanted`) is waiting. Unanswered reads from earlier
+   * rounds join it.
    */
   begin(isHoldWanted: boolean): void {
     for (const batch of this.#reads) if (batch.isDone) this.#reads.delete(batch);

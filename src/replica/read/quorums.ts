@@ -18,12 +18,12 @@ export interface QuorumsParts {
   readonly progress: ApplyProgress;
 }
 
-/** Ticks between two rounds of polling the voters. */
+/** Number of ticks between two rounds of polling the voters. */
 const roundTicks = 3;
 
 /**
- * Determines when enough of the N voters hold a batch of writes (W), or have replied for a batch of reads
- * (R).
+ * Determines when enough voters have stored a write batch (write quorum, W) or replied for a read batch (read
+ * quorum, R).
  */
 export class Quorums {
   readonly #parts: QuorumsParts;
@@ -66,8 +66,8 @@ export class Quorums {
   }
 
   /**
-   * Repeats unanswered requests. `keepsReplies` is whether the reply of an unblocked command waits for
-   * voters. Returns whether any reply does, so that the caller checks it again.
+   * Retries unanswered requests. `keepsReplies` says whether the reply to an unblocked command is waiting for
+   * its write quorum. Returns true if the caller should recheck the replies that wait for a quorum.
    */
   tick(keepsReplies: boolean): boolean {
     this.#reads.repeat();
@@ -78,10 +78,7 @@ export class Quorums {
     return isHolding;
   }
 
-  /**
-   * Returns the quorum of a write: the one it requests, or else the configured one. 0 means the majority that
-   * commits it.
-   */
+  /** Returns a write's quorum: the requested one, or else the configured one. 0 means a simple majority. */
   wanted(writeQuorum: number): number {
     const voters = writeQuorum || this.#parts.writeQuorum;
     return voters > 1 ? voters : 0;
@@ -95,16 +92,15 @@ export class Quorums {
   }
 
   /**
-   * Whether `voters` is more than the commit of the current entry proves. The entry was committed by a
-   * majority of the current voters, or of those after the one change that may be pending, which may be one
-   * voter fewer.
+   * Whether a quorum of `voters` needs more than the commit of the current entry guarantees. The entry was
+   * committed by a majority of the current voters or, during a membership change, of one voter fewer.
    */
   isBeyond(voters: number): boolean {
     const all = votersOf(this.#parts.progress.placed.configuration).length;
     return voters > Math.floor((all - 1) / 2) + 1;
   }
 
-  /** Whether fewer than `voters` voters are reachable, for a quorum above the majority. */
+  /** Whether a quorum of `voters` exceeds both the majority and the number of reachable voters. */
   isOutOfReach(voters: number): boolean {
     const wanted = this.beyondMajority(voters);
     return wanted > 0 && this.reachableVoters < wanted;
@@ -126,8 +122,8 @@ export class Quorums {
     const { id, boot, consensus, progress } = this.#parts;
     const { lastIndex, applyIndex, configurationIndex } = consensus.status();
     const { index, configuration } = progress.placed;
-    // Consensus dates the configuration of an installed snapshot to the snapshot's index, while `placed` has
-    // the index of its entry.
+    // After a snapshot is installed, consensus reports the snapshot's index as the configuration index, while
+    // `placed` has the index of the original entry. So only an unapplied index means a newer configuration.
     const known = configurationIndex > progress.applied.index ? configurationIndex : index;
     const voters = votersOf(configuration);
     return {

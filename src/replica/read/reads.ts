@@ -22,8 +22,8 @@ export interface ReadsParts {
 }
 
 /**
- * Answers reads in their three modes. A stale read is answered immediately, and so is any read at the only
- * voter, which has applied every acknowledged write. Other reads join the open batch of the queue.
+ * Answers linearizable, quorum and stale reads. Stale reads are answered immediately, and so are all reads on
+ * a sole voter, which has applied every acknowledged write. Other reads join the queue's open batch.
  */
 export class Reads {
   /** Whether every acknowledged write is applied here, so that all reads can be answered immediately. */
@@ -35,7 +35,7 @@ export class Reads {
   hasFailed = false;
   readonly #parts: ReadsParts;
   readonly #longReads: LongReads;
-  /** The barriers of long reads that have not begun yet. */
+  /** The barrier of each origin whose time-sliced read is waiting to start. */
   readonly #barriers = new WeakMap<Origin, Barrier>();
   /** Cluster time of this event loop iteration; valid while `#isTimeFresh`. */
   #turnMs = 0;
@@ -46,7 +46,7 @@ export class Reads {
     this.#longReads = new LongReads(parts.clock, () => this.refreshTime());
   }
 
-  /** Whether a long read of this origin is running. */
+  /** Whether a time-sliced read of this origin is running. */
   isBusyWith(origin: Origin): boolean {
     return this.#longReads.has(origin);
   }
@@ -105,9 +105,8 @@ export class Reads {
 
   /**
    * Returns the mode in which a read is executed. A stale read with a staleness limit becomes linearizable if
-   * this node cannot prove that its data is recent enough. After a jump of the wall clock it cannot until
-   * another read or write has been answered, because the machine may have been suspended for any length of
-   * time.
+   * this node cannot prove that its data is recent enough. A wall clock jump may mean that the machine was
+   * suspended, so freshness is then unknown until another read or write has been answered.
    */
   #modeOf({ readMode, readLagMs }: Request): ReadMode {
     if (readMode !== "stale" || readLagMs === 0 || this.isAtOnce) return readMode;
@@ -118,9 +117,9 @@ export class Reads {
   }
 
   /**
-   * Starts a long read once all earlier commands are answered and the keys that had expired on its arrival
-   * are removed. If that is not certain yet, a short read is queued as a barrier, and the long read begins
-   * when the barrier is answered.
+   * Starts a time-sliced read once all earlier commands are answered and the keys that had expired on its
+   * arrival are removed. If that is not certain yet, a cheap read is queued as a barrier, and the real read
+   * starts when the barrier is answered.
    */
   #submitLong(request: Request): Verdict {
     const { command, args, db, origin } = request;
@@ -163,8 +162,8 @@ const shortRead: Pick<Request, "command" | "args"> = {
 };
 
 /**
- * The origin of the short read that is queued in place of a long one. The long read may begin when it is
- * answered.
+ * The origin of the cheap read (DBSIZE) that is queued in place of a time-sliced read. The real read may
+ * start when the cheap one is answered.
  */
 class Barrier implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
@@ -182,7 +181,7 @@ class Barrier implements Origin {
 
   perform(_command: Command, _args: Arguments): void {}
 
-  /** The long read is submitted again at the queue's next `drain`. */
+  /** Marks the barrier as passed. The real read is resubmitted at the queue's next `drain`. */
   answered(): void {
     this.isOver = true;
   }

@@ -15,7 +15,7 @@ export interface DiskUpkeepParts {
   readonly log: Wal;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** See DurableOptions. */
+  /** Bytes of log growth that trigger a snapshot; 0 disables automatic snapshots. */
   readonly snapshotLogBytes: number;
 }
 
@@ -23,9 +23,9 @@ export interface DiskUpkeepParts {
 const spaceRetryMs = 1000;
 
 /**
- * Keeps the log short with snapshots, and keeps the member useful while the disk is full. The log detects a
- * lack of space before a write fails. Writes that may need space are then rejected, old log segments are
- * dropped, and a leader transfers leadership.
+ * Compacts the log by taking snapshots, and handles a full disk. The log detects a lack of space before a
+ * write fails. Writes that may need space are then rejected, old log segments are deleted, and a leader
+ * transfers leadership.
  */
 export class DiskUpkeep {
   readonly #parts: DiskUpkeepParts;
@@ -73,7 +73,7 @@ export class DiskUpkeep {
     if (isWorthIt) persistence.save(false).catch(() => {});
   }
 
-  /** Replaces a damaged snapshot or log segment by a new snapshot. If that fails, another member should lead. */
+  /** Replaces a damaged snapshot or log segment with a new snapshot. If that fails, transfers leadership. */
   async #repair(snapshotter: Snapshotter): Promise<void> {
     const { clock, logger } = this.#parts;
     this.#isRepairing = true;
@@ -90,7 +90,10 @@ export class DiskUpkeep {
     this.#isRepairing = false;
   }
 
-  /** Log bytes since the newest snapshot, estimated: the log also holds entries back to the older snapshot. */
+  /**
+   * Estimates the log bytes written since the newest snapshot. The log also retains entries back to the
+   * previous one.
+   */
   #bytesSinceSave({ bytes, firstIndex, lastIndex }: Wal): number {
     return (
       (bytes * this.#parts.member.persistence.entriesSinceSave) / Math.max(1, lastIndex - firstIndex + 1)
@@ -112,7 +115,7 @@ export class DiskUpkeep {
     this.#handOver();
   }
 
-  /** Transfers leadership, at most once in `fullLeaderRetryMs`. */
+  /** Transfers leadership, at most once per `limits.fullLeaderRetryMs`. */
   #handOver(): void {
     const { clock, member } = this.#parts;
     const nowMs = clock.monotonicMs();

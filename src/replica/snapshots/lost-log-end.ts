@@ -9,8 +9,9 @@ import { isAloneIn } from "../members/members.ts";
 import type { Base } from "./recovery.ts";
 
 /**
- * Repairs a log whose last segments are truncated or missing, so that the leader can send their entries again. Resolves with
- * false, and changes nothing, if that is not the damage or if this node is the only voter. `first`: the founding members.
+ * Repairs a log whose last segments are truncated or missing, so that the leader can resend their entries.
+ * Resolves with false and changes nothing if the damage is of another kind or this node is the only voter.
+ * `first` is the initial configuration.
  */
 export async function repairLostLogEnd(
   directory: DataDirectory,
@@ -26,8 +27,8 @@ export async function repairLostLogEnd(
   const newest = configurations.findLast(({ index }) => index > base.index);
   const members = newest === undefined ? (base.configuration ?? first) : decodeConfiguration(newest.payload);
   if (fault?.isForeign || isAloneIn(members, identity.nodeId)) return false;
-  // The loss is saved first: once the log is valid again, nothing else shows it.
-  // Only the snapshot is known to be committed now: see `committedIndex`.
+  // Record the loss first, because a repaired log shows no trace of it. Only the snapshot is now known to be
+  // committed (see `committedIndex`).
   const { term, vote, commit } = hardState;
   await directory.saveHardState({ term, vote, commit: Math.min(commit, base.index), lostEntries: { term } });
   for (; end !== undefined; end = await findTruncatedEnd(disk, path)) {
@@ -42,8 +43,9 @@ export async function repairLostLogEnd(
 }
 
 /**
- * The last entry that is known to be committed at startup. A log that has lost its end can contain uncommitted entries again that
- * a leader had replaced, so the saved commit index counts only if the log still has the entry that it refers to.
+ * Returns the last index known to be committed at startup. Losing the end of the log can bring back
+ * uncommitted entries that a leader had overwritten, so the saved commit index is trusted only if its term
+ * still matches.
  */
 export function committedIndex({ commit, commitTerm }: StoredHardState, log: Wal, base: Base): number {
   if (commit <= base.index || commit > log.lastIndex) return base.index;

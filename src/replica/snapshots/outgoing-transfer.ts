@@ -8,27 +8,30 @@ import { type Clock, pause, type Timer } from "../../platform/clock.ts";
 import type { InstallSnapshot } from "../../raft/message.ts";
 import { SendWindow } from "./send-window.ts";
 
-/** How a transfer ended. "rejected": the receiver failed after all bytes were sent, so the file may be damaged. */
+/**
+ * How a transfer ended. "rejected" means that the receiver failed after all bytes were sent, so the file may
+ * be damaged.
+ */
 export type TransferResult = "done" | "abandoned" | "rejected" | { readonly readError: unknown };
 
 export interface OutgoingTransferParts {
   readonly install: InstallSnapshot;
-  /** Identifies the transfer among those of this process. */
+  /** The transfer's ID, unique within this process. */
   readonly number: number;
   readonly pieceBytes: number;
   readonly clock: Clock;
   readonly peers: Peers;
-  /** Opens the file. */
+  /** Opens the snapshot file and retains it until it is released. */
   hold(): Promise<HeldSnapshot>;
-  /** The most bytes that may be unconfirmed at the moment. One piece is always allowed. */
+  /** Returns the current limit on unacknowledged bytes. One chunk is always allowed. */
   windowBytesMax(): number;
-  /** Reserves bandwidth for a piece. Returns the time in ms to wait before sending it. */
+  /** Reserves bandwidth for a chunk. Returns the time in ms to wait before sending it. */
   reserve(bytes: number): number;
-  /** Called once. */
+  /** Called once, when the transfer ends. */
   onEnd(result: TransferResult): void;
 }
 
-/** A piece that was sent for the first time and is not confirmed yet. */
+/** A chunk that has been sent only once and is not acknowledged yet. */
 interface SentPiece {
   readonly end: number;
   readonly sentMs: number;
@@ -36,8 +39,8 @@ interface SentPiece {
 }
 
 /**
- * Sends one snapshot to one member, with a window of unconfirmed pieces. After a timeout it continues from the last confirmed
- * byte.
+ * Sends one snapshot to one member, using a sliding window of unacknowledged chunks. After a timeout it
+ * resumes from the last acknowledged byte. It tracks these file offsets:
  *
  *     0 ……… confirmed ……… next ……… highest ……… end of the file
  *                  in flight   sent before a timeout
@@ -50,9 +53,12 @@ export class OutgoingTransfer {
   #next = 0;
   #highest = 0;
   #sent = new Fifo<SentPiece>();
-  /** Buffers of confirmed pieces. Reusing them keeps memory independent of when the garbage collector runs. */
+  /**
+   * Buffers of acknowledged chunks. They are reused so that memory use does not depend on garbage collection
+   * timing.
+   */
   readonly #freeBuffers: Buffer[] = [];
-  /** Sum of the timeouts since the receiver last answered. */
+  /** Total duration of the timeouts since the receiver last replied. */
   #silentMs = 0;
   #timer: Timer | undefined;
   #isSending = false;
@@ -80,8 +86,8 @@ export class OutgoingTransfer {
     if (hasFailed) this.end(this.#highest >= bytes ? "rejected" : "abandoned");
     else if (received >= bytes) this.end("done");
     else if (received > this.#confirmed) this.#advanceTo(received);
-    // The receiver has restarted, or this reply arrived out of order. In the second case its next reply moves
-    // the transfer forward again.
+    // Either the receiver has restarted, or this reply arrived out of order. In the second case its next
+    // reply moves the transfer forward again.
     else if (received < this.#confirmed) this.#rewindTo(received);
   }
 
@@ -105,7 +111,7 @@ export class OutgoingTransfer {
     ) {
       this.#sent.shift();
       this.#window.confirmed(nowMs - piece.sentMs, bytesMax);
-      // Beyond a full window no buffer is kept, so memory shrinks with this transfer's share.
+      // Retain at most one window of buffers, so that memory shrinks when other transfers share the budget.
       const heldBytes = this.#next - piece.end + this.#freeBuffers.length * piece.buffer.length;
       if (heldBytes < this.#window.bytes) this.#freeBuffers.push(piece.buffer);
     }
@@ -117,7 +123,8 @@ export class OutgoingTransfer {
   #rewindTo(offset: number): void {
     this.#confirmed = offset;
     this.#next = offset;
-    // These pieces are sent twice: their round trip cannot be measured, and a connection may still hold their buffers.
+    // Forget the chunks that will be resent: their round-trip time is ambiguous, and a connection may still
+    // reference their buffers.
     this.#sent = new Fifo();
     this.#stopTimer();
     void this.#fillWindow();

@@ -22,15 +22,15 @@ import { beginState } from "./state-meta.ts";
  * is no snapshot.
  */
 export type Base = EntryId & Pick<SnapshotMeta, "configuration" | "configurationIndex">;
-/** The snapshot that was loaded. `damage` is the reason why a newer one could not be. */
+/** The snapshot that was loaded. `damage` is the error from a newer snapshot that failed to load. */
 export interface Loaded {
   readonly base: Base;
   readonly damage?: Error;
 }
 
 /**
- * Loads the newest snapshot into an empty engine. If it is damaged, loads the one before it, or none: the log still has all
- * entries since then.
+ * Loads the newest snapshot into an empty engine. If it is damaged, falls back to the previous one, or to
+ * none, because the log still has all entries since then.
  */
 export async function loadNewest(
   engine: Engine,
@@ -55,7 +55,7 @@ export async function loadNewest(
   return { base: { term: 0, index: 0 }, ...(damage && { damage }) };
 }
 
-/** Whether the snapshot itself is the problem: it is damaged, or the disk cannot read it. */
+/** Whether an error means that the snapshot is damaged or unreadable. */
 function isOfSnapshot(error: unknown): error is Error {
   if (error instanceof DiskError) return true;
   return error instanceof KvorumError && error.code === "ERR" && !isNewer(error.message);
@@ -82,8 +82,8 @@ async function load(
 }
 
 /**
- * Compares the loaded state with the counts in the header. The file is intact at this point, so a difference
- * is a bug in kvorum, which is caught before the state spreads.
+ * Throws if the loaded key or session counts differ from the snapshot header. The file is known to be intact,
+ * so this catches a bug in kvorum before the state spreads to other members.
  */
 function checkCounts({ keyspaces, sessions }: Engine, meta: SnapshotMeta): void {
   const keys = keyspaces.map((keyspace) => keyspace.records);
@@ -91,7 +91,7 @@ function checkCounts({ keyspaces, sessions }: Engine, meta: SnapshotMeta): void 
   if (problem !== "") throw new KvorumError("ERR", `snapshot up to entry ${meta.index}: ${problem}`);
 }
 
-/** Divides long work into event loop iterations, between which clients are answered LOADING. */
+/** Splits long work across event loop iterations, so that clients get LOADING replies in between. */
 class TimeSlices {
   readonly #clock: Clock;
   #untilMs = 0;

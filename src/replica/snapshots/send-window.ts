@@ -1,16 +1,20 @@
-/** Queuing delay that a transfer may cause. Heartbeats share the network path, and an election timeout is five times as long. */
+/**
+ * Maximum queuing delay that a transfer may cause, because heartbeats share the network path. It is a fifth
+ * of the election timeout.
+ */
 const queueMsMax = 100;
-/** Bounds of the time without progress after which unconfirmed pieces are sent again. */
+/** Lower and upper bounds of the retransmission timeout. */
 const timeoutMsMin = 500;
 const timeoutMsMax = 4_000;
 
 /**
- * Decides how many bytes of a snapshot may be unconfirmed. The window starts at one piece and grows while round trips stay near
- * the shortest one. It shrinks when they take longer, which means that pieces queue in the network or at the receiver's disk.
+ * Congestion control for a snapshot transfer: limits the unacknowledged bytes. The window starts at one chunk
+ * and grows while round-trip times stay near the minimum. It shrinks when they rise, which means that chunks
+ * are queuing in the network or at the receiver's disk.
  */
 export class SendWindow {
   bytes: number;
-  /** Time without progress after which unconfirmed pieces count as lost. */
+  /** Time without progress after which unacknowledged chunks are considered lost. */
   timeoutMs: number = timeoutMsMin;
   readonly #pieceBytes: number;
   #shortestMs = Number.POSITIVE_INFINITY;
@@ -20,7 +24,7 @@ export class SendWindow {
     this.bytes = pieceBytes;
   }
 
-  /** A piece that was sent only once has been confirmed. `bytesMax` limits the window. */
+  /** Adjusts the window after a chunk that was sent only once is acknowledged. `bytesMax` caps the window. */
   confirmed(roundTripMs: number, bytesMax: number): void {
     this.#shortestMs = Math.min(this.#shortestMs, roundTripMs);
     const step = roundTripMs <= this.#shortestMs + queueMsMax ? this.#pieceBytes / 2 : -this.#pieceBytes / 2;
@@ -28,7 +32,7 @@ export class SendWindow {
     this.timeoutMs = Math.max(timeoutMsMin, Math.min(3 * roundTripMs, timeoutMsMax));
   }
 
-  /** Nothing was confirmed in time. The timeout doubles, since the link may only be slow. */
+  /** Resets the window after a timeout, and doubles the timeout because the link may just be slow. */
   timedOut(): void {
     this.bytes = this.#pieceBytes;
     this.timeoutMs = Math.min(2 * this.timeoutMs, timeoutMsMax);

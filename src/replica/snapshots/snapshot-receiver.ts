@@ -19,17 +19,20 @@ export interface SnapshotReceiverParts {
 
 /** A snapshot that is being received. */
 interface Arrival {
-  /** The first piece that arrived, which identifies the transfer. */
+  /** The header of the first chunk that arrived, which identifies the transfer. */
   readonly first: Pick<SnapshotPiece, "from" | "to" | "transfer" | "install" | "totalBytes">;
-  /** Bytes that are written or queued, from the beginning of the file. */
+  /** Number of bytes written or queued, from the start of the file. */
   accepted: number;
-  /** Bytes that were confirmed to the sender. The last ones are confirmed only after the file is verified. */
+  /**
+   * Number of bytes acknowledged to the sender. The last ones are acknowledged only after the file is
+   * verified.
+   */
   confirmed: number;
-  /** Accepted pieces that wait for the disk. */
+  /** Accepted chunks that are waiting to be written to disk. */
   queue: Buffer[];
   file: ReceivedSnapshot | undefined;
   meta: SnapshotMeta | undefined;
-  /** Whether the file was dropped. Pieces that are still in flight are answered with the failure. */
+  /** Whether the transfer failed and its file was deleted. Chunks still in flight get a failure reply. */
   hasFailed: boolean;
 }
 
@@ -37,15 +40,15 @@ interface Arrival {
  * Receives snapshots from a leader, one at a time, and verifies them. The Raft core is notified of a complete
  * one and may decide to install it. `adopt` then makes it the newest snapshot of this node.
  *
- *     pieces ──► queue ──► received.partial ──verify──► onComplete ──► adopt
+ *     chunks ──► queue ──► received.partial ──verify──► onComplete ──► adopt
  */
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #onComplete: (install: InstallSnapshot) => void;
   #arrival: Arrival | undefined;
   /**
-   * Whether a disk operation is running for the current transfer. Pieces of other transfers are dropped
-   * meanwhile, and their sender repeats them.
+   * Whether a disk operation is running for the current transfer. Chunks of other transfers are dropped
+   * meanwhile, and their sender retransmits them.
    */
   #isBusy = false;
   #isHeld = false;
@@ -57,8 +60,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Handles a piece. One of a lower term than this node's `term` is dropped, because its sender no longer
-   * leads.
+   * Handles a snapshot chunk. It is dropped if its term is lower than this node's `term`, because its sender
+   * is no longer the leader.
    */
   received(piece: SnapshotPiece, term: number): void {
     const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, piece);
@@ -86,12 +89,12 @@ export class SnapshotReceiver {
     if (!this.#isBusy) void this.#store(arrival, previous);
   }
 
-  /** Drops all further pieces until the complete snapshot has been adopted. */
+  /** Drops all further chunks until the complete snapshot has been adopted. */
   hold(): void {
     this.#isHeld = true;
   }
 
-  /** Makes the complete snapshot the newest of the directory. */
+  /** Makes the fully received snapshot the newest one in the data directory. */
   async adopt({ index, term }: Snapshot): Promise<void> {
     const { meta, file } = this.#arrival!;
     assert(meta?.index === index && meta.term === term, "the snapshot to be installed has arrived");
@@ -104,7 +107,7 @@ export class SnapshotReceiver {
     this.#isClosed = true;
   }
 
-  /** Writes the queue until it is empty. `previous` is an unfinished transfer that this one replaces. */
+  /** Writes the queued chunks to disk. `previous` is an unfinished transfer that this one replaces. */
   async #store(arrival: Arrival, previous: Arrival | undefined): Promise<void> {
     this.#isBusy = true;
     try {
@@ -160,7 +163,7 @@ function arrivalOf({ bytes: _, ...first }: SnapshotPiece): Arrival {
   return { first, accepted: 0, confirmed: 0, queue: [], file: undefined, meta: undefined, hasFailed: false };
 }
 
-/** A term has one leader, which numbers its transfers. */
+/** Whether two chunks belong to the same transfer. Transfer IDs are unique within a leader's term. */
 function isSameTransfer(a: Arrival["first"], b: Arrival["first"]): boolean {
   return a.install.term === b.install.term && a.transfer === b.transfer;
 }

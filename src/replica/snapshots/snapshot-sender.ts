@@ -16,22 +16,22 @@ import { OutgoingTransfer, type TransferResult } from "./outgoing-transfer.ts";
 
 export interface SnapshotSenderParts {
   readonly store: SnapshotStore;
-  /** Bytes of a snapshot in one message. */
+  /** Bytes of snapshot data per message. */
   readonly pieceBytes: number;
-  /** Limit for all transfers together. */
+  /** Combined rate limit for all transfers. */
   readonly bytesPerSecond: number;
   readonly clock: Clock;
   readonly peers: Peers;
   readonly logger: Logger;
 }
 
-/** Unused bandwidth is kept for this long, so that late timers do not lower the rate. */
+/** How long unused bandwidth stays available, so that late timers do not lower the rate. */
 const burstMs = 10;
 
 /**
- * Sends snapshots to members that lag. All transfers share one rate, which keeps bandwidth and disk free for writes, and one
- * budget of memory. A snapshot that cannot be read or verified is marked as damaged in the store, so that it is replaced.
- * `onEnd` is called once for each `send`, with its result.
+ * Sends snapshots to lagging members. All transfers share one memory budget and one rate limit, which leaves
+ * network and disk bandwidth for writes. A snapshot that cannot be read or verified is marked as damaged, so
+ * that it is replaced. `onEnd` is called once for each `send`, with its result.
  */
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
@@ -39,9 +39,9 @@ export class SnapshotSender {
   readonly #transfers = new Map<NodeId, OutgoingTransfer>();
   /** Snapshots that are being verified because a receiver rejected them. */
   readonly #suspects = new Set<SnapshotMeta>();
-  /** The number of the last transfer. */
+  /** The ID of the most recent transfer. */
   #number = 0;
-  /** When the rate allows the next piece, in monotonic ms. */
+  /** When the rate limit allows the next chunk, in monotonic ms. */
   #nextPieceMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SnapshotSenderParts, onEnd: (to: NodeId, isDone: boolean) => void) {
@@ -56,7 +56,7 @@ export class SnapshotSender {
     assert(meta !== undefined, "the core speaks of the newest snapshot, which is there");
     this.#transfers.get(to)?.end("abandoned");
     if (this.#suspects.has(meta) || store.isDamaged(meta)) {
-      // The core asks again after the member's next heartbeat reply.
+      // The Raft core retries after the member's next heartbeat reply.
       this.#onEnd(to, false);
       return;
     }
@@ -83,7 +83,7 @@ export class SnapshotSender {
     this.#transfers.get(progress.from)?.progressed(progress);
   }
 
-  /** Ends all transfers, since the node no longer leads. */
+  /** Aborts all transfers, for example because this node is no longer the leader. */
   stopAll(): void {
     for (const transfer of [...this.#transfers.values()]) transfer.end("abandoned");
   }
@@ -99,7 +99,10 @@ export class SnapshotSender {
     throw new Error("the file is empty");
   }
 
-  /** Releases before 0.2.0 drop a piece that arrives while they write the previous one, so they get one at a time. */
+  /**
+   * Returns the window limit for a member. Releases before 0.2.0 drop a chunk that arrives while they write
+   * the previous one, so they get one chunk at a time.
+   */
   #windowBytesFor(to: NodeId): number {
     const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;
     return version < broughtBy.containment ? 0 : limits.snapshotWindowBytes / this.#transfers.size;
@@ -120,7 +123,7 @@ export class SnapshotSender {
     this.#onEnd(to, result === "done");
   }
 
-  /** Finds out whether the fault is in this node's file: the receiver does not say why it failed. */
+  /** Checks whether this node's file is damaged, because the receiver does not report why it failed. */
   async #verify(to: NodeId, meta: SnapshotMeta): Promise<void> {
     if (this.#suspects.has(meta)) return;
     this.#suspects.add(meta);

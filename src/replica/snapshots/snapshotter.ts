@@ -22,18 +22,20 @@ export interface SnapshotterParts {
   readonly logger: Logger;
   readonly clusterId: string;
   readonly hashKey: readonly [number, number];
-  /** Resolves when the state check has released the engine's image; undefined if it has none. */
+  /**
+   * Resolves when the state check has closed its point-in-time view of the engine (`Image`), of which only
+   * one can exist. Returns undefined if the state check has none open.
+   */
   readonly awaitImage: () => Promise<unknown> | undefined;
 }
 
 /**
- * Takes snapshots, one at a time, while writes continue, and drops the log that they make obsolete.
+ * Takes snapshots, one at a time, while writes continue, and deletes the log entries that they cover.
  *
- *     between two entries: image opens ──► a bounded part per event loop iteration ──► file, throttled
- *                                            ▲ records are saved just before their first change
- *
- * Saved records wait in memory for the disk. If there are too many, new writes are held back until the disk
- * has caught up.
+ * A point-in-time view (`Image`) is opened between two entries. A bounded part of it is serialized per event
+ * loop iteration and written to the file at a throttled rate. Records are copied just before their first
+ * change and buffered in memory. If the buffer grows too large, new writes are delayed until the disk has
+ * caught up.
  */
 export class Snapshotter {
   isSaving = false;
@@ -47,8 +49,8 @@ export class Snapshotter {
   #current: Promise<void> = Promise.resolve();
   #isAborted = false;
   /**
-   * Why no snapshot may be taken, while the engine's state is not trustworthy. Setting it also aborts the
-   * current snapshot.
+   * Why snapshots are forbidden, if the engine's state cannot be trusted. Setting it also aborts the current
+   * snapshot.
    */
   refusal: string | undefined;
 
@@ -63,7 +65,7 @@ export class Snapshotter {
 
   set isShort(isShort: boolean) {
     this.#isShort = isShort;
-    // From now on the log lends its reserved space to snapshots, so one that has just failed may succeed.
+    // Clear the backoff: snapshots can now borrow the log's reserved space, so a retry may succeed.
     if (isShort) this.failedMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -82,7 +84,7 @@ export class Snapshotter {
     return this.#current;
   }
 
-  /** Takes a snapshot that begins after this call, and keeps its file for a reader. */
+  /** Takes a snapshot that begins after this call, and retains its file until the caller releases it. */
   async saveAndHold(): Promise<HeldSnapshot> {
     // A snapshot in progress may lack writes that were acknowledged since it began. Its result does not
     // matter here.
@@ -134,25 +136,30 @@ export class Snapshotter {
   }
 
   /**
-   * Drops the log before the older of the two snapshots. Recovery needs the rest if the newer one is damaged.
+   * Deletes the log up to the older of the two retained snapshots, which recovery uses if the newer one is
+   * damaged. On an almost full disk, only the newest snapshot and the log after it are kept.
    */
   async dropLog(): Promise<void> {
     const { store, log } = this.#parts;
     await log.compact(this.isShort ? await store.keepNewest() : store.oldestIndex);
   }
 
-  /** Whether the newest snapshot is damaged, or lacks applied entries of a damaged log segment. */
+  /**
+   * Whether a snapshot is needed because the newest one is damaged, or does not cover a damaged log segment
+   * whose entries are applied.
+   */
   get isRepairDue(): boolean {
     const { store, log, member } = this.#parts;
     const newest = store.newest();
     const isDue = (index: number): boolean => index > (newest?.index ?? 0) && index <= member.appliedIndex;
-    // The segment can end in entries that are committed only after the lagging member has received a snapshot.
+    // Check the unreadable entry as well as the segment's end, because the end may not commit until the
+    // lagging member has received a snapshot.
     return store.isDamaged(newest) || isDue(log.damagedIndex) || isDue(log.unreadableIndex);
   }
 
   /**
-   * Drops a damaged log segment, which would fail the next start, with the older snapshot that needs it. Does nothing until the
-   * newest snapshot has its entries and the log has continued in another segment.
+   * Deletes a damaged log segment, which would fail the next start, and the older snapshot that depends on
+   * it. Does nothing until the newest snapshot covers the segment and the log has moved on to another one.
    */
   async dropDamagedLog(): Promise<void> {
     const { store, log, logger } = this.#parts;

@@ -7,8 +7,8 @@ type StateMeta = Pick<
 >;
 
 /**
- * The part of a snapshot's header that describes the engine's state. Members of older releases must be able to read it during
- * an upgrade, so the format follows the engine version.
+ * Returns the snapshot header fields that describe the engine's state. The format follows the engine version,
+ * so that members on older releases can read it during an upgrade.
  */
 export function stateMetaOf(engine: Engine): StateMeta {
   return {

@@ -30,12 +30,12 @@ export interface SurvivorParts {
   readonly onProgress?: (part: number) => void;
 }
 
-/** What the directory of a survivor contains, and the members of its old cluster. */
+/** Describes the data directory of a surviving member, and the members of its old cluster. */
 export interface SurvivorFacts {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly members: readonly Member[];
-  /** The last entry of its log, all of which is kept, whether it was committed or not. */
+  /** Index and term of the last log entry. The whole log is kept, whether committed or not. */
   readonly index: number;
   readonly term: number;
   /** Wall time of the last entry, in ms since 1970; 0 if nothing was ever written. */
@@ -49,21 +49,23 @@ export interface SurvivorFacts {
 const stateFile = "recovery.kvorum";
 
 /**
- * Turns a member's directory into the first node of a new cluster, with all its data, when the old cluster
- * has lost its majority or a learner its master (docs/operations/troubleshooting.md, "A majority is lost for
- * good").
+ * Converts a surviving member's data directory into the first node of a new cluster, with all its data. It is
+ * used when a cluster has lost its majority, or a learner its master (docs/operations/troubleshooting.md, "A
+ * majority is lost for good"). The steps are:
  *
- *     snapshot + log ──► recovery.kvorum, durable ──► identity of the new cluster, "recovering" ──► as in a restore
- *     └─ a crash leaves the old member intact ───┘    └─ no node starts; repeated from recovery.kvorum ───┘
+ * 1. Write the state from the snapshot and log to recovery.kvorum. A crash leaves the old member intact.
+ * 2. Write the new cluster's identity, marked as recovering. From here on no node starts in the directory,
+ * and an interrupted run is repeated from recovery.kvorum.
+ * 3. Restore that file like a backup.
  *
  * Members of the old cluster reject connections from the new one. As after a restore, revisions and session
- * ids continue above any that the lost members can have assigned.
+ * IDs continue above any that the lost members could have assigned.
  */
 export class Survivor {
   readonly facts: SurvivorFacts;
   readonly #parts: SurvivorParts;
   readonly #release: () => Promise<void>;
-  /** The state to be written to the file; undefined if the file is complete already. */
+  /** The state to write to recovery.kvorum; undefined if that file is already complete. */
   readonly #state: State | undefined;
 
   private constructor(
@@ -79,9 +81,8 @@ export class Survivor {
   }
 
   /**
-   * Reads the whole directory, as a start does. Rejects with KvorumError if it is in use, is damaged or
-   * belongs to no member, or if the node is the only voter and can start, so that there is nothing to
-   * recover.
+   * Loads the data directory as at startup. Rejects with KvorumError if it is in use, is damaged or belongs
+   * to no member, or if there is nothing to recover because the node is the only voter and can start.
    */
   static async open(parts: SurvivorParts): Promise<Survivor> {
     const identity = await readIdentity(parts.disk, parts.directory);
@@ -192,8 +193,8 @@ async function readAll(
 }
 
 /**
- * Returns the header of a snapshot that is dated to the last entry, because the lost members may have
- * continued since then.
+ * Returns the snapshot header. Its creation time is that of the last entry rather than now, because the lost
+ * members may have accepted writes since then.
  */
 function metaOf(
   clock: Clock,
@@ -224,7 +225,7 @@ function factsOf(nodeId: string, meta: SnapshotMeta): SurvivorFacts {
   return { nodeId, clusterId, members: configuration?.members ?? [], index, term, timeMs, keys };
 }
 
-/** Writes the state file, which gets its name only when it is complete. */
+/** Writes recovery.kvorum atomically, through a temporary file. */
 async function writeState({ disk, directory, clock }: SurvivorParts, { engine, meta }: State): Promise<void> {
   const path = join(directory, stateFile);
   const partial = `${path}.partial`;

@@ -11,19 +11,19 @@ export interface BackgroundHashParts {
 }
 
 /**
- * Computes an ImageHash in slices of a millisecond. While the image is open, writes must preserve the old
+ * Hashes a point-in-time view of the state in slices of 1 ms. Until it ends, writes must retain the old
  * versions of what they change, so the pause between slices depends on the load:
  *
- *     few writes                                          limits.stateHashQuietPauseMs
- *     many writes                                         limits.stateHashBusyPauseMs
- *     old versions pile up, or a snapshot is waiting      one event loop iteration
+ * - Light write load: limits.stateHashQuietPauseMs.
+ * - Heavy write load: limits.stateHashBusyPauseMs.
+ * - Old versions are accumulating, or a snapshot is waiting: one event loop iteration.
  */
 export class BackgroundHash {
   /** Resolves with the hash, or with "" if it was cancelled. */
   readonly result: Promise<string>;
-  /** Time spent in slices. */
+  /** Total time spent hashing, excluding pauses. */
   costMs = 0;
-  /** Why the hash ended without a result by itself, as opposed to a call of `cancel`. */
+  /** Why hashing failed; undefined if it succeeded, is still running or was stopped with `cancel`. */
   failure: string | undefined;
   readonly #parts: BackgroundHashParts;
   readonly #hash: ImageHash;
@@ -33,7 +33,9 @@ export class BackgroundHash {
   /** The engine's revision at the previous slice. */
   #revision: number;
 
-  /** Must be called between two entries, while the engine has no other image. */
+  /**
+   * Must be called between two log entries, while the engine has no other point-in-time view (`Image`) open.
+   */
   constructor(parts: BackgroundHashParts) {
     this.#parts = parts;
     this.#revision = parts.engine.revision;
@@ -116,9 +118,12 @@ export class BackgroundHash {
   }
 }
 
-/** Ends a slice even if the clock stands still. */
+/** Maximum hashing steps per slice, so that a slice ends even if the clock does not advance. */
 const stepsPerSliceMax = 100;
-/** A slice that took longer was interrupted, for example by SIGSTOP, which must not postpone the next check. */
+/**
+ * Maximum cost counted for one slice. A longer one was interrupted, for example by SIGSTOP, and must not
+ * postpone the next check.
+ */
 const sliceMsMax = 5;
-/** More writes than this between two slices count as many. */
+/** Number of writes between two slices above which the write load counts as heavy. */
 const busyWrites = 100;

@@ -4,7 +4,7 @@ import type { StateAlarm, StateCheckView } from "../contract.ts";
 import { Repair, type RepairParts } from "./repair.ts";
 import { StateCheck, type StateCheckParts } from "./state-check.ts";
 
-/** The results of the state check while the member is recovering. */
+/** The empty state check results that are reported during recovery. */
 export const noChecks: StateCheckView = {
   alarm: "none",
   passed: 0,
@@ -17,7 +17,10 @@ export const noChecks: StateCheckView = {
   repairedMs: Number.NEGATIVE_INFINITY,
 };
 
-/** Connects the state check of a member with its repair, and reports on both. */
+/**
+ * Connects the comparison of state hashes (`StateCheck`) to the repair of a corrupt state, and reports on
+ * both.
+ */
 export class StateGuard {
   readonly check: StateCheck;
   readonly repair: Repair;

@@ -15,11 +15,11 @@ import { crc32 } from "../../platform/crc32.ts";
 import { stateMetaOf } from "../snapshots/state-meta.ts";
 
 /**
- * Hashes the state that an engine has when this object is created, in short steps while writes continue. It reads the bytes that a
- * snapshot would contain, so it covers all replicated state and nothing member-local.
+ * Hashes the engine's state as of this object's creation, in short steps while writes continue. It reads the
+ * bytes that a snapshot would contain, so it covers all replicated state and nothing member-local.
  *
- * Members produce records in different orders and cut chunks at different places. Each record, session, reply and large collection
- * therefore gets its own CRC-32, and the results are added up. The hash detects faults, not attacks.
+ * Record order and chunk boundaries differ between members. Each record, session, reply and large collection
+ * therefore gets its own CRC-32, and the results are summed. The hash detects faults, not attacks.
  */
 export class ImageHash {
   readonly image: Image;
@@ -36,7 +36,10 @@ export class ImageHash {
     this.#steps = this.#run();
   }
 
-  /** Does a fraction of a millisecond of work. Returns the hash when it is complete. The image must still be open. */
+  /**
+   * Does a fraction of a millisecond of work. Returns the hash once it is complete. `image` must still be
+   * open.
+   */
   step(): string | undefined {
     return this.#steps.next().done ? (this.#sum >>> 0).toString(16).padStart(8, "0") : undefined;
   }
@@ -59,7 +62,7 @@ export class ImageHash {
     else if (kind === rowsKind) this.#rowsCrc = yield* crcSteps([first.subarray(1)], this.#rowsCrc);
     else if (kind === sessionsKind) this.#addSessions(first);
     else if (kind === recordsKind && others.length === 0) this.#addRecords(first);
-    // One large record, or one part of a long argument.
+    // The chunk holds one large record, or one part of a large argument that is being logged in parts.
     else this.#add(yield* crcSteps([first.subarray(1), ...others], 0));
     yield;
   }
@@ -72,7 +75,9 @@ export class ImageHash {
     }
   }
 
-  /** An image emits the elements of one collection in order, before those of the next. */
+  /**
+   * Hashes a chunk of a large collection. Its elements arrive in order, before those of the next collection.
+   */
   *#addElements(chunk: Buffer): Generator<void> {
     const head = chunk.subarray(0, elementsStart(chunk));
     if (!head.equals(this.#collection)) {
@@ -93,7 +98,10 @@ export class ImageHash {
     }
   }
 
-  /** Adds a CRC after MurmurHash3's finalizer: CRCs are linear, so related changes of two records could cancel out. */
+  /**
+   * Adds a CRC to the sum, mixed with MurmurHash3's finalizer. CRCs are linear, so related changes to two
+   * records could otherwise cancel out.
+   */
   #add(crc: number): void {
     let mixed = Math.imul(crc ^ (crc >>> 16), 0x85ebca6b);
     mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
@@ -101,7 +109,7 @@ export class ImageHash {
   }
 }
 
-/** Continues a CRC over buffers of any length. */
+/** Continues a CRC over buffers of any length, yielding after each `limits.chunkBytes`. */
 function* crcSteps(parts: readonly Buffer[], seed: number): Generator<void, number> {
   let crc = seed;
   for (const part of parts)

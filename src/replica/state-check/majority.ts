@@ -2,10 +2,12 @@ import type { Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/types.ts";
 
 /**
- * The hash that a majority has reported; undefined if there is none yet. With three or more voters only they count. With fewer,
- * learners count too, but the majority must include a voter, because only a leader can send a snapshot.
+ * Returns the hash that a majority has reported, or undefined if there is none yet. With three or more
+ * voters, only voters count. With fewer, learners count too, but the majority must include a voter, because
+ * only a leader can send a snapshot.
  *
- * The result never changes when more reports arrive, so members that receive them in different orders reach the same verdict.
+ * Later reports never change the result, so members that receive them in different orders reach the same
+ * verdict.
  */
 export function majorityHash(
   members: readonly Member[],

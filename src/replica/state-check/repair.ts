@@ -17,18 +17,18 @@ export interface RepairParts {
 }
 
 /**
- * Replaces the state of a member that failed the state check with a snapshot from the leader.
+ * Replaces a member's state with a snapshot from the leader when its hash differs from the majority's. The
+ * member stops serving, writes a corruption marker file, transfers leadership if it is the leader, and
+ * requests a snapshot. After loading it, the member removes the marker and serves again.
  *
- *     stop serving, write the mark ──► transfer leadership ──► request a snapshot ──► load it ──► remove the mark, serve
- *
- * Only the state is suspect. The member keeps its log and continues to vote and to acknowledge entries, so the repair takes nothing
- * away from any quorum. It can still win an election, which is necessary if it alone has the newest entries; it then transfers
- * leadership again.
+ * Only the state is suspect. The member keeps its log and continues to vote and to acknowledge entries, so
+ * the repair weakens no quorum. It can still win an election, which is necessary if it alone has the newest
+ * entries. It then transfers leadership again.
  */
 export class Repair {
-  /** Whether this member's state is corrupt. It is neither served, saved nor sent then. */
+  /** Whether this member's state is corrupt. If so, it is not served, saved or sent. */
   isNeeded = false;
-  /** Repairs completed since the start. */
+  /** Number of repairs completed since startup. */
   count = 0;
   /** When the last repair ended, in monotonic ms. */
   endedMs: number = Number.NEGATIVE_INFINITY;
@@ -58,7 +58,7 @@ export class Repair {
     void this.#mark(index);
   }
 
-  /** Transfers leadership, or requests a snapshot. Call it periodically. */
+  /** During a repair, transfers leadership or requests a snapshot. Must be called periodically. */
   tick(): void {
     if (!this.isNeeded) return;
     const { member, directory, clock } = this.#parts;
@@ -82,7 +82,10 @@ export class Repair {
     }
   }
 
-  /** Sends a new snapshot to a corrupt member. An older one could date from before this member's own state was checked. */
+  /**
+   * Sends a fresh snapshot to a corrupt member. An older one could predate the check of this leader's own
+   * state.
+   */
   requested({ from, index }: RepairRequest): void {
     const { member, snapshotter, directory, clock } = this.#parts;
     const { consensus } = member;
@@ -99,7 +102,10 @@ export class Repair {
     }
   }
 
-  /** To be called when a snapshot from the leader is durable and loaded, before the member serves again. */
+  /**
+   * Completes the repair. Must be called once the leader's snapshot is durable and loaded, before serving
+   * resumes.
+   */
   async finish(index: LogIndex): Promise<void> {
     if (!this.isNeeded) return;
     await this.#mark(undefined);
@@ -113,7 +119,7 @@ export class Repair {
     this.#parts.logger.info(`state check: repaired from the leader's snapshot up to entry ${index}`);
   }
 
-  /** Resolves when no change of the mark is in progress. */
+  /** Resolves when the pending update of the corruption marker file has finished. */
   settled(): Promise<void> {
     return this.#marking;
   }
@@ -138,5 +144,5 @@ export class Repair {
   }
 }
 
-/** Time between two requests for a snapshot. The leader ignores them while it takes or sends one. */
+/** Interval between snapshot requests. The leader ignores them while it is taking or sending one. */
 const retryMs = 1000;

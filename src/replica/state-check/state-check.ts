@@ -12,7 +12,9 @@ import { majorityHash } from "./majority.ts";
 export interface StateCheckParts extends BackgroundHashParts {
   readonly id: NodeId;
   readonly member: Member;
-  /** Shortest time between two checks; 0: this member neither starts checks nor takes part. */
+  /**
+   * Minimum interval between two checks. With 0, this member neither starts checks nor takes part in them.
+   */
   readonly intervalMs: number;
   /** Called when this member's state at this index differs from the majority's. */
   readonly onCorrupt: (index: LogIndex) => void;
@@ -25,19 +27,22 @@ interface Round extends Pick<StateCheckRequest, "term" | "round" | "index"> {
 }
 
 /**
- * Compares the state of all members at the same log index. It writes nothing to the log.
+ * Compares the state of all members at the same log index, without writing to the log. The leader announces
+ * its last index. Each member hashes its state when it has applied exactly that entry, and reports the hash
+ * to all others.
  *
- *     leader: "hash at my last index" ──► each member hashes when it has applied exactly that entry ──► reports to all
- *
- * Each member draws its own conclusion from the reports. A member that is already past the index, or is taking a snapshot then,
- * reports no hash and is checked in a later round.
+ * Each member evaluates the reports independently. A member that is already past the index, or is taking a
+ * snapshot then, reports no hash and is checked in a later round.
  */
 export class StateCheck {
-  /** Checks in which this member agreed with the majority, and the index and wall time of the last one. */
+  /**
+   * Number of checks in which this member agreed with the majority, and the index and wall time of the last
+   * one.
+   */
   passed = 0;
   passedIndex: LogIndex = 0;
   passedWallMs = 0;
-  /** Checks that raised an alarm at this member. */
+  /** Number of checks that raised an alarm on this member. */
   failed = 0;
   /** Total time spent on hashing. */
   costMs = 0;
@@ -49,17 +54,21 @@ export class StateCheck {
   #hash: BackgroundHash | undefined;
   /** The latest report of each member, this one included. A report can arrive before the request of its round. */
   readonly #reports = new Map<NodeId, StateHashReport>();
-  /** Members that differ from this one without a majority on either side. */
+  /** Members whose hash differs from this member's, with no majority on either side. */
   readonly #disputed = new Set<NodeId>();
   /** Members that were logged as differing from the majority, and have not agreed with it since. */
   readonly #outvoted = new Set<NodeId>();
   #isUnconfirmed = false;
-  /** Hashes that failed since the last complete one, and the latest reason. Rounds missed for a snapshot do not count. */
+  /**
+   * Number of consecutive failed hashes, and the latest reason. Rounds skipped because of a snapshot do not
+   * count.
+   */
   #failedHashes = 0;
   #hashFailure: string | undefined;
   /**
-   * A disputed state was copied to another member. A copy is not an independent vote, so nobody is outvoted until all members agree.
-   * Every report carries this flag, so it survives the restart of any one member.
+   * Whether a disputed state was copied to another member. A copy is not an independent vote, so no member is
+   * declared corrupt until all members agree again. Every report carries this flag, so it survives the
+   * restart of any one member.
    */
   #hasCopies = false;
 
@@ -73,7 +82,10 @@ export class StateCheck {
     return this.#disputed.size > 0;
   }
 
-  /** Whether others may be repaired from this member: no dispute is open, and it was part of the last majority that it knows. */
+  /**
+   * Whether this member may supply snapshots for repairs: it has no unresolved mismatch, and it agreed with
+   * the last majority that it saw.
+   */
   get isTrusted(): boolean {
     return !this.isDisputed && !this.#isUnconfirmed;
   }
@@ -120,10 +132,10 @@ export class StateCheck {
     this.#round = begun;
     this.#beganMs = clock.monotonicMs();
     member.whenApplied(index, (isExact) => {
-      // An entry of another leader may have replaced the one that was meant.
+      // Check the term, because another leader may have overwritten the entry at this index.
       const mayHash = isExact && member.appliedTerm === term && this.#canHash && this.#parts.intervalMs > 0;
       if (mayHash) this.#beginHash(begun);
-      // The apply loop is running: it must not be re-entered through a message.
+      // Defer the report, because sending a message now could re-enter the running apply loop.
       else clock.nextTurn(() => this.#report(begun, "", 0));
     });
   }
@@ -133,18 +145,24 @@ export class StateCheck {
     this.#evaluate(false);
   }
 
-  /** Records that this member sends its state to another one. */
+  /** Records that this member is sending a snapshot to another one. */
   stateCopied(): void {
     this.#hasCopies ||= this.isDisputed;
   }
 
-  /** Finishes the running hash without pauses, because a snapshot needs the engine's only image. Undefined if none is running. */
+  /**
+   * Finishes the running hash without pauses, because a snapshot needs the engine's single point-in-time
+   * view. Returns the hash's promise, or undefined if none is running.
+   */
   hurry(): Promise<unknown> | undefined {
     this.#hash?.hurry();
     return this.#hash?.result;
   }
 
-  /** Drops this member's part in the current round, because its state is being replaced or it is stopping. */
+  /**
+   * Withdraws this member from the current round, for example because its state is being replaced or it is
+   * stopping.
+   */
   cancel(): void {
     if (this.#round !== undefined) this.#round.isDecided = true;
     this.#hash?.cancel();
@@ -161,7 +179,10 @@ export class StateCheck {
     return !isBusy && trouble?.everything === undefined;
   }
 
-  /** The interval grows with the cost of the slowest member's hash. A member that is still hashing gets extra time. */
+  /**
+   * Whether the next round is due. The interval grows with the slowest member's hashing time, and a member
+   * that is still hashing gets extra time.
+   */
   get #isDue(): boolean {
     const { clock, intervalMs } = this.#parts;
     const costMs = Math.max(0, ...[...this.#reports.values()].map((report) => report.costMs));
@@ -191,7 +212,7 @@ export class StateCheck {
 
   #report({ term, round }: Round, hash: string, costMs: number): void {
     const { id } = this.#parts;
-    // A cancelled hash says nothing about the cost of a whole one.
+    // A cancelled hash understates the cost, so report at least the previous cost.
     const knownMs = hash === "" ? Math.max(costMs, this.#reports.get(id)?.costMs ?? 0) : costMs;
     const report: StateHashReport = {
       type: "stateHashReport",
@@ -219,7 +240,7 @@ export class StateCheck {
     return report?.term === this.#round?.term && report?.round === this.#round?.round ? report : undefined;
   }
 
-  /** Draws a conclusion from the reports of the current round. `isOver`: no more reports will be considered. */
+  /** Evaluates the reports of the current round. `isOver` means that no more reports will be considered. */
   #evaluate(isOver: boolean): void {
     const round = this.#round;
     if (round === undefined) return;
@@ -287,5 +308,7 @@ export class StateCheck {
 
 /** After this many intervals the next round begins even if a reachable member has not reported. */
 const intervalsAwaitedMax = 4;
-/** One burst of writes can abort a hash, so only this many consecutive failures raise an alarm. */
+/**
+ * Number of consecutive failed hashes that raises an alarm. A single failure may just be a burst of writes.
+ */
 const failedHashesForAlarm = 3;

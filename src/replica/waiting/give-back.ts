@@ -5,8 +5,9 @@ import { commandOf } from "../../protocol/commands/table.ts";
 import { ReplyDecoder } from "../../protocol/reply-decoder.ts";
 
 /**
- * The command that puts back what was taken for a client that has disconnected meanwhile. `reply` is the reply that it would have
- * got, in RESP2. Undefined: nothing was taken, or nothing is lost, since BLMOVE has put it into another list.
+ * Returns the command that restores the elements popped for a blocked client that has since disconnected.
+ * `reply` is the RESP2 reply that the client would have received. Returns undefined if nothing was popped or
+ * nothing is lost, as with BLMOVE, which moved the element to another list.
  */
 export function giveBack(waiting: Arguments, reply: Buffer): Arguments | undefined {
   const restore = commandsById[commandOf(waiting).id]?.giveBack;

@@ -8,15 +8,15 @@ import type { Batch } from "../write/batch.ts";
 interface KeptReply {
   readonly origin: Origin;
   readonly batch: Batch;
-  /** The entry that served the client. */
+  /** Index of the log entry that unblocked the client. */
   readonly index: LogIndex;
   readonly reply: Buffer;
   readonly sinceMs: number;
 }
 
 /**
- * Buffers the replies of unblocked commands while they wait for more voters (W above the majority), or for
- * the replies to earlier commands of the same client.
+ * Buffers the replies of unblocked commands while they wait for a write quorum above the majority, or for the
+ * replies to the client's earlier commands.
  */
 export class KeptReplies {
   readonly #progress: ApplyProgress;
@@ -33,7 +33,7 @@ export class KeptReplies {
   }
 
   /**
-   * Whether a client may receive the reply that the current entry produces. `batch` contains its blocked
+   * Whether the reply that the current entry produces may be sent immediately. `batch` contains the blocked
    * command.
    */
   mayAnswer(batch: Batch): boolean {

@@ -24,7 +24,7 @@ export interface WaitingClientsParts {
   readonly clock: Clock;
   /** Submits a command to the log, bypassing the checks of `Replica.submit`. */
   readonly offer: (args: Arguments, db: number, origin: Origin) => Verdict;
-  /** Absent if every reply may be written immediately. */
+  /** Buffers replies that cannot be sent yet. Absent if every reply may be written immediately. */
   readonly kept?: KeptReplies;
 }
 
@@ -34,7 +34,7 @@ interface Client {
   readonly batch: Batch | undefined;
 }
 
-/** A command that this node has to block again. */
+/** A blocking command to resubmit, because the leader removed it while it considered this node down. */
 interface Again {
   readonly origin: Origin;
   readonly db: number;
@@ -42,11 +42,11 @@ interface Again {
 }
 
 /**
- * The blocked clients of this node. That a command is blocked, and what it receives, is engine state and
- * equal on all members. This class only knows which connection gets the reply:
+ * Tracks this node's blocked clients. Which commands are blocked ("waiters"), and what they receive, is
+ * replicated engine state. This class only maps waiter IDs to connections. For example:
  *
- *     BLPOP q 5 ──► KVORUM WAIT n1 0 BLPOP q 5 ──► log ──► engine: waiter 17 begins ──► 17 is this connection
- *     RPUSH q a, from any client at any node   ──► log ──► engine: a is for 17      ──► outOf, answered
+ *     BLPOP q 5 ──► KVORUM WAIT n1 0 BLPOP q 5 ──► log ──► engine creates waiter 17 ──► begun
+ *     RPUSH q a, from any client on any node   ──► log ──► engine gives "a" to 17   ──► outOf, answered
  *
  * A client that disconnects is removed by a log entry too. If it was served before that, the element is put
  * back.
@@ -62,18 +62,21 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #leaving = new WeakSet<Origin>();
   /** Waiters of this node that have no client and must be removed. */
   readonly #abandoned = new Set<number>();
-  /** A command that removes abandoned waiters is pending. */
+  /** Whether a command that removes abandoned waiters is in flight. */
   #isRemoving = false;
-  /** Writes of this node that the cluster refused for lack of a majority. The next tick submits them again. */
+  /** Internal writes rejected with CLUSTERDOWN or NOREPLICAS. The next tick resubmits them. */
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
   #again: Again[] = [];
   /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
 
-  /** The log prefix of a blocking command that has no absolute deadline yet. */
+  /**
+   * The `KVORUM WAIT <node> 0` prefix with which a blocking command is logged. 0 means no absolute deadline
+   * yet.
+   */
   readonly #waitForEver: Arguments;
-  /** The result of `entryOf`, and a buffer that is large enough for typical commands. */
+  /** The reused result of `entryOf`, and its buffer, which fits typical commands. */
   readonly #entry = new Arguments();
   readonly #entryBytes = Buffer.alloc(1_024);
 
@@ -190,7 +193,8 @@ export class WaitingClients implements Callers, WaitingCommands {
       // A client waits for the outcome, so a rejected write is not retried.
       this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
     };
-    // A command that is still in flight to the log has no id. It has one once a later write is applied.
+    // A command that is not applied yet has no waiter ID. It has one after a later write is applied, so retry
+    // then.
     if (this.has(origin)) end(ended);
     else end(() => (this.has(origin) ? end(ended) : ended(false)));
   }
@@ -206,8 +210,8 @@ export class WaitingClients implements Callers, WaitingCommands {
   // Called by the replica
 
   /**
-   * Called after the state was loaded from disk. Clients that are no longer blocked in it have missed their
-   * replies.
+   * Called after a state was loaded from disk. Fails the clients that are no longer blocked in that state,
+   * because their replies were missed, and removes this node's waiters that have no client.
    */
   loaded(): void {
     const { engine, id } = this.#parts;
@@ -281,7 +285,10 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
   }
 
-  /** Calls `done` when the write is applied, or may have been. Without `isRepeated` also when the cluster has no majority. */
+  /**
+   * Submits an internal write, and calls `done` once it is applied or may have been. CLUSTERDOWN and
+   * NOREPLICAS errors are retried if `isRepeated`, and passed to `done` otherwise.
+   */
   #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, isRepeated = true): void {
     const write: Call = new Call(this.#log, args, { db }, (reply) => {
       const code = reply instanceof ReplyError ? reply.code : "";
@@ -302,10 +309,10 @@ function command(head: readonly (string | number)[], rest?: Arguments): Argument
 
 /** Maximum length of the RESP line with the number of arguments. */
 const countBytesMax = 16;
-/** Most waiters that one entry removes, which takes a few milliseconds. */
+/** Maximum number of waiters that one entry removes. Removing this many takes a few milliseconds. */
 const removedTogether = 1_000;
-/** The most memory pages that a command allocates when it moves one element or blocks. */
+/** Maximum number of memory pages that a command allocates when it moves one element or blocks. */
 export const pagesPerWait = 2;
 
-/** An id that no waiter has, since ids are revisions. */
+/** A waiter ID that is never used, because IDs are revisions. */
 const noWaiter: number = u48Max;

@@ -9,14 +9,14 @@ import type { Origin, ReadMode } from "../contract.ts";
 const none: Buffer = Buffer.alloc(0);
 
 /**
- * Placeholder among a batch's replies for a command that has blocked. Its reply is written when it is served:
- * see waiting/.
+ * Placeholder in a batch's replies for a command that has blocked. The real reply is written when it
+ * unblocks.
  */
 export const comesLater: Buffer = Buffer.alloc(0);
 
 /**
- * Commands that become one log entry, in execution order. The bytes of the writes are the entry's payload.
- * Reads are ordered after the writes before them, but their bytes stay on this node.
+ * Commands that become one log entry, in execution order. The writes form the entry's payload. Reads keep
+ * their position among the writes, but their bytes stay on this node. Example with three clients:
  *
  *     origins   o1      o2      o1       o3
  *     offsets   8       ~0      41       77        offset of a write in the payload, ~offset of a read in #reads
@@ -46,19 +46,14 @@ export class Batch {
   committedMs = 0;
   /** The error that all commands get instead of their replies, once earlier batches are answered. */
   error: string | undefined;
-  /**
-   * The error that the writes get because the leader has logged only the batch's number, without its
-   * commands.
-   */
+  /** The error for the writes if the leader rejected them and logged only the batch's sequence number. */
   refusal: string | undefined;
-  /**
-   * The strictest mode among the reads. `readQuorum` is the largest number of voters that one of them asks.
-   */
+  /** The strictest mode among the reads. `readQuorum` is the largest quorum that any of them requests. */
   readMode: ReadMode = "stale";
   readQuorum = 0;
   /**
-   * Number of voters that must hold the batch before it is answered; 0 means the majority that commits it. It
-   * is reset to 0 when the batch is applied, if the commit already proves that number.
+   * Number of voters that must store the batch before it is answered; 0 means a majority. It is reset to 0
+   * when the batch is applied, if the commit already guarantees that many.
    */
   writeQuorum = 0;
   /** The buffered reply of each item, if the batch is applied before it may be answered. */
@@ -69,21 +64,23 @@ export class Batch {
   isDone = false;
   /** Whether applying has begun. */
   isBegun = false;
-  /** The next item to apply. A long batch takes several event loop iterations. */
+  /** Index of the next item to apply. A large batch takes several event loop iterations. */
   next = 0;
-  /** Whether the batch becomes an entry even without writes, to advance time past an expired key. */
+  /**
+   * Whether the batch becomes a log entry even without writes, to advance cluster time so that keys expire.
+   */
   isTick = false;
   writes = 0;
-  /** The most memory pages that applying the batch can allocate: see Executor.hasRoomFor. */
+  /** Maximum number of memory pages that applying the batch can allocate (see Executor.hasRoomFor). */
   pages = 0;
-  /** The session of the batch and its sequence number in that session; 0 if it is not numbered. */
+  /** The session ID and sequence number that deduplicate the batch; 0 if it has none. */
   session = 0;
   sequence = 0;
-  /** Whether the session has admitted the batch, so that its items are being applied. */
+  /** Whether the batch passed its session's sequence check, so that its items are being applied. */
   isAdmitted = false;
-  /** Whether the payload is in a log or in flight to one. It must not change then. */
+  /** Whether the payload has been appended to a log or sent to the leader. If so, it must not be modified. */
   isLogged = false;
-  /** Size of the batch when it was sealed. */
+  /** Size of the batch in bytes when it was sealed. */
   sealedBytes = 0;
   /** The payload of the log entry, once the batch is sealed. */
   payload: Buffer = none;
@@ -92,7 +89,10 @@ export class Batch {
   readonly #slab: Slab;
   #reads: Buffer = none;
   #readBytes = 0;
-  /** Length of the number that precedes the writes, by which their offsets have shifted. */
+  /**
+   * Bytes by which the writes' offsets shifted when the session ID and sequence number were inserted before
+   * them.
+   */
   #shift = 0;
 
   constructor(slab: Slab) {
@@ -132,13 +132,13 @@ export class Batch {
     this.#readBytes += length;
   }
 
-  /** Makes the writes fail with `refusal`, because the leader has logged the batch's number without them. */
+  /** Makes the writes fail with `refusal`, because the leader logged only the batch's sequence number. */
   refuse(refusal: string): void {
     this.refusal = refusal;
     this.writeQuorum = 0;
   }
 
-  /** Whether the batch may be in a log. */
+  /** Whether the batch has been proposed, and so may be in some member's log. */
   get isProposed(): boolean {
     return this.index > 0 || this.sequence > 0;
   }
@@ -155,8 +155,8 @@ export class Batch {
   }
 
   /**
-   * Assigns the number by which members apply the batch only once. It is written before the writes, which
-   * shifts their offsets in the payload.
+   * Assigns the session ID and sequence number with which members deduplicate the batch. They are inserted
+   * before the writes, which shifts their offsets in the payload.
    */
   number(session: number, sequence: number): void {
     assert(!this.isLogged, "what is in a log has its number");
@@ -169,7 +169,7 @@ export class Batch {
     bytes.copy(this.payload, batchHeaderBytes + 1, from, to);
   }
 
-  /** Removes the number again, because this node rejected the proposal and no other node has seen it. */
+  /** Undoes `number`, because this node rejected the proposal and no other node has seen it. */
   forgetNumber(): void {
     this.payload = beginningAt(this.#shift, this.payload);
     this.payload.fill(0, 0, batchHeaderBytes);
@@ -218,13 +218,16 @@ function beginningAt(offset: number, { buffer, byteOffset, length }: Buffer): Bu
   return Buffer.from(buffer, byteOffset + offset, length - offset);
 }
 
-/** A stricter mode also gives the guarantees of the weaker ones, although a quorum read needs no leader. */
+/**
+ * Ranks the read modes. A higher rank includes the guarantees of the lower ones, but a linearizable read
+ * needs a leader and a quorum read does not.
+ */
 const strictness: Readonly<Record<ReadMode, number>> = { stale: 0, quorum: 1, linearizable: 2 };
 
 /**
- * Allocates payloads consecutively, so that an entry needs no buffer of its own. Each payload is preceded by
- * space for a number. One that outgrows the slab moves to a new slab, and the old one stays alive as long as
- * its payloads.
+ * A bump allocator for batch payloads, so that an entry needs no buffer of its own. Each payload is preceded
+ * by space for an optional sequence number. A payload that outgrows the buffer moves to a new one, and the
+ * old buffer lives as long as its payloads. Layout:
  *
  *     … payload │ number? │ time │ writes ………│ number? │ time │ writes …
  */
@@ -280,16 +283,16 @@ export class Slab {
 const slabBytes = 1_048_576;
 
 /**
- * A cheap upper bound on allocated pages: one for each key that the command may set. Within a transaction, a
- * key and its value take at least eight bytes.
+ * Returns a cheap upper bound on the memory pages that a command allocates: one for each key that it may set.
+ * Within a transaction, a key and its value occupy at least eight bytes.
  */
 function pagesAtMost(args: Arguments): number {
   return args.count <= 3 || isShortNumbered(args) ? 1 : (args.to - args.from) >>> 3;
 }
 
 /**
- * Whether this is a command of at most three arguments with a session prefix. A non-empty EXEC has at least
- * four.
+ * Whether this is a `SESSION ID` prefix followed by a command of at most three arguments. That excludes a
+ * non-empty EXEC, which has at least four.
  */
 function isShortNumbered(args: Arguments): boolean {
   return args.count <= sessionPrefixLength + 3 && isNumbered(args);

@@ -1,19 +1,20 @@
 /**
- * Longest delay, in event loop iterations: a few tenths of a millisecond, less than an fsync on a fast disk.
+ * Maximum delay of an entry, in event loop iterations. That is a few tenths of a millisecond, less than an
+ * fsync on a fast disk.
  */
 const turnsMax = 12;
-/** Longest backoff, in entries, after a delay that gathered too few writes. */
+/** Maximum number of entries that are proposed without delay after a delay collected too few writes. */
 const backoffMax = 64;
 
 /**
  * Group commit: decides whether to delay the next entry by a few event loop iterations. Clients that were
- * just answered send their next write a few iterations later. Without a delay they always miss the entry, so
- * two halves of the clients alternate, with one fsync for each.
+ * just answered send their next write a few iterations later. Without a delay they always miss the next
+ * entry, so the clients split into two alternating groups, A and B, with one fsync for each:
  *
- *     no delay   A A A │ B B B │ A A A │ B B B │        gathered    A A A B B B │ A A A B B B │
+ *     no delay   A A A │ B B B │ A A A │ B B B │        delayed     A A A B B B │ A A A B B B │
  *                fsync   fsync   fsync   fsync                      fsync         fsync
  *
- * An entry is proposed as soon as it has all expected writes. If a delay gathered few of them, the next
+ * An entry is proposed as soon as it has all expected writes. If a delay collected few of them, the next
  * entries are not delayed. A single client is never delayed.
  */
 export class Gathering {
@@ -23,7 +24,10 @@ export class Gathering {
   #expected = 0;
   #answered = 0;
   #turns = 0;
-  /** Entries that remain in the current backoff. `#backoff` is the length of the next one. */
+  /**
+   * Number of entries left to propose without delay. `#backoff` is the length of the next backoff, in
+   * entries.
+   */
   #backoffLeft = 0;
   #backoff = 1;
 

@@ -11,7 +11,7 @@ import { partLost } from "../errors.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /**
- * Splits a command with a long argument into several log entries, so that other clients' entries can be
+ * Splits a command with a very large argument into several log entries, so that other clients' entries can be
  * interleaved:
  *
  *     SET key ‹64 MiB› ─► KVORUM PART ‹256 KiB› ─► KVORUM PART ‹256 KiB› … ─► KVORUM JOIN SET key ─► the client's reply
@@ -20,7 +20,7 @@ import type { WriteQueue } from "./write-queue.ts";
  */
 export class LongWrites {
   readonly #queue: WriteQueue;
-  /** Identifies this run of this node. It is the prefix of the ids of long arguments. */
+  /** Identifies this node and process. It prefixes the IDs of split arguments to make them unique. */
   readonly #label: string;
   readonly #inFlight = new Map<Origin, LongWrite>();
   #count = 0;
@@ -31,7 +31,7 @@ export class LongWrites {
   }
 
   /**
-   * Whether a long write of this origin is in flight. Its next command is then held back until `drain` is
+   * Whether a split write of this origin is in flight. If so, its next command must wait until `drain` is
    * called.
    */
   refuses(origin: Origin): boolean {
@@ -43,7 +43,7 @@ export class LongWrites {
 
   /**
    * Accepts a command whose longest argument is at index `longest`, and references its bytes until it is
-   * answered. `pages` is the most memory that it can allocate.
+   * answered. `pages` is the maximum number of memory pages that it can allocate.
    */
   submit(request: Request, longest: number, quorum: number, pages: number): Verdict {
     const { origin } = request;
@@ -60,13 +60,13 @@ export class LongWrites {
 
 interface LongWriteParts {
   readonly id: string;
-  /** Index of the long argument. */
+  /** Index of the argument to split. */
   readonly longest: number;
   readonly quorum: number;
   readonly pages: number;
 }
 
-/** One command with a long argument. It acts as the origin of its parts until all of them are applied. */
+/** One command that is being logged in parts. It receives the replies to its parts until all are applied. */
 class LongWrite implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
@@ -108,7 +108,7 @@ class LongWrite implements Origin {
 
   /** Submits the next parts, and after the last one the command itself. */
   advance(): void {
-    // If the client is gone, the parts that are already stored expire.
+    // If the client has disconnected, just stop. The parts that are already stored will expire.
     if (!this.#isOver && this.#origin.isGone) this.#end();
     if (this.#isOver) return;
     while (this.#sent < this.#argument.length) if (!this.#offerPart()) return;

@@ -9,32 +9,33 @@ const repeatMs = 150;
 /** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
- * A session that was idle for this fraction of its timeout is not used again, because it may expire before
- * the next batch is applied.
+ * Fraction of its timeout after which an idle session is replaced, because it could expire before the next
+ * batch is applied.
  */
 const idleFractionMax = 1 / 3;
 
 /**
- * Numbers this node's batches within its own session, and tracks them until they are applied. A batch may be
- * sent to several successive leaders. All members recognize it by its number and apply it once.
+ * Gives this node's batches sequence numbers within its own session, and tracks them until they are applied.
+ * A batch may be sent to several successive leaders. All members deduplicate it by its number and apply it
+ * once.
  *
  *     number ──► in flight: [ delivered to the leader of this term │ not delivered yet ] ──► applied
  *
  * Members apply a batch only if it is the next one of its session. So a batch that was sent once is resent to
- * each new leader, in order, until it is applied, even if its callers have timed out. Its number is never
- * reused. A remote leader gets one batch at a time: the next one follows when it has acknowledged the
- * previous one.
+ * each new leader, in order, until it is applied, even if its clients have timed out. Its number is never
+ * reused. A remote leader gets the next batch only after it has acknowledged the previous one.
  */
 export class Numbering {
   /**
-   * The name under which this node finds its session in the log: node, incarnation and boot. The incarnation is needed because a node
-   * that lost its directory counts its boots from 1 again, and must not mistake an old session for its own.
+   * The label by which this node recognizes its session in the log: `nodeId:incarnation:boot`. The
+   * incarnation is needed because a node that lost its data directory restarts its boot count at 1, and must
+   * not mistake an old session for its own.
    */
   readonly label: string;
   /** Idle timeout of the session, in cluster time. */
   readonly ttlMs: number;
   readonly #clock: Clock;
-  /** The id of the session, or 0 if there is none. `#next` is the number of its next batch. */
+  /** The session ID, or 0 if there is none. `#next` is the sequence number of the next batch. */
   #session = 0;
   #next = 1;
   readonly #inFlight: Batch[] = [];
@@ -85,7 +86,7 @@ export class Numbering {
     this.#askedMs = 0;
   }
 
-  /** Gives a batch the next number. The number is used up once `begin` is called. */
+  /** Gives a batch the next sequence number. The number is consumed only when `begin` is called. */
   number(batch: Batch): void {
     assert(this.#session !== 0, "a batch is numbered within an open session");
     batch.number(this.#session, this.#next);
@@ -140,8 +141,8 @@ export class Numbering {
   }
 
   /**
-   * Abandons the session, because it has expired or an installed snapshot hides what was applied. Returns the
-   * in-flight batches, whose outcome is unknown.
+   * Abandons the session, because it has expired or a snapshot was installed, which does not show which
+   * batches were applied. Returns the in-flight batches, whose outcome is unknown.
    */
   drop(): readonly Batch[] {
     this.#session = 0;

@@ -58,7 +58,7 @@ export class Proposer {
   readonly #gathering = new Gathering();
   #runsSoon = false;
   #isProposing = false;
-  /** Whether the open batch is waiting for an event loop iteration that is already scheduled. */
+  /** Whether `run` is already scheduled for the next event loop iteration because of a group commit delay. */
   #passesTurn = false;
 
   constructor(parts: ProposerParts) {
@@ -81,7 +81,7 @@ export class Proposer {
     });
   }
 
-  /** Proposes the sealed batches. Then seals the open batch, unless it should gather more writes. */
+  /** Proposes the sealed batches. Then seals the open batch, unless it should wait for more writes. */
   run(): void {
     const { queue, condition } = this.#parts;
     if (this.isStopped || condition.isLoading) return;
@@ -140,9 +140,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes the sealed batches in order, as far as the leader accepts them. Appending an entry executes the
-   * pending decisions of consensus, which may re-enter this method. The inner call does nothing, because a
-   * batch must wait for the result of the previous one.
+   * Proposes the sealed batches in order, as long as the leader accepts them. Appending an entry runs pending
+   * Raft output, which may re-enter this method. The inner call does nothing, because a batch must wait for
+   * the result of the previous one.
    */
   #propose(): void {
     if (this.#isProposing) return;
@@ -153,8 +153,8 @@ export class Proposer {
 
   #proposeAll(): void {
     const { queue } = this.#parts;
-    // The other members may have left since batches were numbered. Those batches go first, with their
-    // numbers.
+    // A sole voter skips sequence numbers, but only after the batches numbered before the other voters left
+    // are applied.
     const isDirect = this.#consensus.isAlone && this.numbering.isIdle;
     if (!isDirect && !this.#deliverAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
@@ -162,7 +162,8 @@ export class Proposer {
   }
 
   /**
-   * Appends a batch without a number: no other node can take leadership from the only voter, so the batch is never sent twice.
+   * Appends a batch without a sequence number. A sole voter cannot lose leadership, so the batch is never
+   * sent twice.
    */
   #appendAlone(batch: Batch): boolean {
     if (!this.#consensus.leads) return false;
@@ -192,7 +193,10 @@ export class Proposer {
     return true;
   }
 
-  /** Numbers a batch and delivers it to the leader. Returns false if that is not possible now. */
+  /**
+   * Assigns a sequence number to a batch and delivers it to the leader. Returns false if that is not possible
+   * yet.
+   */
   #deliverNew(batch: Batch): boolean {
     const { numbering } = this;
     numbering.beginTerm(this.#consensus.term);
@@ -244,9 +248,9 @@ export class Proposer {
   }
 
   /**
-   * Appends a numbered entry with the current time. If fewer than `voters` voters are reachable, only its
-   * number is appended and its writes are rejected. An error reply alone would be unsafe, because another
-   * copy of the entry may already be in a log or in flight. The first copy consumes the number.
+   * Appends an entry with the current time. If fewer than `voters` voters are reachable, only its sequence
+   * number is appended, which rejects its writes. An error reply alone would be unsafe, because another copy
+   * of the entry may already be in a log or in flight. Whichever copy is applied first consumes the number.
    */
   #append(kind: EntryKind, payload: Buffer, voters: number): LogIndex | Refusal {
     const isRefused = this.#parts.quorums.isOutOfReach(voters);

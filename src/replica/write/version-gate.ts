@@ -10,24 +10,25 @@ export interface VersionGateParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly consensus: Consensus;
-  /** Longest time that a command waits until all members are known to support its engine version. */
+  /** Maximum time that a command waits until all members are known to support its engine version. */
   readonly writeTimeoutMs: number;
 }
 
 /**
- * Keeps commands out of the log that a member of an older release could not apply:
+ * Keeps commands out of the log that a member on an older release could not apply. A command that needs a
+ * higher engine version than the current one:
  *
- *     a member has reported an older version       the command is rejected
- *     a member has not reported its version yet    the command waits
- *     all members support the command              it waits until the leader has raised the engine version (own-entries.ts)
+ * - is rejected if a member has reported an older version;
+ * - waits if a member has not reported its version yet;
+ * - otherwise waits until the leader has raised the engine version (apply/own-entries.ts).
  */
 export class VersionGate {
   readonly #parts: VersionGateParts;
   /** Whether commands are waiting at this gate. The caller clears it when it lets them retry. */
   isAwaited = false;
   /**
-   * The member whose version is unknown, or "" if only the leader's entry is missing. Commands have waited
-   * since `#sinceMs`.
+   * The member whose version commands have been waiting for since `#sinceMs`, or "" if they wait only for the
+   * leader to raise the engine version.
    */
   #missing: string | undefined;
   #sinceMs = 0;

@@ -5,8 +5,8 @@ import type { Clock } from "../../platform/clock.ts";
 import { FULL, type Origin, type Verdict } from "../contract.ts";
 
 /**
- * Runs a long write at a node without a log, a few milliseconds per event loop iteration. Other writes wait
- * until it is done.
+ * Runs a time-sliced write on an in-memory node, for a few milliseconds per event loop iteration. Other
+ * writes wait until it is done.
  */
 export class WriteInSlices {
   readonly #clock: Clock;
@@ -22,7 +22,7 @@ export class WriteInSlices {
     return this.#origin !== undefined;
   }
 
-  /** Resolves when no long write is running. */
+  /** Resolves when no write is running. */
   get ended(): Promise<void> {
     if (!this.isRunning) return Promise.resolve();
     return new Promise((resolve) => {
@@ -42,7 +42,7 @@ export class WriteInSlices {
     return origin === this.#origin;
   }
 
-  /** Returns FULL, and calls the origin's `drain` when the write is done. */
+  /** Returns FULL (retry later), and calls the origin's `drain` when the write is done. */
   later(origin: Origin): Verdict {
     this.#waiting.add(origin);
     return FULL;

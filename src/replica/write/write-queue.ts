@@ -22,7 +22,10 @@ export class WriteQueue {
   open: Batch;
   /** Latency of writes, from submission to reply. */
   readonly times: Histogram = new Histogram();
-  /** Whether writes are held back regardless of capacity, because a snapshot is waiting for the disk. */
+  /**
+   * Whether writes are delayed regardless of capacity, because a snapshot is buffering too much unwritten
+   * data.
+   */
   isHeld = false;
   /** Receives the timings of sampled batches; undefined if tracing is off. */
   tracer: WriteTracer | undefined;
@@ -32,7 +35,10 @@ export class WriteQueue {
   readonly #sealed: Batch[] = [];
   #sealedBytes = 0;
   #sealedPages = 0;
-  /** Memory pages reserved for long writes whose final command is not queued yet. */
+  /**
+   * Number of memory pages reserved for writes that are being logged in parts and whose final command is not
+   * queued yet.
+   */
   reservedPages = 0;
   #waiting = new Set<Origin>();
 
@@ -44,8 +50,8 @@ export class WriteQueue {
   }
 
   /**
-   * Queues a write. `quorum` is the number of voters that must hold it, or 0 for the majority that commits
-   * it. `pages` is the most memory that it can allocate, if that does not follow from its arguments.
+   * Queues a write. `quorum` is the number of voters that must store it, or 0 for a majority. `pages` is the
+   * maximum number of memory pages that it can allocate, and defaults to an estimate from its arguments.
    */
   addWrite(args: Arguments, db: number, origin: Origin, quorum: number, pages?: number): Verdict {
     const { open } = this;
@@ -73,7 +79,7 @@ export class WriteQueue {
     this.#onOffered();
   }
 
-  /** Returns FULL, and registers the origin for the next `drain`. */
+  /** Returns FULL (retry later), and registers the origin for the next `drain`. */
   later(origin: Origin): Verdict {
     this.#waiting.add(origin);
     return FULL;
@@ -88,7 +94,7 @@ export class WriteQueue {
     return bytes > limits.batchBytesMax || this.#sealedBytes + bytes > limits.proposalBytesMax;
   }
 
-  /** The most memory pages that applying the queued writes can allocate. */
+  /** Maximum number of memory pages that applying the queued writes can allocate. */
   get pages(): number {
     return this.#sealedPages + this.open.pages + this.reservedPages;
   }
@@ -187,8 +193,8 @@ export class WriteQueue {
   }
 
   /**
-   * Marks batches as failed that are older than `timeoutMs`, and with `isLeaderless` also those that need a
-   * leader. Returns whether there are any, which the apply loop then answers.
+   * Marks batches older than `timeoutMs` as failed. With `isLeaderless`, also marks those that need a leader.
+   * Returns whether any were marked, so that the apply loop answers them.
    */
   expire(timeoutMs: number, isLeaderless: boolean): boolean {
     const before = this.#clock.monotonicMs() - timeoutMs;
@@ -205,7 +211,7 @@ export class WriteQueue {
     return isLate;
   }
 
-  /** Notifies all origins that got FULL to submit their commands again. */
+  /** Tells all origins that were asked to retry later (FULL) to resubmit their commands. */
   drain(): void {
     if (this.#waiting.size === 0) return;
     const waiting = [...this.#waiting];

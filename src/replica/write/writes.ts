@@ -23,7 +23,7 @@ export interface WritesParts {
   readonly condition: Condition;
   readonly waiting: WaitingClients;
   readonly versionGate: VersionGate;
-  /** Identifies this run of this node: see Numbering.label. */
+  /** Identifies this node and process, as `nodeId:incarnation:boot`. */
   readonly label: string;
 }
 
@@ -90,12 +90,13 @@ export class Writes {
     if (mayWait(command, args))
       return this.#queue.addWrite(this.#waiting.entryOf(args), db, origin, wanted, pagesPerWait);
     if (longest === 0) return this.#queue.addWrite(args, db, origin, wanted);
-    // The longest argument takes one page, and each other key at least eight bytes.
+    // Reserve one memory page for the longest argument, and one per other key, which occupies at least eight
+    // bytes.
     const pages = 1 + ((args.to - args.from - args.lengthOf(longest)) >>> 3);
     return this.#longWrites.submit(request, longest, wanted, pages);
   }
 
-  /** Lets the commands retry that are waiting at the version gate. */
+  /** Retries the commands that are waiting for a higher engine version. */
   tick(): void {
     if (!this.#versionGate.isAwaited) return;
     this.#versionGate.isAwaited = false;
