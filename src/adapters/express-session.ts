@@ -34,13 +34,14 @@ const takes = {
 };
 
 /**
- * A session store over those keys of a client that begin with a prefix:
+ * A session store backed by a client or a prefixed keyspace:
  *
  *     const store = new KvorumStore({ keys: client.prefix("session:") });
  *     app.use(session({ store, secret, resave: false, saveUninitialized: false }));
  *
- * A session expires with its cookie. `touch` prolongs a session without writing its data, so a request that changes nothing never
- * overwrites the changes of another one. Callbacks get errors as KvClientError.
+ * A session expires with its cookie. `touch` extends the TTL without writing the session's data, so a request
+ * that changes nothing never overwrites another request's changes. Callbacks receive errors as
+ * `KvClientError`.
  */
 export class KvorumStore extends Store {
   readonly #keys: Keyspace;
@@ -139,7 +140,7 @@ function looksLikeSeconds(ttlMs: number): boolean {
 
 /** Returns the expiry time of a session's cookie in Unix milliseconds, or NaN if it does not expire. */
 function expiryOf({ cookie }: SessionData): number {
-  // `expires` is text in a session that was read from a store.
+  // `expires` is a string, not a Date, in a session that was loaded from a store.
   return cookie?.expires ? new Date(cookie.expires).getTime() : Number.NaN;
 }
 

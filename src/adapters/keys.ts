@@ -30,22 +30,24 @@ export async function allOf(keys: Keyspace): Promise<string[]> {
 }
 
 /**
- * The number of concurrent reads. Even this many maximum-size values stay below the server's
- * `limits.outputBytesMax`.
+ * Maximum number of concurrent value reads. Even if every value has the maximum size, the replies stay below
+ * the server's `limits.outputBytesMax`.
  */
 export const valuesAtOnce = 16;
 
-/** The values of any number of keys. Each is read by its own command, since together they may be too long for one reply. */
+/**
+ * Reads any number of keys, one command per key, because all values together may exceed the reply size limit.
+ */
 export function valuesOf(keys: Keyspace, names: readonly string[]): Promise<(string | null)[]> {
   return resultsOf(names, valuesAtOnce, (name) => keys.get(name));
 }
 
-/** Whether each of any number of keys exists. */
+/** Resolves with a boolean for each key that says whether it exists. */
 export function existenceOf(keys: Keyspace, names: readonly string[]): Promise<boolean[]> {
   return resultsOf(names, operationsAtOnce, (name) => keys.has(name));
 }
 
-/** Calls `read` for each name, up to `atOnce` at the same time. Resolves with the results in the order of the names. */
+/** Calls `read` for each name, at most `atOnce` concurrently. Resolves with the results in input order. */
 export async function resultsOf<T>(
   names: readonly string[],
   atOnce: number,
@@ -64,7 +66,9 @@ export interface Item {
   readonly ttlOption: { readonly ttl?: number };
 }
 
-/** Stores any number of items. Each has its own command, since together they may be too long for one. */
+/**
+ * Stores any number of items, one command per item, because together they may exceed the request size limit.
+ */
 export async function setAll(keys: Keyspace, items: readonly Item[]): Promise<void> {
   const set = async ({ name, value, ttlOption }: Item): Promise<boolean> => keys.set(name, value, ttlOption);
   let writes: Promise<boolean>[] = [];

@@ -23,13 +23,16 @@ type Entries<Value> = AsyncGenerator<[string, Awaited<Value> | undefined], void>
  * apply to the most recently created Keyv, with a warning, and `iterator` rejects for the others.
  */
 export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
-  /** Keyv can iterate only over stores with certain dialects. "redis" fits, since keys are found in the same way. */
+  /** Keyv enables iteration only for certain dialects. "redis" fits, because this store also uses SCAN. */
   readonly opts: Record<string, unknown> = { dialect: "redis", url: "" };
   readonly #keys: Keyspace;
   #namespace: string | undefined;
   /** The namespaces of all Keyv instances that share this store; "" stands for none. */
   readonly #namespaces = new Set<string>();
-  /** How many more cache misses trigger a check for a key that release 0.1.0 stored without its namespace. */
+  /**
+   * Number of cache misses that will still be checked for a key that release 0.1.0 stored without its
+   * namespace.
+   */
   #legacyChecksLeft = 100;
   #hasWarned = false;
 
@@ -78,7 +81,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     return this.#keys.set(this.#nameOf(key), serialized(value), ttlOptionOf(ttl, 1));
   }
 
-  /** Resolves with a boolean for each entry, which Keyv returns to its caller, although Keyv's types say void. */
+  /** Resolves with a boolean per entry, despite the void type: Keyv passes the result on to its caller. */
   async setMany(entries: KeyvEntry[]): Promise<void> {
     const items = entries.map(({ key, value, ttl }) => {
       return { name: this.#nameOf(key), value: serialized(value), ttlOption: ttlOptionOf(ttl, 1) };
@@ -119,8 +122,8 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
   }
 
   /**
-   * Iterates over a namespace. Keyv passes the namespace that was set last, which may belong to another
-   * instance than the caller, `ofCaller`.
+   * Iterates over a namespace. Keyv passes the most recently set namespace, which may differ from `ofCaller`,
+   * the namespace of the calling Keyv instance.
    */
   async *#entries<Value>(namespace: string | undefined, ofCaller: string | undefined): Entries<Value> {
     if (ofCaller !== this.#namespace && this.#namespaces.size > 1) throw new Error(ambiguous("iterator()"));
@@ -176,7 +179,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     );
   }
 
-  /** Emits the error of a failed read, since Keyv reports only those of writes to its listeners. */
+  /** Runs `read` and emits "error" if it fails. Keyv itself reports only write errors to its listeners. */
   async #read<T>(read: () => Promise<T>): Promise<T> {
     try {
       return await read();
@@ -195,7 +198,7 @@ function ownPrefixOf(namespace: string): string {
   return `:${namespace}::`;
 }
 
-/** The prefixes under which keys of a namespace are stored, each with the prefix that Keyv expects in an iteration. */
+/** Returns the stored key prefixes of a namespace, each with the prefix that Keyv expects when iterating. */
 function prefixesOf(namespace: string | undefined): { prefix: string; prefixInKeyv: string }[] {
   if (!namespace) return [{ prefix: "", prefixInKeyv: "" }];
   return [

@@ -1,6 +1,6 @@
 /**
- * A longer TTL is treated as no expiry. This is half the latest expiry time that a server accepts, about
- * 140,000 years.
+ * TTLs above this (about 140,000 years) mean no expiry. It is half the maximum expiry time that a server
+ * accepts.
  */
 const foreverMs = Number.MAX_SAFE_INTEGER / 2;
 

@@ -19,12 +19,13 @@ const takes = {
 };
 
 /**
- * An unstorage driver that uses a client, or the part of its keys with a prefix:
+ * An unstorage driver backed by a client or a prefixed keyspace:
  *
  *     const storage = createStorage({ driver: kvorumDriver({ keys: client.prefix("app:") }) });
  *     await storage.setItem("user:1", { name: "Alice" }, { ttl: 60 });
  *
- * Methods reject with KvClientError, or with TypeError for an invalid `ttl` or a raw value that cannot be stored.
+ * Methods reject with `KvClientError`, or with `TypeError` for an invalid `ttl` or a raw value that cannot be
+ * stored.
  */
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions, Keyspace> {
   checkOptions("kvorumDriver", options, takes);

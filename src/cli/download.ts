@@ -33,7 +33,7 @@ export async function download(
   for (let written = 0; written < bytes; ) {
     for (; asked < bytes && pieces.length < piecesAhead; asked += limits.backupDownloadBytes) {
       const piece = ask(line, ["BACKUP", "READ", id, asked, limits.backupDownloadBytes], pieceMsMax);
-      // A failure is thrown when this piece is awaited below.
+      // Avoid an unhandled rejection. The error is thrown when this chunk is awaited below.
       piece.catch(() => {});
       pieces.push(piece);
     }

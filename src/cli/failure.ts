@@ -5,12 +5,12 @@ import { ConfigError } from "../settings/config-error.ts";
 
 export const exitCodes = { done: 0, failed: 1, wrongUsage: 2 } as const;
 
-/** The command line is wrong: exit code 2. */
+/** An invalid command line. The program exits with code 2. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
-/** The command has failed and printed why: exit code 1, and no further message. */
+/** A failure that the command has already printed. The program exits with code 1 and prints nothing more. */
 export class ReportedError extends Error {
   override readonly name = "ReportedError";
 }

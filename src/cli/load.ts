@@ -27,7 +27,7 @@ export interface LoadResult {
     readonly p999: number;
     readonly max: number;
   };
-  /** Number of failed operations by error code. The other numbers do not include them. */
+  /** Number of failed operations by error code. Failures are excluded from the other statistics. */
   readonly errors: Readonly<Record<string, number>>;
 }
 
@@ -38,7 +38,7 @@ const batchKeys = 500;
  * server, and is not measured.
  */
 const warmUpMsMax = 1_000;
-/** Pause of a caller after an error, so that operations that are refused at once do not flood the server. */
+/** Delay after a failed operation, so that callers do not flood a server that rejects immediately. */
 const afterErrorMs = 20;
 const longestMs = 600_000;
 
@@ -55,7 +55,7 @@ export class Load {
   readonly #errors = new Map<string, number>();
   #isOver = false;
 
-  /** All keys begin with `prefix`. They are deleted at the end. */
+  /** `prefix` is prepended to all benchmark keys. The keys are deleted when the run ends. */
   constructor(client: KvClient, prefix: string, options: LoadOptions) {
     this.#keys = client.prefix(prefix);
     this.#options = options;

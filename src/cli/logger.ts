@@ -4,7 +4,7 @@ import { LossyOutput } from "../platform/lossy-output.ts";
 import { colorsFor } from "./print/output.ts";
 import { visible } from "./print/print-pretty.ts";
 
-/** Logs to standard error: lines of text at a terminal, lines of JSON elsewhere. */
+/** Creates a logger that writes to standard error: text on a terminal, JSON lines otherwise. */
 export function createLogger(level: LogLevel, nodeId: string): Logger {
   const options: pino.LoggerOptions = {
     level,
@@ -14,7 +14,7 @@ export function createLogger(level: LogLevel, nodeId: string): Logger {
   };
   const { stderr } = process;
   const output = new LossyOutput(stderr, (lines, code) => log.error(lossText(lines, code)));
-  // Pino's own destination would end the process if a line cannot be written, and block it while a reader is slow.
+  // Pino's default destination would exit the process on a write error, and block on a slow reader.
   const log = pino(options, {
     write: (line) => output.write(stderr.isTTY ? `${textOfLine(line, stderr)}\n` : line),
   });

@@ -1,12 +1,13 @@
 import { commandNamed } from "../protocol/commands/table.ts";
 import { splitLine, upper } from "./shell/words.ts";
 
-/** Words that precede a password in commands and settings of Redis that kvorum does not have, such as MIGRATE. */
+/** Keywords that precede a password in Redis commands and settings that kvorum lacks, such as MIGRATE. */
 const redisSecretWords: readonly string[] = ["AUTH", "AUTH2", "MASTERAUTH", "TLS-KEY-FILE-PASS"];
 
-/** Whether a line of the shell contains a password, so that the history must not keep it. */
+/** Whether a shell input line contains a password and must therefore not be saved in the history. */
 export function holdsSecret(line: string): boolean {
-  // With an open quote the words are only guessed. It is better to keep a line too few than a password.
+  // If a quote is unclosed, split the line heuristically. Omitting a harmless line is better than saving a
+  // password.
   const words =
     splitLine(line) ??
     line

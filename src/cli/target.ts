@@ -11,7 +11,7 @@ export interface Target {
   readonly username: string | undefined;
   readonly password: string | undefined;
   readonly db: number;
-  /** The TLS options, or undefined for a plain connection. */
+  /** The TLS options, or undefined for an unencrypted connection. */
   readonly tls?: TlsOptions | undefined;
 }
 

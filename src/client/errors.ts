@@ -82,7 +82,7 @@ export function withApplied(error: ConnectionError, applied: Applied): Connectio
   return new ConnectionError(error.code, error.message, applied, { cause: error });
 }
 
-/** The error for a socket to `where` that could not be opened, or broke. */
+/** Returns the error for a failed connection attempt to `where`, or for a lost connection if `wasOpen`. */
 export function socketFailure(
   where: string,
   error: NodeJS.ErrnoException,

@@ -39,8 +39,8 @@ export function makeAuthority(name: string, days: number): Authority {
 }
 
 /**
- * Parses a CA that `makeAuthority` created with this name. Returns undefined for any other certificate or
- * key.
+ * Parses a CA certificate and its private key. Returns undefined unless the subject is `CN=name` and the key
+ * is an EC key that matches the certificate. Does not check the CA flag, signature or validity period.
  */
 export function readAuthority(name: string, certificate: string, key: string): Authority | undefined {
   try {

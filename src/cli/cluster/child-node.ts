@@ -12,7 +12,7 @@ export interface ChildOptions {
   /** The command-line arguments after "kvorum". */
   readonly args: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** Called with each line of the node's output, without the line end. */
+  /** Called with each line of the node's output, without the newline. */
   readonly onOutput: (line: string) => void;
   readonly onReady: () => void;
 }
@@ -40,7 +40,7 @@ export class ChildNode {
     new Lines(child.stderr!, (line) => onOutput(textOfLine(line, process.stderr)));
     this.ended = new Promise((resolve) => {
       child.once("error", (error) => this.#end(resolve, `cannot be started: ${error.message}`));
-      // "close" comes after all output was read.
+      // Use "close" rather than "exit", because it fires after all output has been read.
       child.once("close", (code, signal) => {
         const how = signal === null ? `exit code ${code}` : signal;
         this.#end(resolve, code === 0 ? undefined : how);

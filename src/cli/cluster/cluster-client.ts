@@ -10,10 +10,7 @@ import type { Target } from "../target.ts";
 export interface ClientOptions {
   /** The timeout for one operation including its retries, or 0 for none. */
   readonly timeoutMs: number;
-  /**
-   * How long a server may stay silent while a reply is pending before the connection is dropped. Defaults to
-   * two seconds.
-   */
+  /** The connection is dropped if a reply is pending and no data arrives for this long. Defaults to 2 s. */
   readonly silenceMs?: number;
   /** Whether to defer connecting until the first operation. */
   readonly isLazy?: boolean;
@@ -45,7 +42,10 @@ export function clusterClient(target: Target, options: ClientOptions): KvClient 
   });
 }
 
-/** A connected client of the cluster. Rejects with ConnectionError when no server of the target accepts a connection. */
+/**
+ * Returns a connected client. Rejects with `ConnectionError` if none of the target's servers accepts a
+ * connection.
+ */
 export async function openClient(target: Target, options: ClientOptions): Promise<KvClient> {
   const client = clusterClient(target, options);
   const failures = failuresOf(client, target);

@@ -62,7 +62,7 @@ function newNodes({ directory, nodes = defaultNodes, basePort = defaultPort }: P
   });
 }
 
-/** The nodes that have a data directory in `directory`, by id. */
+/** Returns the identity of each node that has a data directory under `directory`, by node ID. */
 async function nodesIn(directory: string): Promise<Map<string, Identity>> {
   const nodes = new Map<string, Identity>();
   for (const name of (await listIfExists(systemDisk, directory)).sort()) {
@@ -72,7 +72,7 @@ async function nodesIn(directory: string): Promise<Map<string, Identity>> {
   return nodes;
 }
 
-/** The identity in a data directory; undefined for any other folder or file. */
+/** Reads the node identity in a data directory. Returns undefined if the path is not a data directory. */
 async function identityIn(directory: string): Promise<Identity | undefined> {
   try {
     return await readIdentity(systemDisk, directory);

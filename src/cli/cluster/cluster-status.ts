@@ -32,9 +32,9 @@ export interface NodeReport {
 export interface MemberStatus {
   readonly id: string;
   readonly kind: "voter" | "learner";
-  /** HOST:PORT where clients reach the member; "" if that is not known. */
+  /** The member's client address as HOST:PORT, or "" if unknown. */
   readonly address: string;
-  /** The member was announced with `kvorum member add` and has never joined. */
+  /** Whether the member was added with `kvorum member add` but has not joined yet. */
   readonly isAwaited: boolean;
   /**
    * The replication lag as reported by the leader. Absent for the leader itself, and while there is no
@@ -43,9 +43,14 @@ export interface MemberStatus {
   readonly lag?: MemberLag;
   /** Milliseconds since the leader last heard from the member. */
   readonly heardMs?: number;
-  /** Whether the leader, or failing that the first node that answered, has a connection to the member. Absent for older releases. */
+  /**
+   * Whether the leader (or, without one, the first node that replied) is connected to the member. Older
+   * releases do not report this.
+   */
   readonly isConnected?: boolean;
-  /** The member's own alarms or, if it cannot be reached from here, those that it has reported to the other members. */
+  /**
+   * The member's alarms. If it is unreachable, these are the alarms that it has reported to other members.
+   */
   readonly alarms: readonly Alarm[];
   readonly report?: NodeReport;
   /** Why the member sent no report. */
@@ -77,8 +82,8 @@ const memberMs = 1_500;
 const firstMs = 5_000;
 
 /**
- * Asks the first reachable node of the target for the members, then the leader for their lags, then each member about itself.
- * Rejects if no node answers.
+ * Collects the cluster status: the member list from the first reachable node, replication lag from the
+ * leader, and each member's own report. Rejects if no node replies.
  */
 export async function clusterStatus(target: Target): Promise<ClusterStatus> {
   const line = await dial(target, { callMs: firstMs });
@@ -102,7 +107,7 @@ class StatusCollector {
   readonly #first: StatusReply;
   /** Status replies by member ID. */
   readonly #known: Map<string, StatusReply>;
-  /** The address at which each member answered, by its id. */
+  /** The address at which each member replied, by member ID. */
   readonly #addresses: Map<string, string>;
   /** Queries by address, so that no address is queried twice. */
   readonly #asked = new Map<string, Promise<StatusReply | string>>();
@@ -122,7 +127,7 @@ class StatusCollector {
     const leader = this.#known.get(first.leader) ?? (await this.askAt(String(leaderAt)));
     let answer = typeof leader === "string" ? first : leader;
     let members = await this.#members(answer);
-    // Ask the leader again: a member that has just stopped responding still looked alive in its first answer.
+    // Query the leader again, because its first reply may show a member that has just failed as healthy.
     if (typeof leader !== "string" && members.some(({ report, isAwaited }) => !report && !isAwaited)) {
       const again = await this.#ask(this.#addresses.get(leader.id)!);
       if (typeof again !== "string") answer = again;
@@ -224,7 +229,7 @@ function reportOf(answer: StatusReply): NodeReport {
   return { role, state, version, term, commit, applied, last, disk, fsync, logBytes, dataBytes };
 }
 
-/** A reply as plain data: maps become objects, bytes become text. */
+/** Converts a reply to plain JavaScript data: maps become objects, Buffers strings, and bigints numbers. */
 function plain(reply: Reply): unknown {
   if (Buffer.isBuffer(reply)) return reply.toString();
   if (Array.isArray(reply)) return reply.map(plain);

@@ -32,7 +32,10 @@ function memberHealthOf({ members, leader }: ClusterStatus): MemberHealth[] {
     });
 }
 
-/** Prefers the leader's view, since this command may be unable to reach a member that participates in the cluster. */
+/**
+ * Whether a member is up, or undefined if unknown. Prefers the leader's view, because a healthy member may be
+ * unreachable from this machine.
+ */
 function isUp(member: MemberStatus, leader: string): boolean | undefined {
   if (member.heardMs !== undefined) return isHeard(member);
   if (member.report !== undefined) return true;
@@ -92,7 +95,10 @@ function isHeard({ heardMs, isConnected, report }: MemberStatus): boolean {
   return heardMs !== undefined && heardMs <= silentMsMax && (report !== undefined || isConnected !== false);
 }
 
-/** A member counts as down after this much silence. Members send a message every half second. */
+/**
+ * A member counts as down if the leader has not heard from it for this long. Members send a message every 500
+ * ms.
+ */
 const silentMsMax = 1_000;
 
 /** Formats a replication lag, such as "0" or "12 entries, 3.4 KiB, 120 ms". */
@@ -134,7 +140,7 @@ function sentences(cluster: ClusterStatus, health: Health): string[] {
   ];
 }
 
-/** Where the acknowledged writes of a single voter are stored. */
+/** Describes how durable acknowledged writes are in a cluster with a single voter. */
 function whereFor(members: readonly MemberStatus[]): string {
   const { report } = members.find(({ kind }) => kind === "voter")!;
   if (report?.fsync === "never") return "only in its memory, and are lost when it stops";

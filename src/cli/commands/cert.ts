@@ -119,7 +119,7 @@ function hostsIn(list: string): string[] {
   return list.split(",").map((name) => name.trim().replace(/^\[(.*)\]$/, "$1"));
 }
 
-/** Whether a directory has the certificate or the key of one of these names. */
+/** Whether `directory` contains NAME.crt or NAME.key for any of the names. */
 async function hasAny(directory: string, ...names: readonly string[]): Promise<boolean> {
   const files = await systemDisk.list(directory);
   return names.some((name) => files.includes(`${name}.crt`) || files.includes(`${name}.key`));

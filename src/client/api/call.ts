@@ -46,7 +46,7 @@ export function isAboutKeys(words: readonly RequestArgument[]): boolean {
   return !changesConnection(words) && kindOf(words) !== "plain";
 }
 
-/** Whether a command only reads keys, so that it can safely be sent again. */
+/** Whether a command only reads keys, so that it is safe to retry. */
 export function isRead(words: readonly RequestArgument[]): boolean {
   return isAboutKeys(words) && kindOf(words) === "read";
 }
@@ -58,7 +58,7 @@ function kindOf(words: readonly RequestArgument[]): OperationKind {
   return row?.route === "write" && mayBeNumbered(row) ? "write" : "plain";
 }
 
-/** Commands of Redis that change their connection. kvorum does not have them, so they have no definition. */
+/** Redis commands that change connection state. kvorum lacks them, so they are not in the command table. */
 const redisOnly: readonly string[] = ["asking", "sync", "psync"];
 
 /** Whether a command can block its connection, which would delay all commands pipelined after it. */

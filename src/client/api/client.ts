@@ -34,22 +34,22 @@ import type { AnyFields } from "./stream.ts";
 type Addresses = NonNullable<KvClientOptions["addresses"]>;
 
 /**
- * A client of a kvorum cluster. It sends writes to the leader, and reads to all members. When the leader fails, operations wait for
- * the next one. A write that has to be sent again is applied only once.
+ * A client for a kvorum cluster. It sends writes to the leader and reads to any member. If the leader fails,
+ * operations wait for the new leader. A retried write is applied only once.
  *
  *     const client = new KvClient(["10.0.0.1:6379", "10.0.0.2:6379"]);
  *     await client.set("greeting", "hello");
  *     await client.get("greeting");    // "hello"
  *     await client.close();
  *
- * The client connects by itself when it is created (with `lazyConnect`: at the first operation), and again after a failure. It
- * emits no `error` event: failed operations reject with a KvClientError.
+ * The client connects when it is created (with `lazyConnect`, on the first operation) and reconnects after a
+ * failure. It emits no `error` event: failed operations reject with `KvClientError`.
  */
 export class KvClient extends Keyspace {
   readonly #core: ClientCore;
 
   /**
-   * Takes the addresses ("HOST:PORT") of some or all members, options, or both. Throws `KvClientError` ERR
+   * Accepts the addresses ("HOST:PORT") of some or all members, options, or both. Throws `KvClientError` ERR
    * for an invalid or unknown option.
    */
   constructor(options?: Addresses | KvClientOptions);
@@ -71,8 +71,9 @@ export class KvClient extends Keyspace {
   }
 
   /**
-   * Sends any command, such as `client.call("GETRANGE", "key", 0, 9)`, and resolves with its reply. Rejects with ERR for commands
-   * that change their connection (MULTI, SELECT) or block it (BLPOP, WAIT): use `acquire` for them.
+   * Sends any command, such as `client.call("GETRANGE", "key", 0, 9)`, and resolves with its reply. Rejects
+   * with ERR for commands that change connection state (MULTI, SELECT) or block (BLPOP, WAIT). Use `acquire`
+   * for those.
    */
   call(...words: readonly RequestArgument[]): Promise<Reply> {
     return this.send(words);
@@ -245,12 +246,12 @@ export class KvClient extends Keyspace {
     return this.#core.stats;
   }
 
-  /** "HOST:PORT" of the leader, undefined while none is known. */
+  /** The leader's "HOST:PORT", or undefined while no leader is known. */
   get leader(): string | undefined {
     return this.#core.leader;
   }
 
-  /** "HOST:PORT" of all known members. */
+  /** The "HOST:PORT" addresses of all known members. */
   get nodes(): readonly string[] {
     return this.#core.nodes;
   }
@@ -260,7 +261,7 @@ export class KvClient extends Keyspace {
     return this.#core.close();
   }
 
-  /** Closes all connections at once. Unfinished operations reject with CLOSED. */
+  /** Closes all connections immediately. Pending operations reject with CLOSED. */
   destroy(reason: string = "the client was destroyed"): void {
     this.#core.destroy(reason);
   }

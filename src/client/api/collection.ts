@@ -38,7 +38,9 @@ export abstract class Collection {
     this.#key = key;
   }
 
-  /** Sends a command on this key. The caller specifies the return type of `convert` as `T`. */
+  /**
+   * Sends the command `name` for this key, with the arguments `words`. `T` is the return type of `convert`.
+   */
   protected run<T>(
     kind: "read" | "write",
     name: string,
@@ -89,7 +91,7 @@ export function entriesOf(given: object): readonly (readonly RequestArgument[])[
   return Symbol.iterator in given ? [...(given as Iterable<RequestArgument[]>)] : Object.entries(given);
 }
 
-/** Reads an array or a set. */
+/** Returns the elements of an array reply or a set reply. */
 export function elements(reply: Reply): readonly Reply[] {
   return reply instanceof Set ? [...reply] : list(reply);
 }

@@ -12,13 +12,13 @@ export type Key = string | Uint8Array;
 /** A value: text, which is stored as UTF-8, bytes, or a number, which is stored in decimal. */
 export type Value = string | Uint8Array | number | bigint;
 
-/** A command that can be sent alone or in a transaction, with the function that converts its reply for the caller. */
+/** A command to send alone or in a transaction, with the function that converts its reply to a result. */
 export interface Command<T> {
   readonly kind: OperationKind;
   readonly words: readonly RequestArgument[];
   readonly bulkForm?: BulkForm;
   readonly convert: (reply: Reply) => T;
-  /** Reads the revision that the reply contains; 0 if there is none. */
+  /** Extracts the revision from the reply. Returns 0 if there is none. */
   readonly revisionIn?: (reply: Reply) => number;
   /**
    * The option names that the command's method accepts. Defaults to the common ones for this kind of
@@ -29,16 +29,18 @@ export interface Command<T> {
 
 /** Preconditions on the key for a write. At most one can be given. */
 export interface Conditions {
-  /** Only if the key's last write had this revision (see `getWithRevision`); 0: only if the key does not exist. */
+  /**
+   * Write only if the key's revision (see `getWithRevision`) equals this. 0 requires that the key not exist.
+   */
   readonly ifRevision?: number;
-  /** Only if the key holds this value. */
+  /** Write only if the key's current value equals this. */
   readonly ifValue?: Value;
 }
 
 export interface SetConditions extends Conditions, RedisSetOptions {
-  /** Only if the key does not exist. */
+  /** Set the key only if it does not exist (NX). */
   readonly ifAbsent?: boolean;
-  /** Only if the key exists. */
+  /** Set the key only if it already exists (XX). */
   readonly ifPresent?: boolean;
   /** The key's TTL in milliseconds: 60_000 is one minute. By default, the key does not expire. */
   readonly ttl?: number;
@@ -147,7 +149,7 @@ function inText(reply: Reply): Reply {
   return Array.isArray(reply) ? reply.map(inText) : reply;
 }
 
-/** The latest revision in the reply of EXEC; 0 if there is none. */
+/** Returns the highest revision in an EXEC reply, or 0 if there is none. */
 export function lastRevision(reply: Reply, commands: readonly Command<unknown>[]): number {
   if (!Array.isArray(reply)) return 0;
   return Math.max(0, ...commands.map(({ revisionIn }, i) => revisionIn?.(reply[i]!) ?? 0));
@@ -164,7 +166,7 @@ function revised<T extends Bulk>(reply: Reply): Revised<T> | null {
   return { value: value as T, revision: whole(revision!) };
 }
 
-/** The revision in the reply of GETREV; 0 if there is none. */
+/** Returns the revision in a GETREV reply, or 0 if there is none. */
 export function revisionSeen(reply: Reply): number {
   return Array.isArray(reply) ? numberOr0(reply[1]!) : 0;
 }

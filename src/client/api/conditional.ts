@@ -59,8 +59,9 @@ export class IfConditions {
   }
 
   /**
-   * Specifies the commands to execute if all conditions hold: `.do((tx) =>
-   * tx.increment("sold").increment("stock", -1))`.
+   * Specifies the commands to execute if all conditions hold:
+   *
+   *     .do((tx) => tx.increment("sold").increment("stock", -1))
    */
   do<Then extends readonly unknown[]>(
     operations: (tx: Transaction) => Transaction<Then>,

@@ -36,7 +36,7 @@ const closeSessionMs = 500;
 const discoveryMsMin = 100;
 const discoveryMsMax = 1_000;
 
-/** Builds the parts of a client, and turns commands into operations. */
+/** The implementation behind `KvClient`. It owns the client's components and runs commands as operations. */
 export class ClientCore implements Coordinator, Listening {
   readonly events: Events = new Events();
   readonly watches: SharedWatches = new SharedWatches(this);
@@ -130,7 +130,7 @@ export class ClientCore implements Coordinator, Listening {
 
   #runAll(list: readonly Command<unknown>[], options: OperationOptions | undefined): Promise<unknown[]> {
     const commands = list.map(({ words }) => words);
-    // Loops are ten times as fast as flat().
+    // Nested loops are ten times as fast as `Array.prototype.flat`.
     const words: Command<unknown>["words"][number][] = [];
     for (const command of commands) for (const word of command) words.push(word);
     const all: Command<unknown[]> = {

@@ -11,7 +11,7 @@ export interface KvClientEvents {
   /** The leader or the members have changed. */
   topology: {
     readonly term: number;
-    /** "HOST:PORT" of the leader, undefined while none is known. */
+    /** The leader's "HOST:PORT", or undefined while no leader is known. */
     readonly leader: string | undefined;
     readonly members: readonly string[];
   };

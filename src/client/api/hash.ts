@@ -28,9 +28,9 @@ export type EntryOf<T, A extends Form> = [field: keyof T & string, value: Stored
 
 /** Conditions and TTL options for writing hash fields. */
 export interface FieldConditions {
-  /** Only if none of the fields exists. */
+  /** Write only if none of the fields exists. */
   readonly ifAbsent?: boolean;
-  /** Only if all of the fields exist. */
+  /** Write only if all of the fields exist. */
   readonly ifPresent?: boolean;
   /** The fields' TTL in milliseconds: 60_000 is one minute. By default, they do not expire. */
   readonly ttl?: number;
@@ -89,7 +89,7 @@ export class Hash<T> extends Collection {
     return this.run("write", "HSETEX", words, isSome, options, optionsOfFields);
   }
 
-  /** Deletes one or several fields. Resolves with the number of those that existed. */
+  /** Deletes one or more fields. Resolves with the number of fields deleted. */
   delete(
     fields: (keyof T & string) | readonly (keyof T & string)[],
     options?: OperationOptions,

@@ -38,7 +38,7 @@ export interface As {
 export interface ReadOptions extends OperationOptions, As {}
 
 export interface SetOptions extends OperationOptions, SetConditions {}
-/** Options without `ifRevision`: with them, `set` resolves with a boolean. */
+/** Excludes `ifRevision` from the options. Selects the overload of `set` that resolves with a boolean. */
 export interface Unrevised {
   readonly ifRevision?: never;
 }
@@ -46,7 +46,7 @@ export interface Unrevised {
 export interface DeleteOptions extends OperationOptions, Conditions {}
 
 export interface ScanOptions extends ReadOptions {
-  /** A pattern with `*`, `?`, `[a-z]` and `\`; all keys by default. */
+  /** A glob pattern, which supports `*`, `?`, `[a-z]` and `\` escapes. Defaults to all keys. */
   readonly match?: string;
   /** Roughly how many keys the server examines per call. Defaults to 100. */
   readonly count?: number;
@@ -63,11 +63,11 @@ export interface Runner {
 }
 
 /**
- * The keys of a database, or those that begin with a prefix.
+ * Operations on the keys of a database, optionally restricted to a key prefix.
  *
- * Every method rejects with KvClientError: `code` says why, and `applied` whether a write was applied. If that cannot be found out,
- * the code is UNKNOWN_OUTCOME. With `exactlyOnce` (the default) this happens only if the cluster has no majority until the
- * operation's timeout.
+ * Methods reject with `KvClientError`: `code` gives the reason, and `applied` says whether a write was
+ * applied. If that cannot be determined, the code is UNKNOWN_OUTCOME. With `exactlyOnce` (the default), this
+ * happens only if the cluster has no quorum until the operation times out.
  */
 export class Keyspace {
   readonly #runner: Runner;
@@ -134,7 +134,7 @@ export class Keyspace {
     return this.#runner.run(commands.set(this.#key(key), value, options), options);
   }
 
-  /** Sets several values at once: either all of them or none. */
+  /** Sets several keys atomically. */
   setMany(
     entries: Readonly<Record<string, Value>> | Iterable<readonly [Key, Value]>,
     options?: OperationOptions,
@@ -150,7 +150,7 @@ export class Keyspace {
     return this.#runner.run(commands.remove(this.#key(key), options), options);
   }
 
-  /** Deletes several keys at once. Resolves with the number of keys that existed. */
+  /** Deletes several keys atomically. Resolves with the number of keys that existed. */
   deleteMany(keys: readonly Key[], options?: OperationOptions): Promise<number> {
     if (keys.length === 0) return Promise.resolve(0);
     return this.#runner.run(commands.removeMany(this.#keys(keys)), options);
@@ -170,7 +170,7 @@ export class Keyspace {
   }
 
   /**
-   * Sets a key's TTL to `ttlMs` milliseconds. (Redis and its clients use seconds here.) Resolves with false
+   * Sets a key's TTL to `ttlMs` milliseconds, unlike Redis's EXPIRE, which uses seconds. Resolves with false
    * if the key does not exist.
    */
   expire(key: Key, ttlMs: number, options?: OperationOptions): Promise<boolean> {
@@ -191,8 +191,9 @@ export class Keyspace {
   }
 
   /**
-   * Iterates over all keys, in no particular order. A key that exists during the whole scan is returned at least once. A key that is
-   * set or deleted meanwhile may be missing. On a keyspace with a prefix, keys come without it.
+   * Iterates over all keys, in no particular order. A key that exists throughout the scan is returned at
+   * least once; one that is created or deleted during the scan may be missed. A prefixed keyspace returns
+   * keys without the prefix.
    */
   scan(options: ScanOptions & AsBytes): AsyncGenerator<Buffer, void, undefined>;
   scan(options?: ScanOptions): AsyncGenerator<string, void, undefined>;
@@ -226,7 +227,8 @@ export class Keyspace {
   }
 
   /**
-   * The hash at a key, whose fields are those of `T`. Like `list`, `setOf` and `sortedSet`, this sends nothing yet.
+   * Returns a handle to the hash at `key`. `T` describes its fields. Like `list`, `setOf` and `sortedSet`,
+   * this method sends no command.
    *
    *     await client.hash<User>("user:1").set({ name: "Ada", visits: 1 });
    */
@@ -234,28 +236,22 @@ export class Keyspace {
     return new Hash(this.#runner, this.#key(key));
   }
 
-  /** The list at a key: elements in the order in which they were added. */
+  /** Returns a handle to the list at `key`. */
   list<T extends Value = Value>(key: Key): List<T> {
     return new List(this.#runner, this.#key(key));
   }
 
-  /**
-   * The set at a key: unique members in no particular order. It is not called `set`, because that method sets
-   * a key's value.
-   */
+  /** Returns a handle to the set at `key`. It is not named `set`, because that method sets a key's value. */
   setOf<T extends Value = Value>(key: Key): MemberSet<T> {
     return new MemberSet(this.#runner, this.#key(key));
   }
 
-  /** The sorted set at a key: unique members ordered by score. */
+  /** Returns a handle to the sorted set at `key`. */
   sortedSet<T extends Value = Value>(key: Key): SortedSet<T> {
     return new SortedSet(this.#runner, this.#key(key));
   }
 
-  /**
-   * The stream at a key: entries with fields, in insertion order. `KvClient.consume` distributes them among
-   * consumers.
-   */
+  /** Returns a handle to the stream at `key`. To read it in a consumer group, use `KvClient.consume`. */
   stream<T extends { readonly [F in keyof T]: Value } = AnyFields>(key: Key): Stream<T> {
     return new Stream(this.#runner, this.#key(key));
   }
@@ -275,7 +271,7 @@ function formOf(options: ReadOptions | undefined): BulkForm {
   return options?.as ?? "text";
 }
 
-/** Accepts the flat list of other clients too: `["a", 1, "b", 2]` becomes `[["a", 1], ["b", 2]]`. */
+/** Returns key-value pairs. Also accepts a flat list such as `["a", 1, "b", 2]`, as other clients do. */
 function pairsIn(entries: readonly (readonly [Key, Value])[]): readonly (readonly [Key, Value])[] {
   if (entries.every(Array.isArray)) return entries;
   const flat = entries as readonly unknown[] as readonly (Key & Value)[];

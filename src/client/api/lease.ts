@@ -52,7 +52,7 @@ export class Lease {
     return this.#connection.address;
   }
 
-  /** Whether the connection is open and was not released. */
+  /** Whether the connection is open and has not been released. */
   get isOpen(): boolean {
     return !this.#isReleased && this.#connection.isOpen;
   }
@@ -83,8 +83,8 @@ export class Lease {
         throw new KvClientError(error.code, error.message, error.applied, { cause: error });
       });
     const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
-    // Treat every other command, such as EXEC, as a write. A wrong guess only costs one extra revision query
-    // before the next stale read.
+    // Treat anything but a known read, such as EXEC, as a write. A wrong guess only costs one extra revision
+    // query before the next stale read.
     if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#wrote();
     if (error !== undefined) throw error;
     return reply;

@@ -5,14 +5,14 @@ import { Pages, pageSize } from "./pages.ts";
 
 /** The list stored at a key. Its methods are named after those of JavaScript arrays. */
 export class List<T extends Value> extends Collection {
-  /** Adds one or several elements at the end. Resolves with the new length. */
+  /** Appends one or more elements. Resolves with the new length. */
   push(elements: T | readonly T[], options?: OperationOptions): Promise<number> {
     return this.#add("RPUSH", severalOf(elements), options);
   }
 
   /** Prepends one or more elements, keeping their order. Resolves with the new length. */
   unshift(elements: T | readonly T[], options?: OperationOptions): Promise<number> {
-    // LPUSH puts each element in front of the one before.
+    // LPUSH inserts its arguments in reverse order, so reverse them first.
     return this.#add("LPUSH", severalOf(elements).toReversed(), options);
   }
 
@@ -36,7 +36,7 @@ export class List<T extends Value> extends Collection {
     return this.run("write", "LTRIM", [start, stop], () => {}, options);
   }
 
-  /** Removes all elements that are equal to the given one. Resolves with their number. */
+  /** Removes all occurrences of `element`. Resolves with the number removed. */
   delete(element: T, options?: OperationOptions): Promise<number> {
     return this.run("write", "LREM", [0, element], whole, options);
   }

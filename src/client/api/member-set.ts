@@ -12,17 +12,17 @@ import type { Pages } from "./pages.ts";
 
 /** The set stored at a key: unique members in no particular order. */
 export class MemberSet<T extends Value> extends Collection {
-  /** Adds one or several members. Resolves with the number of those that are new. */
+  /** Adds one or more members. Resolves with the number of new members. */
   add(members: T | readonly T[], options?: OperationOptions): Promise<number> {
     return this.writeEach("SADD", members, options);
   }
 
-  /** Whether the set has a member. */
+  /** Whether the set contains `member`. */
   has(member: T, options?: OperationOptions): Promise<boolean> {
     return this.run("read", "SISMEMBER", [member], isSome, options);
   }
 
-  /** Removes one or several members. Resolves with the number of those that existed. */
+  /** Removes one or more members. Resolves with the number of members removed. */
   delete(members: T | readonly T[], options?: OperationOptions): Promise<number> {
     return this.writeEach("SREM", members, options);
   }

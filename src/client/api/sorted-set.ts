@@ -9,13 +9,15 @@ import { Pages, pageSize } from "./pages.ts";
 
 /** Conditions that are checked for each member before its score is set. */
 export interface ScoreConditions {
-  /** Only members that are new. */
+  /** Only add new members; do not update existing ones (NX). */
   readonly ifAbsent?: boolean;
-  /** Only members that exist. */
+  /** Only update existing members; do not add new ones (XX). */
   readonly ifPresent?: boolean;
-  /** Only if the new score is greater than the one that the member has. New members are added. */
+  /**
+   * Update a member only if the new score is greater than its current one (GT). New members are still added.
+   */
   readonly ifGreater?: boolean;
-  /** Only if the new score is less than the one that the member has. New members are added. */
+  /** Update a member only if the new score is less than its current one (LT). New members are still added. */
   readonly ifLess?: boolean;
 }
 
@@ -60,12 +62,12 @@ export class SortedSet<T extends Value> extends Collection {
     return this.run("write", "ZINCRBY", [by, member], scoreIn, options);
   }
 
-  /** Removes one or several members. Resolves with the number of those that existed. */
+  /** Removes one or more members. Resolves with the number of members removed. */
   delete(members: T | readonly T[], options?: OperationOptions): Promise<number> {
     return this.writeEach("ZREM", members, options);
   }
 
-  /** The score of a member; null if it does not exist. */
+  /** Resolves with a member's score, or null if the member does not exist. */
   score(member: T, options?: OperationOptions): Promise<number | null> {
     return this.run("read", "ZSCORE", [member], scoreIn, options);
   }
@@ -110,8 +112,8 @@ export class SortedSet<T extends Value> extends Collection {
   }
 
   /**
-   * Iterates over members in bytewise order, for sets in which all scores are equal: `{ min: "a", max: "b"
-   * }`.
+   * Iterates over members in bytewise order, for sets in which all scores are equal. The bounds are members,
+   * as in `{ min: "a", max: "b" }`.
    */
   rangeByMember<A extends Form = "text">(
     options: FormOptions<A> & RangeOptions<Key> = {},
@@ -202,7 +204,7 @@ function inForm<V, A extends Form>(member: Buffer, { as }: FormOptions<A>): Stor
   return (as === "bytes" ? member : member.toString()) as Stored<V, A>;
 }
 
-/** Reads a score. In RESP2 it is text. */
+/** Parses a score reply, which is a string in RESP2. */
 function scoreIn(reply: Reply): number | null {
   if (reply === null || typeof reply === "number") return reply;
   return Number(String(reply).replace("inf", "Infinity"));

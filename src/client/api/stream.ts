@@ -30,7 +30,7 @@ export interface StreamRangeOptions<A extends Form> extends FormOptions<A> {
 
 /** The stream at a key: entries with fields, in the order in which they were added. */
 export class Stream<T> extends Collection {
-  /** Adds an entry at the end. Resolves with its id. */
+  /** Appends an entry. Resolves with its ID. */
   add(fields: Readonly<T>, options: AddOptions = {}): Promise<string> {
     const { maxLength } = options;
     const bound = maxLength === undefined ? [] : ["MAXLEN", "~", maxLength];
@@ -48,7 +48,7 @@ export class Stream<T> extends Collection {
     return this.range()[Symbol.asyncIterator]();
   }
 
-  /** Deletes one or several entries. Resolves with the number of those that existed. */
+  /** Deletes one or more entries. Resolves with the number of entries deleted. */
   delete(ids: string | readonly string[], options?: OperationOptions): Promise<number> {
     return this.writeEach("XDEL", ids, options);
   }
@@ -81,7 +81,7 @@ export class Stream<T> extends Collection {
   }
 }
 
-/** Reads the entries in a reply. One that was deleted meanwhile has no fields, and is left out. */
+/** Parses the stream entries in a reply. Skips deleted entries, which arrive without fields. */
 export function readEntries<T, A extends Form>(reply: Reply): StreamEntry<T, A>[] {
   return list(reply).flatMap((entry) => {
     const [id, fields] = list(entry);

@@ -161,7 +161,7 @@ export class Transaction<R extends readonly unknown[] = []> {
   }
 
   /**
-   * Adds a command. Validates `options` even for methods that take none, because an untyped caller may pass
+   * Adds a command. Validates `options` even for methods that have none, since an untyped caller may pass
    * some.
    */
   #add<T>(command: Command<T>, options: object = {}): Transaction<[...R, T]> {

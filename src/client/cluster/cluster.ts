@@ -50,7 +50,7 @@ export class ClientCluster {
   #ticks = 0;
   readonly #tickTimer: Timer;
   #isClosed = false;
-  /** Cached result of `healthy`; undefined: compute it again. */
+  /** The cached result of `healthy`, or undefined if it must be recomputed. */
   #healthy: readonly ClientNode[] | undefined;
   /** Resolves when all connection attempts of `probeMembers` have finished. */
   #probing: Promise<unknown> | undefined;
@@ -79,13 +79,13 @@ export class ClientCluster {
     return this.#topology.view.term;
   }
 
-  /** The leader, as far as the client knows. */
+  /** The last known leader, or undefined if none is known. */
   get leader(): ClientNode | undefined {
     const { leader } = this.#topology.view;
     return leader === undefined ? undefined : this.#nodes.get(leader);
   }
 
-  /** The members, or the addresses from the options while no members are known. */
+  /** The cluster's members, or the seed nodes from the options while no members are known. */
   get nodes(): readonly ClientNode[] {
     const { members } = this.#topology.view;
     const names = members.size > 0 ? [...members.values()] : this.#seeds;
@@ -93,8 +93,8 @@ export class ClientCluster {
   }
 
   /**
-   * The nodes that operations can go to. An address from the options counts as reachable from the start. One that a server has
-   * reported counts once it has answered, since behind NAT it may not be reachable from here.
+   * The nodes that can receive operations. A seed address is assumed to be reachable. An address reported by
+   * a server is included only once it has responded, because it may be unreachable behind NAT.
    */
   get healthy(): readonly ClientNode[] {
     this.#healthy ??= this.nodes.filter((node) => node.breaker.isClosed && this.#isReached(node));
@@ -107,7 +107,7 @@ export class ClientCluster {
     return leader?.breaker.isClosed === true && !this.#isReached(leader);
   }
 
-  /** Whether the client has to look for the leader: none is known, or the connection to it was lost. */
+  /** Whether the leader must be rediscovered, because none is known or the connection to it was lost. */
   get isLeaderless(): boolean {
     const { leader } = this;
     return leader === undefined || (this.#isReached(leader) && !leader.breaker.isClosed);
@@ -158,7 +158,10 @@ export class ClientCluster {
     return this.#refreshing;
   }
 
-  /** Called for each operation: a client with `lazyConnect` connects at the first one. */
+  /**
+   * Starts the first topology refresh. Called for every operation, so that `lazyConnect` clients connect on
+   * first use.
+   */
   wake(): void {
     if (this.#refreshedMs < 0 && this.#refreshing === undefined) void this.refresh();
   }
@@ -196,7 +199,7 @@ export class ClientCluster {
     const asked = (): Promise<boolean>[] =>
       some(others, askedMax, this.#random).map((node) => this.#queryTopology(node));
     if (!knows) await firstTrue(asked());
-    // With readFrom "nearest", ask all nodes to measure how fast they answer.
+    // With readFrom "nearest", also query the other nodes to measure their latency.
     else if (this.#settings.readFrom === "nearest") await Promise.all(asked());
     const isLed = this.leader?.breaker.isClosed === true;
     this.#refreshGapMs = isLed ? refreshGapMsMin : Math.min(refreshGapMsMax, 2 * this.#refreshGapMs);

@@ -20,9 +20,9 @@ const awaitConnection: Consistency = { key: "await", isStale: false, setup: [] }
  */
 export class Freshness {
   readonly #awaitMs: number;
-  /** The revision that a node must have applied for a stale read. */
+  /** The minimum revision that a node must have applied to serve a stale read. */
   #floor = 0;
-  /** Number of acknowledged writes that `#floor` includes. */
+  /** Number of acknowledged writes whose revisions `#floor` already accounts for. */
   #covered = 0;
   /** Number of acknowledged writes. */
   #writes = 0;
@@ -36,10 +36,7 @@ export class Freshness {
   /** The highest revision seen while `#checkRevisionReset` is running; undefined otherwise. */
   #seenDuringCheck: number | undefined;
 
-  /**
-   * A connection is closed after `silenceMs` without data, so the time that a node is asked to wait must be
-   * shorter.
-   */
+  /** `silenceMs` is the connection's read timeout. CONSISTENCY AWAIT must block for less than that. */
   constructor(silenceMs: number) {
     this.#awaitMs = Math.min(awaitMsMax, Math.ceil(silenceMs / 2));
   }
@@ -67,7 +64,7 @@ export class Freshness {
     this.#raiseFloor(revision);
   }
 
-  /** Whether the revision of the first `writes` writes is known. */
+  /** Whether the minimum revision for stale reads accounts for this client's first `writes` writes. */
   covers(writes: number): boolean {
     return this.#covered >= writes;
   }

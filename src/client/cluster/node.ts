@@ -15,26 +15,29 @@ export interface NodeParts {
   readonly settings: Settings;
   readonly environment: ClientEnvironment;
   readonly random: () => number;
-  /** Called when a connection was opened, could not be opened, or was closed (`error` is undefined if the client closed it). */
+  /**
+   * Called when a connection opens. `onUnreachable` is called when an attempt fails, and `onLost` when a
+   * connection closes (`error` is undefined if the client closed it).
+   */
   readonly onConnected: (node: ClientNode) => void;
   readonly onUnreachable: (node: ClientNode, error: ConnectionError) => void;
   readonly onLost: (node: ClientNode, error: ConnectionError | undefined) => void;
 }
 
-/** One address of the cluster, with all connections to it and what the client knows about the node there. */
+/** The client's state for one node address, including all connections to it. */
 export class ClientNode {
   readonly address: Address;
   /** "HOST:PORT" of the node. */
   readonly name: string;
   readonly breaker: Breaker;
   readonly pool: ConnectionPool;
-  /** Number of operations that were sent to the node and are not answered. */
+  /** Number of operations sent to the node that are awaiting a reply. */
   inFlight = 0;
   /** The smoothed round-trip time of status queries, or 0 if unknown. */
   latencyMs = 0;
-  /** The node is known to have applied all writes up to this revision. */
+  /** The highest revision that the node is known to have applied. */
   appliedRevision = 0;
-  /** A connection was opened at least once, so the address can be reached from here. */
+  /** Whether a connection has ever succeeded, which proves that this client can reach the address. */
   hasAnswered = false;
   /**
    * Incremented whenever the node may have restarted. A restarted node may have applied fewer writes than
@@ -46,7 +49,7 @@ export class ClientNode {
   #connections = 0;
   /** Connections that are being opened. */
   readonly #opening = new Set<Connection>();
-  /** Why the last attempt to connect failed. */
+  /** The error of the last failed connection attempt. */
   #failure: ConnectionError | undefined;
   #isProbing = false;
   #isClosed = false;
@@ -68,7 +71,7 @@ export class ClientNode {
     return this.breaker.isBackingOff(this.#parts.environment.clock.monotonicMs());
   }
 
-  /** The shared connection with this consistency. */
+  /** Returns the shared connection for a consistency level, creating it on first use. */
   lane(consistency: Consistency): Lane {
     let lane = this.#lanes.get(consistency.key);
     if (lane === undefined) {
@@ -79,8 +82,8 @@ export class ClientNode {
   }
 
   /**
-   * Opens a connection for push messages. It is pinged frequently, because otherwise silence would not
-   * indicate a failure.
+   * Opens a connection for push messages. It is pinged frequently, because a dead push connection otherwise
+   * looks like an idle one.
    */
   listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     return this.#opener(listener.consistency ?? linearizable, false, listener)(closed);

@@ -3,12 +3,12 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 
 /** What one node reports about the cluster. */
 export interface Report {
-  /** Id of the node itself. */
+  /** The ID of the reporting node. */
   readonly id: string;
-  /** Id of the cluster; "" if the node does not know it. */
+  /** The cluster ID, or "" if the node does not know it. */
   readonly cluster: string;
   readonly term: number;
-  /** Undefined while the node knows no leader. */
+  /** The leader's ID, or undefined if the node knows no leader. */
   readonly leaderId: string | undefined;
   readonly members: readonly { readonly id: string; readonly client: Address | undefined }[];
 }
@@ -19,7 +19,7 @@ export function reportIn(reply: Reply): Report | undefined {
   const id = textIn(reply, "id");
   const listed = reply.get("members");
   const members = (Array.isArray(listed) ? listed : []).filter((one) => one instanceof Map);
-  // A node with --memory reports no members and leads itself.
+  // A node started with --memory reports no members and is its own leader.
   const isAlone = members.length === 0 && reply.get("role") === "leader";
   return {
     id,
@@ -51,7 +51,7 @@ export interface View {
   readonly term: number;
   readonly leaderId: string | undefined;
   readonly leader: string | undefined;
-  /** "host:port" of each member, by id. */
+  /** The "HOST:PORT" of each member, by member ID. */
   readonly members: ReadonlyMap<string, string>;
 }
 
@@ -69,7 +69,7 @@ export class Topology {
    */
   readonly #given = new Map<string, string>();
   readonly #seeds: ReadonlySet<string>;
-  /** Ids of the members, by the addresses that servers report. */
+  /** Member IDs, keyed by the client addresses that the servers advertise. */
   #idsByAddress: ReadonlyMap<string, string> = new Map();
 
   constructor(seeds: readonly string[], translate: (address: string) => string) {
@@ -78,8 +78,8 @@ export class Topology {
   }
 
   /**
-   * Processes a report from the node at `from`, and returns whether the leader or the members changed.
-   * `isLeaderReachable` means that a report about a different cluster is ignored, unless it comes from the
+   * Processes a report from the node at `from`, and returns whether the leader or the members changed. If
+   * `isLeaderReachable` is set, a report with a different cluster ID is ignored unless it comes from the
    * known leader's address.
    */
   learn(report: Report, from: string, isLeaderReachable: boolean = false): boolean {
@@ -89,7 +89,7 @@ export class Topology {
     if (this.#seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
     const { view } = this;
     if (!isOther && report.term < view.term) return false;
-    // The node that reports does not know the leader of the term yet. Keep what others have reported.
+    // The reporting node does not know this term's leader yet. Keep the current view.
     if (!isOther && report.term === view.term && report.leaderId === undefined) return false;
     const members = new Map<string, string>();
     for (const { id, client } of report.members) {
@@ -105,7 +105,10 @@ export class Topology {
     return leader !== view.leader || !sameMembers(members, view.members);
   }
 
-  /** Translates a leader's address from MOVED or NOT_LEADER to one that can be reached from here; undefined if there is none. */
+  /**
+   * Translates the leader address in a MOVED or NOT_LEADER error to the address that this client should use.
+   * Returns undefined if there is none.
+   */
   hinted(address: Address): string | undefined {
     return this.#given.get(this.#idsByAddress.get(formatAddress(address)) ?? "") ?? this.#reached(address);
   }

@@ -15,7 +15,7 @@ import { type Credentials, handshake } from "./handshake.ts";
 export interface ConnectionOptions extends Credentials {
   readonly host: string;
   readonly port: number;
-  /** Whether bulk strings come as text or as Buffers. */
+  /** Whether bulk strings are decoded as strings or as Buffers. */
   readonly bulkForm: BulkForm;
   /** The timeout for connecting, including the handshake. */
   readonly connectMs: number;
@@ -26,22 +26,28 @@ export interface ConnectionOptions extends Credentials {
    */
   readonly silenceMs?: number;
   /**
-   * Applies `silenceMs` only while a heartbeat PING or an abandoned call is first in line, because this
-   * connection's callers may use blocking commands.
+   * If true, `silenceMs` applies only while the oldest pending command is a heartbeat PING or an abandoned
+   * call. Used for connections that may run blocking commands.
    */
   readonly isPatient?: boolean;
   /** The idle time after which the connection is checked with PING. Disabled if absent. */
   readonly heartbeatMs?: number;
-  /** Options for TLS; absent: no TLS. */
+  /** The TLS options. If absent, the connection is unencrypted. */
   readonly tls?: TlsOptions | undefined;
   /** Called for RESP3 push messages. */
   readonly onPush?: (items: readonly Reply[]) => void;
-  /** Called once when the connection, after its handshake, is closed. `error` is undefined after close(). */
+  /**
+   * Called once when the connection closes, if its handshake had completed. `error` is undefined after
+   * `close()`.
+   */
   readonly onClosed?: (error: ConnectionError | undefined) => void;
 }
 
 export interface CallOptions {
-  /** Whether bulk strings of this reply come as text or as Buffers; absent: as on the whole connection. */
+  /**
+   * Whether this reply's bulk strings are decoded as strings or as Buffers. Defaults to the connection's
+   * setting.
+   */
   readonly bulkForm?: BulkForm | undefined;
   /** The timeout for this call, or 0 for none. */
   readonly deadlineMs?: number;
@@ -59,10 +65,10 @@ export interface ClientEnvironment {
 
 const keepAliveMs = 60_000;
 const outputBytes = 16_384;
-/** How often a connection is checked for silence and idleness. */
+/** The interval of the liveness check, which detects read timeouts and sends heartbeats. */
 const watchMs = 100;
 
-/** Opens a connection, with its handshake. Rejects with ConnectionError. */
+/** Opens a connection and performs the handshake. Rejects with `ConnectionError`. */
 export async function connect(options: ConnectionOptions, outside: ClientEnvironment): Promise<Connection> {
   const connection = dialled(options, outside);
   await connection.introduce();
@@ -85,17 +91,20 @@ export function dialled(options: ConnectionOptions, outside: ClientEnvironment):
 export type { Connection };
 
 /**
- * One connection to one server. Commands are pipelined: those issued in the same tick go out in one write,
- * and replies arrive in command order. Each waiter receives either all its replies (including error replies)
- * or one `ConnectionError` that says whether its commands may have been executed.
+ * A connection to one server. Commands are pipelined: those issued in the same tick go out in one write, and
+ * replies arrive in command order. Each `Waiter` (the sender of one or more commands) receives either all its
+ * replies, including error replies, or one `ConnectionError` that says whether its commands may have been
+ * executed.
+ *
+ * The path of a command (top) and of its waiter (bottom):
  *
  *     send() ─┬─► #output ── microtask ──► stream ──► server
- *             └─► #waiting ── its reply ──► answered
+ *             └─► #waiting ── its reply ──► waiter.answered()
  */
 class Connection {
   /** "HOST:PORT" of the server. */
   readonly address: string;
-  /** The version of RESP: 2 if the server does not know HELLO. */
+  /** The negotiated RESP version. It is 2 if the server does not support HELLO 3. */
   protocol: 2 | 3 = 3;
   /**
    * Whether the connection is lent to a caller of `acquire`. No heartbeat PING is sent then, since it could
@@ -112,11 +121,14 @@ class Connection {
    * "closed".
    */
   #state: "connecting" | "open" | "closing" | "closed" = "connecting";
-  /** The handshake is done. Before that, a failure rejects `introduce` and `onClosed` is not called. */
+  /**
+   * Whether the handshake has completed. Until then, a failure rejects `introduce` instead of calling
+   * `onClosed`.
+   */
   #isIntroduced = false;
   /** Why the connection was closed. */
   #reason: ConnectionError | undefined;
-  /** The waiter of each reply that is still to come, in order. */
+  /** One entry per pending reply, in command order: the waiter that will receive it. */
   readonly #waiting = new Fifo<Waiter>();
   readonly #output = new RequestWriter(outputBytes);
   /** Number of entries at the end of #waiting whose commands are still in #output. */
@@ -166,7 +178,7 @@ class Connection {
     }
   }
 
-  /** Number of replies that are still to come. */
+  /** Number of pending replies. */
   get inFlight(): number {
     return this.#waiting.size;
   }
@@ -220,14 +232,14 @@ class Connection {
     });
   }
 
-  /** Accepts no more commands, waits for all replies, then closes. */
+  /** Stops accepting commands, waits for pending replies, then closes the connection. */
   close(): Promise<void> {
     if (this.#state !== "closed") this.#state = "closing";
     this.#endWhenIdle();
     return this.#gone;
   }
 
-  /** Closes at once. All waiters get the error. */
+  /** Closes the connection immediately and fails all pending commands with `error`. */
   destroy(error: ConnectionError): void {
     this.#enterClosed(error);
     this.#stream.destroy();
@@ -275,7 +287,7 @@ class Connection {
     return false;
   }
 
-  /** Gives a reply to the first waiter. */
+  /** Delivers a reply to the oldest waiter. */
   #answer(reply: Reply): void {
     const waiter = this.#waiting.shift();
     if (waiter === undefined) {
@@ -291,7 +303,9 @@ class Connection {
     if (this.#state === "closing" && this.#waiting.every(({ isOver }) => isOver)) this.#stream.end();
   }
 
-  /** Detects a dead server: closes the connection after a long silence, and sends PING if it is idle. */
+  /**
+   * Detects a dead server: closes the connection if pending replies time out, and sends PING if it is idle.
+   */
   #checkLiveness(): void {
     this.#endWhenIdle();
     // Progress in sending a large value over a slow link counts as activity.
@@ -305,8 +319,8 @@ class Connection {
       if (this.#options.isPatient === true && !this.#waiting.peek()!.isOver) return;
       if (quietMs >= silenceMs + this.#longMs) this.destroy(this.#timeout(silenceMs, "no"));
     } else if (quietMs >= heartbeatMs && this.#state === "open" && !this.isLent)
-      // Use the connection's bulk form, because a push message is decoded with that of the first waiting
-      // command.
+      // The PING must use the connection's `bulkForm`, because push messages are decoded with the `bulkForm`
+      // of the oldest pending command.
       this.send({ ...heartbeat, bulkForm: this.#options.bulkForm });
   }
 

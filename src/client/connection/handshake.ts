@@ -3,12 +3,12 @@ import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { ConnectionError } from "../errors.ts";
 
 export interface Credentials {
-  /** User name; "default" if absent. */
+  /** The ACL user name. Defaults to "default". */
   readonly username?: string | undefined;
   readonly password?: string | undefined;
   /** Name of the connection in CLIENT LIST. */
   readonly name?: string | undefined;
-  /** Commands that set the connection up, such as SELECT and CONSISTENCY. If the server refuses one, the handshake fails. */
+  /** Setup commands, such as SELECT and CONSISTENCY. The handshake fails if the server rejects one. */
   readonly setup?: readonly (readonly RequestArgument[])[] | undefined;
 }
 
@@ -46,7 +46,7 @@ async function handshakeInResp2(ask: Ask, { username, password, name }: Credenti
     const reply = await ask(username === undefined ? ["AUTH", password] : ["AUTH", username, password]);
     if (reply instanceof ReplyError) throw refused(reply);
   }
-  // Ignore a refusal: the name is only shown in CLIENT LIST.
+  // Ignore an error reply, since the name is only used in CLIENT LIST.
   if (name !== undefined) await ask(["CLIENT", "SETNAME", name]);
 }
 

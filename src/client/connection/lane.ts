@@ -26,7 +26,9 @@ export class Lane {
     return this.#connection?.isOpen === true;
   }
 
-  /** Sends the commands of a waiter, which gets the replies or an error. */
+  /**
+   * Sends the waiter's commands, connecting first if necessary. The waiter receives the replies or an error.
+   */
   send(waiter: Waiter): void {
     this.#wasUsed = true;
     const connection = this.#connection;
@@ -98,7 +100,9 @@ export class Lane {
   }
 }
 
-/** The error for a closed lane. Nothing was sent, so the operation can go to another node. */
+/**
+ * Returns the error for a closed `Lane`. Nothing was sent, so the operation can be retried on another node.
+ */
 function closed(): ConnectionError {
   return new ConnectionError("CLOSED", "the connection was closed by this client");
 }

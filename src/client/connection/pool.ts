@@ -6,20 +6,20 @@ import type { Open } from "./lane.ts";
 
 /** Options for the connections to one node that `acquire` lends to callers. */
 export interface PoolOptions {
-  /** Connections that are always kept open, after `connect()` has opened them; 0 by default. */
+  /** Minimum number of connections kept open once `connect()` has been called. Defaults to 0. */
   readonly min?: number;
-  /** Idle connections that are kept; 10 by default. */
+  /** Maximum number of idle connections. Defaults to 10. */
   readonly max?: number;
-  /** Connections that can be open at a time; 100 by default. Further callers wait. */
+  /** Maximum number of open connections. Further callers wait. Defaults to 100. */
   readonly maxOpen?: number;
   /**
    * The milliseconds after which an idle connection is closed, if more than `min` are open. Defaults to one
    * minute.
    */
   readonly idleTimeout?: number;
-  /** Callers that may wait for a connection; 1,000 by default. */
+  /** Maximum number of callers waiting for a connection. Defaults to 1,000. */
   readonly maxWaiting?: number;
-  /** How long a caller waits for a connection, in ms; 5 s by default. */
+  /** Maximum time in milliseconds that a caller waits for a connection. Defaults to 5 seconds. */
   readonly acquireTimeout?: number;
 }
 
@@ -39,7 +39,7 @@ interface PoolWaiter {
   isOver: boolean;
 }
 
-/** How often the pool looks for connections that have been idle for too long. */
+/** The interval at which the pool checks for connections that have exceeded `idleTimeout`. */
 const sweepMs = 1_000;
 
 /**
@@ -53,12 +53,12 @@ export class ConnectionPool {
   readonly #options: Required<PoolOptions>;
   readonly #open: Open;
   readonly #clock: Clock;
-  /** Idle connections. The one that was used last is at the end, and is lent first. */
+  /** Idle connections, as a stack: the most recently used one is last and is reused first. */
   readonly #idle: { readonly connection: Connection; readonly sinceMs: number }[] = [];
   readonly #lent = new Set<Connection>();
   #opening = 0;
   readonly #waiters = new Fifo<PoolWaiter>();
-  /** Number of #askers that are still waiting. */
+  /** Number of entries in `#waiters` that are still waiting. */
   #waiting = 0;
   #sweep: Timer | undefined;
   #isClosed = false;
@@ -69,12 +69,12 @@ export class ConnectionPool {
     this.#clock = clock;
   }
 
-  /** Connections that are open, or about to be. */
+  /** Number of connections that are open or being opened. */
   get size(): number {
     return this.#idle.length + this.#lent.size + this.#opening;
   }
 
-  /** Connections that are lent, or being opened. */
+  /** Number of connections that are checked out or being opened. */
   get inUse(): number {
     return this.#lent.size + this.#opening;
   }
@@ -83,7 +83,7 @@ export class ConnectionPool {
     return this.#idle.length;
   }
 
-  /** Opens connections until there are `min`, and keeps that many from then on. Rejects if one cannot be opened. */
+  /** Opens connections until there are `min`, and maintains that number. Rejects if one cannot be opened. */
   async warmUp(): Promise<void> {
     if (this.#isClosed) throw closed();
     if (this.#options.min > 0) this.#startSweep();
@@ -95,8 +95,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Lends a connection to the caller until `release`. Rejects with KvClientError BUSY if too many callers wait or it takes too long,
-   * with CLOSED if the pool is closed, or with the reason why no connection can be opened.
+   * Checks out a connection until `release` is called. Rejects with `KvClientError` BUSY if too many callers
+   * are waiting or the wait times out, with CLOSED if the pool is closed, or with the error of a failed
+   * connection attempt.
    */
   async acquire(): Promise<Connection> {
     if (this.#isClosed) throw closed();
@@ -124,7 +125,7 @@ export class ConnectionPool {
     else void connection.close();
   }
 
-  /** Closes the idle connections. Those that are lent stay open until they are released. */
+  /** Closes the pool and its idle connections. Checked-out connections stay open until they are released. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#sweep?.cancel();

@@ -15,7 +15,7 @@ export interface ConsumeOptions {
    * `count` entries.
    */
   readonly takeOver?: number;
-  /** Ends the loop without an error. */
+  /** Aborting this signal ends the iteration without an error. */
   readonly signal?: AbortSignal;
 }
 
@@ -97,7 +97,7 @@ export class Consumer<T> {
     this.#lacksGroup = false;
   }
 
-  /** Takes over some entries that other consumers have not finished in time. */
+  /** Claims up to `count` entries that have been pending for longer than `takeOver` (XAUTOCLAIM). */
   async #lateEntries(): Promise<readonly StreamEntry<T>[]> {
     const late = [this.#stream, this.#group, this.#name, this.#takeOverMs, this.#cursor];
     const [cursor, entries] = await this.#client.run(

@@ -49,5 +49,7 @@ export function pauseAfter(client: Coordinator, failures: number, signal: AbortS
   return client.pause(Math.min(50 * 2 ** failures, 2_000), signal);
 }
 
-/** The pauses add up to nine seconds, about the default timeout of an operation. */
+/**
+ * Maximum number of retries. Their delays total about nine seconds, close to the default operation timeout.
+ */
 const failuresMax = 9;

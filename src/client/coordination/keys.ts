@@ -14,14 +14,14 @@ export interface Coordinator extends Runner {
   readonly signal: AbortSignal;
   /** Resolves after `ms` milliseconds or when the signal aborts. Keeps the process alive meanwhile. */
   pause(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Resolves at a time of `monotonicMs`, or when the signal is aborted. Does not keep the process alive. */
+  /** Resolves when `monotonicMs()` reaches `timeMs` or the signal aborts. Does not keep the process alive. */
   until(timeMs: number, signal: AbortSignal): Promise<void>;
   monotonicMs(): number;
 }
 
 export interface NamedKey {
   readonly key: string;
-  /** The bytes of a key that is not UTF-8, which `key` cannot show. */
+  /** The key's raw bytes. Present only if the key is not valid UTF-8, so that `key` is lossy. */
   readonly keyBytes?: Buffer;
 }
 
@@ -30,11 +30,11 @@ export type CollectionType = "hash" | "list" | "set" | "zset" | "stream";
 /** A key as it was at one revision. */
 export interface KeyEntry<V = string> extends NamedKey {
   readonly value: V;
-  /** The type of a key that holds a collection. Its `value` is empty. */
+  /** The data type, present only if the key holds a collection. `value` is then empty. */
   readonly collection?: CollectionType;
   /** The revision that created the key. It increases each time the key is recreated. */
   readonly created: number;
-  /** The revision that set the present value. */
+  /** The revision that set the current value. */
   readonly revision: number;
   /** The ID of the lease that the key is attached to. */
   readonly lease?: number | bigint | undefined;
@@ -127,7 +127,7 @@ export function identityOf({ key, keyBytes }: NamedKey): string {
   return keyBytes === undefined ? key : `${key}\ud800${keyBytes.toString("hex")}`;
 }
 
-/** A signal that is aborted as soon as one of several is. */
+/** Returns a signal that aborts as soon as any of the given signals does. */
 export function either(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   return AbortSignal.any(signals.filter((signal) => signal !== undefined));
 }

@@ -27,7 +27,7 @@ export interface KeyRangeOptions extends ReadOptions {
   readonly history?: boolean;
 }
 
-/** Keys in the order of their bytes, as they were at one revision: see `KvClient.range`. */
+/** An iterable over keys in bytewise order, read at one revision. See `KvClient.range`. */
 export class KeyListing<V extends Bulk = string> extends Pages<KeyEntry<V>> {
   /** The revision of the most recent iteration or `count`. Undefined before the first one. */
   revision: number | undefined;
@@ -90,7 +90,7 @@ async function* pagesOfKeys<V extends Bulk>(
   let rest = bounds;
   let left = limit;
   let pageSize = keysPerPage;
-  /** The revision of the first page, and how many keys of that revision are still to come. */
+  /** The revision of the first page, and the number of keys at that revision that remain to be read. */
   let first: { readonly revision: number; keysLeft: number } | undefined;
   const readPage = (size: number): Promise<Reading<V>> => {
     const page = { reverse, limit: size };
@@ -108,7 +108,7 @@ async function* pagesOfKeys<V extends Bulk>(
       if (error.code !== "TOO_LARGE" || size === 1) throw error;
     });
     if (page === undefined) {
-      // The values are long: fetch fewer of them at a time.
+      // The reply was too large. Retry with half the page size.
       pageSize = Math.ceil(size / 2);
       continue;
     }

@@ -6,8 +6,8 @@ import { readAllKeys } from "./listing.ts";
 import { KeyWatch, type WatchOptions } from "./watch.ts";
 
 /**
- * A schema of Zod, Valibot, ArkType or any other library that follows Standard Schema (standardschema.dev). `Output` is the type that it
- * gives.
+ * A schema from Zod, Valibot, ArkType or any other library that implements Standard Schema
+ * (standardschema.dev). `Output` is the type of the validated value.
  */
 export interface StandardSchema<Output> {
   readonly "~standard": {
@@ -207,7 +207,7 @@ function pathOf(parts: readonly unknown[] = []): string {
   return parts.map(nameOf).join("/");
 }
 
-/** Standard Schema gives the parts of a path as names, or as objects with a `key`. */
+/** Returns the name of a path segment. In Standard Schema, a segment is a name or an object with a `key`. */
 function nameOf(part: unknown): string {
   return typeof part === "object" && part !== null && "key" in part ? String(part.key) : String(part);
 }

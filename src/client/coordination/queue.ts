@@ -51,7 +51,10 @@ export class Turn implements AsyncDisposable {
     return this.#end.signal;
   }
 
-  /** Changes the value that others see. Rejects with NOLEASE if the lock or leadership has been lost. */
+  /**
+   * Updates the holder's value, as returned by `Election.leader`. Rejects with NOLEASE if the lock or
+   * leadership has been lost.
+   */
   async announce(value: Value): Promise<void> {
     const { key, token, signal } = this;
     const { id } = this.#lease;
@@ -93,7 +96,7 @@ export class Turn implements AsyncDisposable {
       await client.until(client.monotonicMs() + everyMs, signal);
       if (signal.aborted) return;
       const reading = await readKeys(client, key, { signal }, { limit: 1 }).catch(() => undefined);
-      // A stale read may be older than the key.
+      // Ignore a failed read, and a stale read from before the key was created.
       if (reading === undefined || reading.revision < token) continue;
       const [entry] = reading.entries;
       if (entry?.created !== token || entry.lease !== this.#lease.id) this.#lose();

@@ -8,12 +8,12 @@ import { KeyWatch } from "./watch.ts";
 
 /** The description of a service instance: any JSON-serializable object with an address. */
 export interface Instance {
-  /** Where clients reach the instance, such as "10.0.0.5:8080". */
+  /** The address at which clients reach the instance, such as "10.0.0.5:8080". */
   readonly address: string;
   readonly [fact: string]: unknown;
 }
 
-/** The running instances of a service: see `KvClient.service`. */
+/** The registry of a service's running instances. See `KvClient.service`. */
 export class Service<T extends Instance = Instance> {
   readonly #client: Coordinator;
   readonly #prefix: string;
@@ -109,7 +109,8 @@ export class Registration implements AsyncDisposable {
     // The registration was closed meanwhile.
     if (this.#isClosed) return lease.release();
     this.#lease = lease;
-    // A grant that waited through an outage may already have expired, and an aborted signal calls no listener.
+    // A lease granted during an outage may already have expired. Check now, because a listener added to an
+    // aborted signal is never called.
     if (lease.signal.aborted) return void this.#beginAgain();
     lease.signal.addEventListener("abort", () => void this.#beginAgain(), { once: true });
     void this.#guardKey(lease);
@@ -129,7 +130,7 @@ export class Registration implements AsyncDisposable {
         if (!(await client.run(exists(this.#key), { signal })))
           await lease.set(this.#key, this.#value, { ifAbsent: true });
       } catch {
-        // The next round tries again.
+        // Retry at the next interval.
       }
     }
   }

@@ -31,7 +31,7 @@ export interface WatchOptions extends As {
    * COMPACTED.
    */
   readonly initial?: boolean;
-  /** Ends the watch: the loop over it ends without an error. */
+  /** Aborting this signal ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Called once per interruption, when the watch loses its member or that member loses its leader. The watch
@@ -43,13 +43,13 @@ export interface WatchOptions extends As {
 /** A change to one key. */
 export interface KeyChange<V = string> extends NamedKey {
   readonly type: "set" | "delete";
-  /** The new value; null after "delete". */
+  /** The new value, or null for a "delete". */
   readonly value: V | null;
-  /** The type of a key that holds a collection now. Its `value` is empty. */
+  /** The data type, present only if the key now holds a collection. `value` is then empty. */
   readonly collection?: CollectionType;
-  /** The value before; null if there was none, or if it is not known. */
+  /** The previous value, or null if there was none or it is unknown. */
   readonly previous: V | null;
-  /** The revision of the change. All changes of one transaction have the same one. */
+  /** The revision of the change. All changes in one transaction share a revision. */
   readonly revision: number;
   /**
    * Set on the last change of a transaction and on the last key delivered by `initial`. At that point the
@@ -107,7 +107,7 @@ async function* oneByOne<V>(
   batches: Batches<V>,
 ): AsyncGenerator<KeyChange<V>, void, undefined> {
   yield* (await first).value ?? [];
-  // `yield*` of an array would take several promises for each change.
+  // An explicit loop is faster than `yield*` on an array, which allocates several promises per change.
   for await (const batch of batches) for (const change of batch) yield change;
 }
 
@@ -144,7 +144,8 @@ async function* batchesOf<V extends Bulk>(
       using feed = await client.watches.open(prefix, since, signal);
       openedMs = client.monotonicMs();
       yield [];
-      // Reading `signal.aborted` is slow, so check it only once the feed is over, which an abort also causes.
+      // Reading `signal.aborted` is slow, so check it only after the feed has ended. An abort always ends the
+      // feed.
       for (let batch = await feed.next(); batch && !(feed.isOver && isOver()); batch = await feed.next()) {
         const changes = batch.changes.map((change) => changeOf<V>(change, as));
         failures = 0;
@@ -154,8 +155,8 @@ async function* batchesOf<V extends Bulk>(
       }
     } catch (error) {
       if (isOver()) return;
-      // A member without a leader accepts a watch and soon ends it. Only a watch that lasted longer than that
-      // ends the current interruption.
+      // A member without a leader accepts a watch but soon cancels it. Reset the failure count only if the
+      // watch stayed open for longer than that.
       if (client.monotonicMs() - openedMs > 2 * limits.watchAloneMsMax) failures = 0;
       if (initial && (error as KvClientError).code === "COMPACTED") since = undefined;
       else if (!isTransientError(error)) throw error;
@@ -191,7 +192,7 @@ function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision
   return { type: "delete", key, value: null, previous, revision, ...(keyBytes && { keyBytes }) };
 }
 
-/** Marks the last change of each revision. The server sends only whole revisions. */
+/** Sets `bookmark` on the last change of each revision. The server never splits a revision across batches. */
 function withBookmarks<V>(changes: readonly DecodedChange<V>[]): KeyChange<V>[] {
   return changes.map(({ told }, i) =>
     changes[i + 1]?.told.revision === told.revision ? told : Object.assign(told, { bookmark: told.revision }),

@@ -29,7 +29,7 @@ class Aborts {
     listener.members.add(member);
   }
 
-  /** Does nothing if the member was not added. */
+  /** Stops `signal` from aborting `member`. Does nothing if it was not added. */
   remove(member: Abortable, signal: AbortSignal): void {
     const listener = this.#listeners.get(signal);
     if (listener?.members.delete(member) !== true || listener.members.size > 0) return;

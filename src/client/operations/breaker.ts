@@ -21,17 +21,19 @@ export class Breaker {
     this.#random = random;
   }
 
-  /** Whether the last attempt succeeded, as far as the client knows. */
+  /** Whether the circuit is closed (healthy): no failure has been recorded since the last success. */
   get isClosed(): boolean {
     return this.#failures === 0;
   }
 
-  /** Whether the node must not be used now. */
+  /** Whether the node must not be tried now, because its backoff has not elapsed or a probe is in flight. */
   isBackingOff(nowMs: number): boolean {
     return this.#failures > 0 && (this.#isProbing || nowMs < this.#retryAtMs);
   }
 
-  /** Whether a connection may be tried now. If true, the caller has to report the result with `succeeded` or `failed`. */
+  /**
+   * Whether a connection attempt is allowed now. If so, the caller must then call `succeeded` or `failed`.
+   */
   tryAcquire(nowMs: number): boolean {
     if (this.isBackingOff(nowMs)) return false;
     this.#isProbing = this.#failures > 0;

@@ -23,14 +23,14 @@ const tickMs = 20;
 
 /**
  * Tracks many deadlines with one timer, which runs only while there are any. Items with the same timeout
- * share a list in deadline order, so only the head of each list is checked. A finished item can be removed
- * from anywhere in its list.
+ * share a doubly linked list in deadline order, so only the head of each list is checked. A finished item can
+ * be removed from anywhere in its list. For example, with two timeouts:
  *
  *     1000 ms   first ⇄ … ⇄ last
  *     5000 ms   first ⇄ … ⇄ last
  *
- * Timeouts are rounded up by less than 1/16, which keeps the number of lists small even if callers compute
- * their timeouts.
+ * Timeouts are rounded up by less than 1/16, which keeps the number of lists small even if callers use many
+ * different timeouts.
  */
 export class Deadlines {
   readonly #clock: Clock;
@@ -52,7 +52,7 @@ export class Deadlines {
     return this.#nowMs;
   }
 
-  /** All items. */
+  /** Returns all items that are being tracked. */
   all(): Expirable[] {
     const all: Expirable[] = [];
     for (const { first } of this.#lines.values()) {
@@ -61,7 +61,7 @@ export class Deadlines {
     return all;
   }
 
-  /** Adds an item. `ttlMs` may be Infinity: then it never expires. */
+  /** Adds an item that expires after `ttlMs` milliseconds, or never if that is Infinity. */
   add(item: Expirable, ttlMs: number): void {
     const rounded = roundedUp(ttlMs);
     let line = this.#lines.get(rounded);
@@ -125,7 +125,7 @@ export class Deadlines {
   }
 }
 
-/** Rounds up to a multiple of a sixteenth of the largest power of two that is not above `ms`. */
+/** Rounds `ms` up to five significant bits, which adds less than 1/16. */
 function roundedUp(ms: number): number {
   if (ms === Number.POSITIVE_INFINITY) return ms;
   const whole = Math.max(1, Math.ceil(ms));

@@ -33,12 +33,13 @@ const delayMsMin = 20;
 const delayMsMax = 500;
 
 /**
- * Executes operations, retrying them on other nodes and connections if necessary:
+ * Executes operations, retrying them on other nodes and connections if necessary. An operation's steps:
  *
- *     start ──► number (writes) ──► try: route ──► lane ──► answered ──► over
- *                                    ▲                        │ not applied, or unknown but safe to retry
- *                                    └── now, or later ◄──────┤
- *                                                             └─► failed: says whether it may have been applied
+ * 1. A write is assigned a session sequence number, so that it is safe to retry.
+ * 2. The router picks a node, and the operation is sent on a shared connection to it.
+ * 3. If it was not applied, or its outcome is unknown but a retry is safe, step 2 is repeated, immediately or
+ * after a backoff.
+ * 4. Otherwise it succeeds, or fails with an error that says whether it may have been applied.
  */
 export class Dispatcher implements Owner {
   readonly #freshness: Freshness;
@@ -47,7 +48,7 @@ export class Dispatcher implements Owner {
   readonly #deadlines: Deadlines;
   readonly #retries: Retries<Operation>;
   readonly #sessions: WriteNumbering<Operation>;
-  /** Number of unfinished operations, and the bytes of their commands. */
+  /** Number of unfinished operations. `#bytes` is the total size of their commands. */
   #count = 0;
   #bytes = 0;
   #isClosing = false;
@@ -176,7 +177,7 @@ export class Dispatcher implements Owner {
 
   #refusalOf({ kind }: Operation, bytes: number, signal: AbortSignal | undefined): KvClientError | undefined {
     if (bytes < 0) return new KvClientError("ERR", "an argument is neither text, bytes nor a number");
-    // Unfinished writes may still need a session, which is opened by a "harmless" operation.
+    // Allow SESSION OPEN (kind "harmless") while closing, because pending writes may still need a session.
     if (this.#isClosing && kind !== "harmless") return new KvClientError("CLOSED", "the client is closed");
     if (signal?.aborted)
       return new KvClientError("ABORTED", "the operation was aborted", "no", { cause: signal.reason });
@@ -263,7 +264,8 @@ export class Dispatcher implements Owner {
         this.#redirect(operation, outcome.leader && this.#parts.cluster.hinted(outcome.leader));
         break;
       case "refused":
-        // Another node may be ready or know the leader. BUSY and NOREPLICAS concern the whole cluster, so wait first.
+        // Retry immediately, since another node may be ready or know the leader. BUSY and NOREPLICAS apply to
+        // the whole cluster, so back off first.
         this.#retry(operation, reply.code !== "BUSY" && reply.code !== "NOREPLICAS");
         break;
       case "unknown":
@@ -336,12 +338,12 @@ export class Dispatcher implements Owner {
   }
 }
 
-/** Whether an operation that ends now may have been applied. */
+/** Returns "maybe" if an operation that fails now may have been applied, and "no" otherwise. */
 function appliedTo({ changesNothing, isInDoubt, isSent }: Operation): "maybe" | "no" {
   return !changesNothing && (isInDoubt || isSent) ? "maybe" : "no";
 }
 
-/** Approximate size of a command; negative if an argument is of a type that cannot be sent. */
+/** Returns a command's approximate size in bytes, or -1 if an argument cannot be sent. */
 function bytesOf(words: readonly RequestArgument[]): number {
   let bytes = 0;
   for (const word of words) {

@@ -49,21 +49,21 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   nodeIncarnation = 0;
   /** The consistency of the most recent attempt: `consistency` or a stronger one. */
   sentUnder: Consistency;
-  /** Number of tries. */
+  /** Number of attempts so far. */
   attempts = 0;
   /** Whether an attempt has an unknown outcome, so that the write may have been applied. */
   isInDoubt = false;
-  /** The operation is counted in `node.inFlight`. */
+  /** Whether the operation is counted in `node.inFlight`. */
   isAssigned = false;
   /** Whether an attempt has been written to a connection and awaits its reply. */
   isSent = false;
-  /** Why the last try failed. */
+  /** The error of the last failed attempt. */
   lastError: KvClientError | undefined;
-  /** The error with which it ended; undefined if it succeeded. */
+  /** The error with which the operation failed. Undefined if it is pending or has succeeded. */
   error: KvClientError | undefined;
-  /** Size of its command, which counts towards `limits.clientBytesMax`. */
+  /** The command's size in bytes, which counts toward `limits.clientBytesMax`. */
   bytes = 0;
-  /** When it began. Only set if telemetry is used. */
+  /** The start time in monotonic milliseconds. Set only if telemetry is in use. */
   startMs = 0;
   signal: AbortSignal | undefined;
   readonly #owner: Owner;
@@ -87,7 +87,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     this.#reject = reject;
   }
 
-  /** The revision in the reply; 0 if there is none. */
+  /** Returns the revision in the reply, or 0 if there is none. */
   revisionIn(reply: Reply): number {
     return this.#command.revisionIn?.(reply) ?? 0;
   }
@@ -140,7 +140,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     this.#owner.expired(this);
   }
 
-  /** Called when its signal is aborted. */
+  /** Fails the operation with ABORTED. Called when its signal aborts. */
   abort(): void {
     const applied = this.isInDoubt || this.isSent ? "maybe" : "no";
     this.fail(
@@ -186,7 +186,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   }
 }
 
-/** A transaction, sent as MULTI, its commands and EXEC. Its reply is that of EXEC: an array with the reply to each command. */
+/** A transaction, sent as MULTI, its commands and EXEC. The result is EXEC's array of replies. */
 export class TransactionOperation extends Operation {
   readonly #commands: readonly (readonly RequestArgument[])[];
   #missing = 0;

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../../platform/clock.ts";
 
-/** Precision of the delays. */
+/** The timer resolution. Delays are rounded up to a multiple of this. */
 const slotMs = 20;
 
 /**

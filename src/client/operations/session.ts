@@ -12,12 +12,13 @@ export interface WriteNumber {
 }
 
 /**
- * The client side of a write session (docs/guides/sessions.md). It tracks which sequence numbers are
- * outstanding.
+ * The client side of a write session, which lets the server deduplicate retried writes
+ * (docs/guides/sessions.md). It tracks which sequence numbers are outstanding. In this example, * marks
+ * finished writes; 5 and 7 are outstanding, so `low` stays at 5:
  *
  *     low              next
  *      ▼                ▼
- *      5  6* 7  8* 9* 10         * finished; 5 and 7 are outstanding, and `low` waits for 5
+ *      5  6* 7  8* 9* 10
  */
 export class WriteSession {
   readonly id: number | bigint;
@@ -37,7 +38,7 @@ export class WriteSession {
     this.#lastUseMs = nowMs;
   }
 
-  /** The lowest outstanding number; the next one if none is outstanding. */
+  /** The lowest outstanding sequence number, or the next one to be assigned if none is outstanding. */
   get low(): number {
     return this.#low;
   }
@@ -101,9 +102,9 @@ export interface NumberedWrite {
 export class WriteNumbering<W extends NumberedWrite> {
   readonly #open: OpenSession;
   readonly #nowMs: () => number;
-  /** Called when a write has its number, or needs none. */
+  /** Called when a write has been assigned a sequence number, or does not need one. */
   readonly #ready: (write: W) => void;
-  /** Called when no number can be given. */
+  /** Called for each queued write if the session cannot be opened. */
   readonly #failed: (write: W, error: Error) => void;
   /**
    * The writes waiting for a number. Cancelled writes are removed lazily, and never outnumber the waiting
@@ -114,7 +115,7 @@ export class WriteNumbering<W extends NumberedWrite> {
   #waiting = 0;
   #session: WriteSession | undefined;
   #opening: Opening | undefined;
-  /** The server does not support sessions, so writes get no numbers. */
+  /** Whether the server lacks session support, in which case writes get no sequence numbers. */
   #isUnsupported = false;
 
   constructor(
@@ -144,12 +145,12 @@ export class WriteNumbering<W extends NumberedWrite> {
     this.#queue.push(write);
   }
 
-  /** Why the writes in the queue have to wait, if that is known. */
+  /** The error of the last failed attempt to open a session, which explains why writes are queued. */
   get lastError(): Error | undefined {
     return this.#opening?.lastError;
   }
 
-  /** Takes a write out of the queue, if it is there. */
+  /** Removes a write from the queue, if it is queued. */
   leave(write: W): void {
     if (!write.isQueued) return;
     this.#left(write);

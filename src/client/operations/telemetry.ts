@@ -5,7 +5,7 @@ import type { Clock } from "../../platform/clock.ts";
 import { KvClientError } from "../errors.ts";
 import type { Operation } from "./operation.ts";
 
-/** Counters of a client since it was created. */
+/** A client's counters since its creation. */
 export interface KvClientStats {
   /** The number of operations started. */
   readonly operations: number;
@@ -19,7 +19,9 @@ export interface KvClientStats {
 
 /** The message that the diagnostics channel "kvorum:client:operation" publishes for each finished operation. */
 export interface OperationMessage {
-  /** Name of the command, such as "SET". For a transaction "MULTI", or "MULTI SET" if all its commands are SET. */
+  /**
+   * The command name, such as "SET". For a transaction it is "MULTI", or "MULTI SET" if all commands are SET.
+   */
   readonly command: string;
   /** The "HOST:PORT" of the node of the last attempt. Undefined if the operation was never sent. */
   readonly address: string | undefined;
@@ -30,7 +32,10 @@ export interface OperationMessage {
 
 const operations = channel("kvorum:client:operation");
 
-/** The part of OpenTelemetry's API that is used here. If a program uses OpenTelemetry, it is registered under the symbol below. */
+/**
+ * The subset of the OpenTelemetry API used here. OpenTelemetry registers its API globally under the symbol
+ * below.
+ */
 interface Meter {
   createCounter(name: string, options: object): { add(value: number, attributes: object): void };
   createHistogram(name: string, options: object): { record(value: number, attributes: object): void };
@@ -39,12 +44,12 @@ const openTelemetry = Symbol.for("opentelemetry.js.api.1");
 
 type Record = (message: OperationMessage, address: Address | undefined) => void;
 
-/** Bounds of the histogram in seconds, from OpenTelemetry's conventions for database clients. */
+/** Histogram bucket boundaries in seconds, from OpenTelemetry's conventions for database clients. */
 const durationBuckets = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10];
 /** OpenTelemetry's conventions leave the port out if it is the default one. */
 const defaultPort = 6379;
 
-/** Counts operations, and reports them to a channel of node:diagnostics_channel and to OpenTelemetry, if the program uses them. */
+/** Counts operations and reports them to node:diagnostics_channel and OpenTelemetry, if those are in use. */
 export class Telemetry {
   operations = 0;
   errors = 0;

@@ -7,19 +7,24 @@ import { type Deadlines, Expirable } from "./deadlines.ts";
 
 /** A request that sends commands over a connection and waits for their replies. */
 export interface Waiter {
-  /** Whether bulk strings in its replies come as text or as Buffers. */
+  /** Whether bulk strings in the replies are decoded as strings or as Buffers. */
   readonly bulkForm: BulkForm;
-  /** The caller no longer waits, so the replies are dropped. */
+  /** Whether the caller has stopped waiting, in which case the replies are discarded. */
   readonly isOver: boolean;
-  /** Writes its commands, and returns the number of replies that they will have. Throws KvorumError if they cannot be encoded. */
+  /**
+   * Encodes the commands and returns the number of replies to expect. Throws `KvorumError` if encoding fails.
+   */
   encode(writer: RequestWriter): number;
   /** Called with each of its replies, in order. */
   answered(reply: Reply): void;
-  /** Called once if no more replies will come. `error.applied` tells whether anything was sent. */
+  /** Called once if the remaining replies will never arrive. `error.applied` is "no" if nothing was sent. */
   failed(error: ConnectionError): void;
 }
 
-/** One command with a promise. After a timeout it stays in the connection's queue, since its reply may still come. */
+/**
+ * A single command whose reply settles a promise. After a timeout it stays in the connection's queue, since
+ * the reply may still arrive.
+ */
 export class Call extends Expirable implements Waiter {
   readonly bulkForm: BulkForm;
   isOver = false;

@@ -3,8 +3,10 @@ import type { RequestArgument } from "../../protocol/request-encoder.ts";
 /** The consistency of reads and writes. Omitted options default to the server's configuration. */
 export interface ConsistencyOptions {
   /**
-   * What a read sees. "linearizable": every write that was acknowledged before the read began. "quorum": the same, without asking
-   * the leader. "stale": what one node has, which is at least everything that this client has written.
+   * The read consistency level:
+   * - "linearizable": sees every write that was acknowledged before the read began.
+   * - "quorum": the same guarantee, but without asking the leader.
+   * - "stale": sees one node's local data, which includes at least all of this client's writes.
    */
   readonly consistency?: "linearizable" | "quorum" | "stale";
   /** The number of voters that a "quorum" read consults: from a majority (the default) to all of them. */
@@ -31,12 +33,12 @@ export interface Consistency {
 export const asConfigured: Consistency = { key: "", isStale: false, setup: [] };
 
 /**
- * Reads use their own connection. Replies arrive in order, so a read queued after a write would wait for that
- * write to reach disk.
+ * The default consistency for reads. Its distinct `key` gives reads their own connection: replies arrive in
+ * order, so a read queued after a write would wait for that write to reach disk.
  */
 const readsAsConfigured: Consistency = { key: "reads", isStale: false, setup: [] };
 
-/** The consistency of reads with these options. */
+/** Returns the connection settings for reads with these options. */
 export function readConsistency({ consistency, r, maxLag }: ConsistencyOptions): Consistency {
   if (consistency === undefined) return readsAsConfigured;
   const words: RequestArgument[] = ["CONSISTENCY", "READ", consistency];
@@ -47,14 +49,17 @@ export function readConsistency({ consistency, r, maxLag }: ConsistencyOptions):
 
 export const linearizable: Consistency = readConsistency({ consistency: "linearizable" });
 
-/** The consistency of writes with these options. */
+/** Returns the connection settings for writes with these options. */
 export function writeConsistency({ w }: ConsistencyOptions): Consistency {
   return w === undefined
     ? asConfigured
     : { key: `w ${w}`, isStale: false, setup: [["CONSISTENCY", "WRITE", w]] };
 }
 
-/** Rounds down to a power of two. Each different `maxLag` needs its own connection, and a stricter one is allowed. */
+/**
+ * Rounds `maxLag` down to a power of two, because each distinct value needs its own connection. A stricter
+ * limit is always safe.
+ */
 function roundedDown(ms: number): number {
   return 2 ** Math.floor(Math.log2(Math.max(1, ms)));
 }

@@ -8,7 +8,7 @@ import type { OperationKind } from "../operations/operation.ts";
 import { OptionNames } from "./option-names.ts";
 import { deleteWords, type RedisSetOptions, setWords } from "./set-options.ts";
 
-/** The names of the options in a type. The compiler rejects a list in which one is missing. */
+/** An object with one key per option in `Options`, so that the compiler rejects an incomplete list. */
 export type NamesOf<Options> = Readonly<Record<keyof Options, 0>>;
 
 export const common: NamesOf<OperationOptions> = {

@@ -21,7 +21,7 @@ export class OptionNames {
     this.#taken = new Set([...documented, ...others]);
   }
 
-  /** Throws KvClientError ERR for an unknown option, with the one that was probably meant. */
+  /** Throws `KvClientError` ERR for an unknown option, suggesting the name that was probably intended. */
   check(options: unknown): void {
     // Accept a number, because `keys.map(client.get.bind(client))` passes the index as the options.
     if (options === undefined || (typeof options === "number" && this.#takesNumber)) return;

@@ -10,13 +10,14 @@ import { tlsOf } from "./tls-options.ts";
 /** How the client chooses a node for a read. */
 export type ReadPolicy = "least-in-flight" | "random" | "round-robin" | "leader" | "nearest";
 
-/** The options of a KvClient. All are optional; all times are in ms. */
+/** Options for `KvClient`. All are optional, and all durations are in milliseconds. */
 export interface KvClientOptions extends OwnOptions, OtherClientsOptions {}
 
 export interface OwnOptions extends ConsistencyOptions {
   /**
-   * Addresses of some members, "HOST:PORT" each; the client learns the others from them. "127.0.0.1:6379" by default. A URL such as
-   * "rediss://user:password@host:6379/2" also gives user, password, database and TLS.
+   * The "HOST:PORT" addresses of one or more members; the client discovers the rest. Defaults to
+   * "127.0.0.1:6379". A URL such as "rediss://user:password@host:6379/2" also sets the user, password,
+   * database and TLS.
    */
   readonly addresses?: string | readonly (string | Place)[];
   /** The user to log in as; "default" by default. */
@@ -26,7 +27,10 @@ export interface OwnOptions extends ConsistencyOptions {
   readonly name?: string;
   /** The database, from 0 to 15; 0 by default. */
   readonly database?: number;
-  /** True for TLS, or options of Node.js' tls.connect (ca, cert, key, servername …). */
+  /**
+   * Enables TLS. Either true or options for Node.js's `tls.connect`, such as `ca`, `cert`, `key` and
+   * `servername`.
+   */
   readonly tls?: boolean | TlsOptions;
   /** The timeout for an operation including its retries. Defaults to 10 s; 0 disables it. */
   readonly timeout?: number;
@@ -37,15 +41,17 @@ export interface OwnOptions extends ConsistencyOptions {
    * retried. Defaults to 2 s.
    */
   readonly silence?: number;
-  /** An unused connection is tested with PING after this long; 5 s by default. */
+  /** The idle time after which a connection is checked with PING. Defaults to 5 s. */
   readonly heartbeat?: number;
   /** How to choose a node for a read; "least-in-flight" by default. */
   readonly readFrom?: ReadPolicy;
-  /** For NAT and containers: returns the address at which this client reaches a member, given the one that the member reports. */
+  /** Maps the address that a member advertises to one that this client can reach, for NAT and containers. */
   readonly translateAddress?: (address: string) => string;
   /** The interval of routine topology refreshes. Defaults to 15 s. */
   readonly refreshInterval?: number;
-  /** Whether writes are numbered, so that a write that is sent again is applied only once; true by default. */
+  /**
+   * Whether writes carry a sequence number, so that a retried write is applied only once. Defaults to true.
+   */
   readonly exactlyOnce?: boolean;
   /**
    * Enables client-side caching, with invalidation by the server. Defaults to false. Single-key reads such as
@@ -53,9 +59,9 @@ export interface OwnOptions extends ConsistencyOptions {
    * client's writes immediately.
    */
   readonly cache?: boolean;
-  /** Connect at the first operation instead of at once; false by default. */
+  /** Whether to defer connecting until the first operation. Defaults to false. */
   readonly lazyConnect?: boolean;
-  /** The pool of connections for `acquire`. Each node has its own. */
+  /** Options for the per-node connection pools that `acquire` uses. */
   readonly pool?: PoolOptions;
 }
 
@@ -108,7 +114,10 @@ export const ownNames: readonly string[] = Object.keys({
   pool: 0,
 } satisfies Record<keyof OwnOptions, 0>);
 
-/** Reads the arguments of KvClient: addresses, options, or both. Throws KvClientError ERR for a wrong or unknown option. */
+/**
+ * Validates the `KvClient` constructor's arguments: addresses, options, or both. Throws `KvClientError` ERR
+ * for an invalid or unknown option.
+ */
 export function settingsOf(
   given: KvClientOptions["addresses"] | KvClientOptions = {},
   more: KvClientOptions = {},
@@ -149,11 +158,14 @@ export function settingsOf(
  * The highest database number that the client accepts. The server rejects any database that it does not have.
  */
 const databaseMax = 65_535;
-/** Node.js' timers count ms in 31 bits. */
+/** The maximum delay of a Node.js timer. */
 const longestMs = 2 ** 31 - 1;
 const readPolicies: readonly ReadPolicy[] = ["least-in-flight", "random", "round-robin", "leader", "nearest"];
 
-/** Wraps `translateAddress`. Names are in lower case, so that each node has only one. If the function throws, warns and keeps the address. */
+/**
+ * Wraps `translateAddress` to lowercase its result, so that each node has a single name. If the function
+ * throws, the wrapper emits a warning and returns the address unchanged.
+ */
 function translatorOf({ translateAddress = (address) => address }: OwnOptions): Settings["translate"] {
   if (typeof translateAddress !== "function")
     throw wrongOption("translateAddress", "a function from address to address", translateAddress);
@@ -215,7 +227,7 @@ function number<N extends string>(
   return value;
 }
 
-/** Reads an option that is true or false. Refuses text, since "false" would count as true. */
+/** Reads a boolean option. Rejects strings, because "false" would be truthy. */
 function flag<N extends string>(
   options: { readonly [name in N]?: unknown },
   name: N,

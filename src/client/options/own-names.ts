@@ -14,8 +14,8 @@ export type Renamed = Omit<OwnOptions, "addresses"> & { readonly addresses?: rea
 type Add = (name: string, value: unknown) => void;
 
 /**
- * Translates options from other clients' names to KvClient's own, and splits URLs into options. Throws KvClientError ERR for an
- * unknown option, and for one that was given twice with different values.
+ * Translates other clients' option names to `KvClient`'s, and expands URLs into options. Throws
+ * `KvClientError` ERR if an option is unknown or is given twice with different values.
  */
 export function inOwnNames(given: readonly object[], names: readonly string[]): Renamed {
   const own: Options = {};
@@ -61,7 +61,10 @@ function addPlace(place: Partial<Record<keyof Place, unknown>>, add: Add): void 
   if (place.host !== undefined || place.port !== undefined) add("addresses", addressOf(place));
 }
 
-/** Formats HOST:PORT, or HOST alone. A host with several colons is an IPv6 address; with one colon it already has its port. */
+/**
+ * Formats HOST:PORT, or HOST if there is no port. A host with several colons is an IPv6 address and gets
+ * brackets; one with a single colon already includes its port.
+ */
 function addressOf({ host = "127.0.0.1", port }: Partial<Record<keyof Place, unknown>>): string {
   const name = /^[^[]*:[^[]*:/.test(String(host)) ? `[${host}]` : String(host);
   return port === undefined || port === null ? name : `${name}:${port}`;
@@ -73,7 +76,10 @@ function listOf(addresses: unknown): readonly unknown[] {
   return addresses.split(addresses.includes("://") ? /,(?=\w+:\/\/)/ : ",");
 }
 
-/** HOST:PORT of an address. From a URL such as `rediss://user:password@host:6379/2`, adds the other parts as options. */
+/**
+ * Returns the HOST:PORT of an address. For a URL such as `rediss://user:password@host:6379/2`, also adds the
+ * other parts as options.
+ */
 function plainAddress(address: unknown, own: Options, add: Add): unknown {
   if (typeof address === "object" && address !== null && "host" in address) return addressOf(address);
   if (typeof address !== "string" || !address.includes("://")) return address;

@@ -58,14 +58,14 @@ export const setWords: Words = spelled([
   ["PXAT", "PXAT"],
 ]);
 
-/** Options for the fields of a hash. */
+/** Maps the options of `Hash.set` to HSETEX keywords. */
 export const fieldWords: Words = spelled([
   ["ifAbsent", "FNX"],
   ["ifPresent", "FXX"],
   ["ttl", "PX"],
   ["keepTtl", "KEEPTTL"],
 ]);
-/** Options for the members of a sorted set. */
+/** Maps the options of `SortedSet.add` to ZADD keywords. */
 export const scoreWords: Words = spelled([
   ["ifAbsent", "NX"],
   ["ifPresent", "XX"],
@@ -99,9 +99,9 @@ export function appendOptions(command: RequestArgument[], options: object, words
 }
 
 /**
- * Merges the arguments of `set` after the key and value into one options object. `"EX", 60, "NX"` becomes `{
- * EX: 60, NX: true }`, and node-redis' `expiration` and `condition` become plain options. Objects and
- * keywords can be mixed.
+ * Merges the arguments of `set` after the key and value into one options object. For example, `"EX", 60,
+ * "NX"` becomes `{ EX: 60, NX: true }`. The nested `expiration` and `condition` options of node-redis are
+ * flattened. Objects and keywords can be mixed.
  */
 export function setOptionsIn<O extends object>(first: unknown, more: readonly unknown[]): O {
   if (more.length === 0 && typeof first !== "string" && typeof first !== "number") {

@@ -33,7 +33,7 @@ const names = Object.keys({
   ticketKeys: 0,
 } satisfies Record<keyof TlsOptions | "ALPNCallback" | "secureContext", 0>);
 
-/** Other options of tls.connect, so that none of them is taken for a misspelt option. */
+/** Less common `tls.connect` options, listed so that they are not reported as misspellings. */
 const rare = (
   "autoSelectFamily autoSelectFamilyAttemptTimeout enableTrace family hints host localAddress localPort lookup minDHSize path " +
   "port pskCallback requestCert session socket timeout"
@@ -42,8 +42,8 @@ const rare = (
 export const optionsOfTls: OptionNames = new OptionNames(names, rare);
 
 /**
- * Options for tls.connect; undefined for no TLS. Throws KvClientError ERR if a name looks misspelt. Other unknown names are passed
- * on, since a later version of Node.js may know them.
+ * Returns the options for `tls.connect`, or undefined if TLS is off. Throws `KvClientError` ERR if a name
+ * looks misspelled. Other unknown names are passed through, since a later Node.js version may support them.
  */
 export function tlsOf(given: unknown = false): TlsOptions | undefined {
   if (given === false) return undefined;

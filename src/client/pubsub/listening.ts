@@ -7,9 +7,9 @@ import type { Consistency } from "../options/consistency.ts";
 
 /** Receives the push messages of a dedicated connection. */
 export interface Listener {
-  /** Whether bulk strings come as text or as Buffers. */
+  /** Whether bulk strings are decoded as strings or as Buffers. */
   readonly bulkForm: BulkForm;
-  /** "linearizable" by default, for listeners that also read. */
+  /** The connection's read consistency, for listeners that also send reads. Defaults to "linearizable". */
   readonly consistency?: Consistency;
   pushed(items: readonly Reply[]): void;
 }

@@ -11,7 +11,7 @@ import { keepListening, type Listening, subscribe } from "./listening.ts";
 export interface SubscribeOptions extends As {
   /** Treats the channel names as patterns, such as "news.*". */
   readonly pattern?: boolean;
-  /** Ends the subscription: the loop over it ends without an error. */
+  /** Aborting this signal ends the subscription and its iteration without an error. */
   readonly signal?: AbortSignal;
 }
 
