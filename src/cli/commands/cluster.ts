@@ -86,13 +86,16 @@ interface ClusterOptions {
   readonly resetDefaultUser?: true;
 }
 
-/** A node that takes longer than this to stop is killed. That loses no acknowledged write. */
+/** A node that takes longer than this to stop is killed. No acknowledged write is lost as a result. */
 const stopMsMax = 20_000;
 const pollIntervalMs = 200;
 /** How long shutdown waits to learn which node is the leader. */
 const leaderMsMax = 1_000;
 const nodesMax = 9;
-/** Earlier releases expect the peer port 10000 above the client port. With this limit that holds for the last of nine nodes. */
+/**
+ * The highest base port. Earlier releases expect the peer port to be the client port + 10000, which must be a
+ * valid port even for the ninth node.
+ */
 const basePortMax = 55_527;
 /** The optional services. Each node gets one port per service, counting up from the default port. */
 const services = {
@@ -280,7 +283,9 @@ class RunningCluster {
     return { addresses, username: undefined, password: this.#password, db: 0 };
   }
 
-  /** Prints the banner once a leader is known, or without the leader if the nodes do not accept the password. */
+  /**
+   * Prints the banner once a leader is known. If the nodes reject the password, prints it without the leader.
+   */
   async #printBanner(): Promise<void> {
     let leader = "";
     let isAuthorized = true;

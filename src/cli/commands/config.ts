@@ -21,7 +21,7 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
     .action((_options: unknown, command: Command) => check(command));
 }
 
-/** Reads the configuration, and checks the certificate files that it names. */
+/** Reads the configuration and validates the certificate files that it refers to. */
 async function read(command: Command): Promise<ConfigReading> {
   const { readConfigOf } = await import("../setting-options.ts");
   const reading = readConfigOf(command);

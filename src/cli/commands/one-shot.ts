@@ -13,13 +13,13 @@ import { addTargetOptions, type Target, targetOf } from "../target.ts";
 interface OneShot {
   readonly name: string;
   readonly args: string;
-  /** The example in the help, without "kvorum". */
+  /** The example shown in the help text, without the leading "kvorum". */
   readonly example: string;
 }
 
 /**
- * Server commands that are available as subcommands, as in `kvorum get KEY`. All others go through `kvorum
- * call`.
+ * Server commands that are available as subcommands, as in `kvorum get KEY`. All other server commands are
+ * sent with `kvorum call`.
  */
 const oneShots: readonly OneShot[] = [
   { name: "get", args: "<key>", example: "get greeting" },

@@ -39,7 +39,7 @@ class ScriptRun {
   #lineNumber = 0;
   #errors = 0;
   #waiting = 0;
-  /** Settles when all replies so far are printed. */
+  /** Settles when the replies to all commands sent so far have been printed. */
   #printed: Promise<void> = Promise.resolve();
 
   constructor(server: ServerConnection, print: Printer) {
@@ -62,7 +62,7 @@ class ScriptRun {
     this.#waiting++;
     const reply = this.#server.call(words);
     this.#printed = this.#printed.then(async () => this.#printNext(await reply));
-    // The failure is thrown where #printed is awaited, which may be later.
+    // Avoid unhandled rejections. The error is thrown when #printed is awaited, which may be later.
     this.#printed.catch(() => {});
     reply.catch(() => {});
     if (this.#waiting >= limits.scriptCallsMax) await this.#printed;

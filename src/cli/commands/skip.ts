@@ -51,7 +51,10 @@ async function skip({ data, entry, term, command }: SkipOptions): Promise<void> 
   await write(process.stdout, `${await withDirectory(data, true, () => record(data, skipped))}\n`);
 }
 
-/** Checks the command against the member's log and records it. Resolves with the line to print. */
+/**
+ * Validates the command's position against the member's log and adds it to the member's skip list. Resolves
+ * with the message to print.
+ */
 async function record(directory: string, skipped: SkippedCommand): Promise<string> {
   const { index, position } = skipped;
   const identity = await readIdentity(disk, directory);
@@ -73,14 +76,17 @@ async function record(directory: string, skipped: SkippedCommand): Promise<strin
     : `${identity.nodeId} will skip ${what}: ${name}`;
 }
 
-/** The last entry in the newest snapshot; 0 without a snapshot. */
+/** Returns the index of the last log entry in the newest snapshot, or 0 if there is no snapshot. */
 async function snapshotIndex(directory: string): Promise<number> {
   const folder = join(directory, "snapshots");
   const [newest] = await snapshotNames(disk, folder);
   return newest === undefined ? 0 : (await readSnapshotMeta(disk, join(folder, newest))).index;
 }
 
-/** The name of the command; undefined if the log lacks the entry. Rejects with KvorumError if the entry has no such command. */
+/**
+ * Returns the name of the command to skip, or undefined if the entry is not in the log. Rejects with
+ * `KvorumError` if the entry has no command at that position.
+ */
 async function nameInLog(
   directory: string,
   { index, term, position }: SkippedCommand,

@@ -31,10 +31,13 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
     .action((_options: unknown, command: Command) => start(command).catch(exitSoon));
 }
 
-/** Time for the error message to be written before a failed process is ended. */
+/** Delay before a failed process is forced to exit, so that its error message can be written. */
 const exitDelayMs = 1_000;
 
-/** Ends the process after a failure even if a socket or timer was left open, so that a supervisor sees the exit code. */
+/**
+ * Rethrows a failure and schedules a forced exit, so that a supervisor sees the exit code even if a socket or
+ * timer was left open.
+ */
 function exitSoon(error: unknown): never {
   setTimeout(() => process.exit(exitCodeOf(error)), exitDelayMs).unref();
   throw error;
@@ -57,7 +60,8 @@ async function start(command: Command): Promise<void> {
   stopOnSignals(current, logger);
   if (isSupervised) stopWithParent(current);
   if (await current.node.ready) {
-    // With a callback, send does not throw if the parent has just died. The node stops then, see stopWithParent.
+    // Pass a callback so that `send` does not throw if the parent has just died. `stopWithParent` handles
+    // that case.
     if (isSupervised) process.send?.("ready", () => {});
     else printBanner(current.node, config);
   }
@@ -74,7 +78,7 @@ async function start(command: Command): Promise<void> {
 /** Holds the node that this process runs, which is replaced when it has to restart (`Ending.startsAgain`). */
 class Current {
   node: Node;
-  /** The process was asked to stop, so no new node is started. */
+  /** Whether the process was asked to stop, in which case the node is not restarted. */
   isStopRequested = false;
 
   constructor(node: Node) {
@@ -93,13 +97,15 @@ function printBanner(node: Node, config: NodeConfig): void {
   new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));
 }
 
-/** Stops the node when `kvorum cluster`, its parent, is gone: the user could not stop it with Ctrl-C any more. */
+/** Stops the node when its parent, `kvorum cluster`, exits, because Ctrl-C could no longer reach it. */
 function stopWithParent(current: Current): void {
   process.once("disconnect", () => void current.stop());
   process.channel?.unref();
 }
 
-/** The first signal stops the node cleanly, the second one ends the process at once. */
+/**
+ * Installs signal handlers: the first signal stops the node gracefully, and a second one exits immediately.
+ */
 function stopOnSignals(current: Current, logger: Logger): void {
   let isStopping = false;
   // Node.js exits on SIGHUP even under `nohup`. Without a terminal, ignore SIGHUP as daemons do.

@@ -52,7 +52,7 @@ function isOrphan({ group, parent }: ProcessRow, table: readonly ProcessRow[]): 
   return !table.some((row) => row.id === parent && row.group === group);
 }
 
-/** Returns false if the process has ended, or belongs to another user. */
+/** Sends a signal to a process. Returns false if the process has exited or belongs to another user. */
 function send(id: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(id, signal);

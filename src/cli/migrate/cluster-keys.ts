@@ -52,7 +52,7 @@ export class ClusterKeys {
     return callCluster(await this.#clientOf(db), words);
   }
 
-  /** The common name in the certificate with which this client connects. */
+  /** The common name (CN) of this client's TLS certificate, or undefined if it has none. */
   get certifiedName(): string | undefined {
     const cert = this.#target.tls?.cert;
     return cert === undefined ? undefined : /^CN=(.*)$/m.exec(new X509Certificate(String(cert)).subject)?.[1];
@@ -62,7 +62,7 @@ export class ClusterKeys {
     return Number(await this.ask(db, ["DBSIZE"]));
   }
 
-  /** The databases that have keys. */
+  /** Returns the key count of each non-empty database. */
   async databases(): Promise<Databases> {
     const all = Array.from({ length: limits.databases }, (_, db) => this.size(db));
     return new Map([...(await Promise.all(all)).entries()].filter(([, keys]) => keys > 0));

@@ -14,7 +14,7 @@ const expiryToleranceMs = 2_000;
 
 /** A key's serialized value and expiry time, as read from a server. */
 export interface DumpedKey {
-  /** The payload of DUMP, or an error. */
+  /** The DUMP reply: a payload, null if the key does not exist, or an error. */
   readonly dump: Reply;
   /** The expiry time in Unix milliseconds, -1 if the key has no TTL, or -2 if it does not exist. */
   readonly deadline: number;

@@ -1,7 +1,9 @@
 import type { ClusterKeys } from "./cluster-keys.ts";
 import type { ImportReport } from "./report.ts";
 
-/** Runs a copy, and reports it if the cluster evicts keys meanwhile: copied keys may be among them. */
+/**
+ * Runs `copy` and reports any evictions in the cluster during that time, since they may include copied keys.
+ */
 export async function watchingEvictions(
   cluster: ClusterKeys,
   report: ImportReport,
@@ -10,7 +12,7 @@ export async function watchingEvictions(
   const before = await countOf(cluster);
   await copy();
   const after = await countOf(cluster);
-  // Each member counts from its own start, so only counts of the same process can be subtracted.
+  // `evicted_keys` is per process, so subtract the earlier count only if the same process reported it.
   const isSameProcess = after.runId === before.runId;
   const evicted = after.evicted - (isSameProcess ? before.evicted : 0);
   if (evicted <= 0) return;

@@ -11,7 +11,7 @@ import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
 export class Fingerprint implements ValueSink {
   /** A description of the value if kvorum does not support its type, otherwise "". */
   unknownKind = "";
-  /** The total size of all elements. */
+  /** The total size of all elements, in bytes. */
   bytes = 0;
   #kind: ValueKind = "string";
   #count = 0;

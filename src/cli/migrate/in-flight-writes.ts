@@ -35,7 +35,7 @@ export class InFlightWrites {
     return this.#until(() => this.#writes < writesMax && this.#bytes < bytesMax);
   }
 
-  /** Resolves when no write is left. Rejects if one has failed. */
+  /** Resolves when all writes have finished. Rejects if one has failed. */
   end(): Promise<void> {
     return this.#until(() => this.#writes === 0);
   }

@@ -16,7 +16,7 @@ export const valueBytesMax = 1_048_576; // 1 MiB
 /** The assumed size of a value if the server does not support MEMORY USAGE. */
 const unknownBytes = 16_384; // 16 KiB
 
-/** The keys of a database, page by page. */
+/** Yields the keys of a database, one SCAN page at a time. */
 export async function* pagesOf(ask: SendCommand): AsyncGenerator<readonly Buffer[], void, undefined> {
   let cursor = "0";
   do {
@@ -36,7 +36,10 @@ export interface Group {
   readonly isLarge: boolean;
 }
 
-/** Splits a page of keys by the memory that their values take. */
+/**
+ * Splits a page of keys into groups, limited by key count and by MEMORY USAGE. A large value gets its own
+ * group.
+ */
 export async function groupsOf(ask: SendCommand, page: readonly Buffer[]): Promise<readonly Group[]> {
   const sizes = await Promise.all(page.map((key) => ask(["MEMORY", "USAGE", key])));
   const groups: Group[] = [];

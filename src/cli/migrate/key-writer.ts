@@ -19,7 +19,7 @@ export interface Destination {
 /** A collection that exceeds either of these limits is written in several parts. */
 const partElementsMax = 5_000;
 const partBytesMax = 262_144; // 256 KiB
-/** The memory overhead of one Buffer, including its slot in a command. */
+/** The estimated memory overhead of one buffered element: its Buffer and its slot in a command. */
 const bytesPerText = 200;
 
 /**

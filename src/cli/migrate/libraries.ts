@@ -19,7 +19,10 @@ export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<r
   throw new KvorumError("ERR", `the functions cannot be read: ${reply.message}`);
 }
 
-/** The code of the function libraries on all nodes of a source. Reports those that cannot be read, or that differ between nodes. */
+/**
+ * Returns the code of the function libraries on all source nodes. Libraries that cannot be read or that
+ * differ between nodes are reported and omitted.
+ */
 export async function librariesOfSource(source: RedisSource, { report }: SourceParts): Promise<Buffer[]> {
   const codes = new Map<string, Buffer>();
   const conflicts = new Set<string>();
@@ -57,7 +60,8 @@ export class LibraryTransfer {
   async copy(codes: readonly Buffer[]): Promise<void> {
     const { cluster, report } = this.#parts;
     const load = (code: Buffer): Promise<Reply> => cluster.call(0, ["FUNCTION", "LOAD", "REPLACE", code]);
-    // A function that has moved to another library can be loaded only after its old library was replaced.
+    // Retry failed libraries once: if a function has moved between libraries, the new one loads only after
+    // the old one has been replaced.
     const refused: Buffer[] = [];
     for (const code of codes) if ((await load(code)) instanceof ReplyError) refused.push(code);
     report.libraries += codes.length - refused.length;
@@ -87,7 +91,7 @@ function codesIn(list: Reply): Buffer[] {
   return (list as readonly Reply[]).map((library) => factsOf(library).library_code as Buffer);
 }
 
-/** The name in the first line of a library's code. */
+/** Parses the library name from the shebang line of its code. */
 function nameOfLibrary(code: Buffer): string {
   return /^#!.*\bname=(\S+)/i.exec(code.toString("latin1"))?.[1] ?? "";
 }

@@ -21,7 +21,9 @@ export class PageSize {
     }
   }
 
-  /** Adjusts the page size, given that the last page had `elements` elements made up of `texts`. */
+  /**
+   * Adjusts the page size based on the last page, which had `elements` elements with the contents `texts`.
+   */
   learn(elements: number, texts: readonly Buffer[]): void {
     const bytes = texts.reduce((sum, { length }) => sum + length, 0);
     const fitting = Math.floor((pageBytes * elements) / (bytes + 1));

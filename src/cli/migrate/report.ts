@@ -29,12 +29,12 @@ export class ImportReport {
   expired = 0;
   /** Number of function libraries that were loaded. */
   libraries = 0;
-  /** Names of the users and roles that were created. */
+  /** Names of the users that were created. `roles` lists the roles that were created. */
   readonly users: string[] = [];
   readonly roles: string[] = [];
   /** Intended differences between the source and the cluster. They do not fail the import. */
   readonly notes: string[] = [];
-  /** Descriptions of what was not copied and is not a key, such as module data. Each one fails the import. */
+  /** Descriptions of non-key data that was not copied, such as module data. Any entry fails the import. */
   readonly skipped: string[] = [];
   readonly #troubles = new Map<string, Problem>();
 
@@ -49,7 +49,7 @@ export class ImportReport {
     if (what !== "" && !this.skipped.includes(what)) this.skipped.push(what);
   }
 
-  /** Records an item other than a key that was not copied, or that differs, and why. */
+  /** Records a library, user, role or lease that was not copied or that differs, with the reason. */
   addNamed(what: Problem["what"], reason: string, name: string): void {
     this.#add(what, reason, visible(name));
   }
@@ -72,7 +72,7 @@ export class ImportReport {
     return sum;
   }
 
-  /** One line for each reason, with the number of keys and the first names. */
+  /** The problems as text: one line per reason, with the number of affected items and the first few names. */
   get lines(): string[] {
     return [...this.#troubles].map(([reason, { what, count, names }]) => {
       const rest = count > shownMax ? `, and ${count - shownMax} more (--json names them)` : "";

@@ -21,7 +21,10 @@ export interface ImportOptions extends SourceOptions {
   readonly asJson: boolean;
 }
 
-/** Copies a source into the cluster, or compares them, and prints what was done. Rejects with ReportedError if anything is missing or differs. */
+/**
+ * Imports a source into the cluster, or compares the two, and prints a report. Rejects with `ReportedError`
+ * if anything is missing or different.
+ */
 export async function runImport(name: string, options: ImportOptions): Promise<void> {
   const { target, isVerifying, isMirror, skipsUsers, skipsFunctions } = options;
   const cluster = new ClusterKeys(target);

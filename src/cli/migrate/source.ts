@@ -11,7 +11,7 @@ import type { ImportReport } from "./report.ts";
 export interface Source {
   /** Copies all keys. */
   copy(): Promise<void>;
-  /** Changes nothing, but reports each key that differs in the cluster. */
+  /** Reports each key that differs between the source and the cluster, without changing anything. */
   compare(): Promise<void>;
   /** Aborts the operations in progress with `reason`. */
   close(reason: string): void;
@@ -36,7 +36,7 @@ type OpenSource = (parts: SourceParts) => Source;
 const openRedis: OpenSource = (parts) => new RedisImport(parts);
 const openEtcd: OpenSource = (parts) => new EtcdImport(parts);
 
-/** Running servers, by the scheme of their URL. A source without a scheme is a file. */
+/** The importer for each URL scheme. A source without a scheme is a file. */
 const servers: Readonly<Record<string, OpenSource>> = {
   redis: openRedis,
   rediss: openRedis,

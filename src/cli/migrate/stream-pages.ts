@@ -45,7 +45,7 @@ export async function readStreamInPages(
       "ERR",
       "the stream was deleted and recreated while it was read: run the command again",
     );
-  // Redis before 7.0 counts neither added nor deleted entries.
+  // Redis before 7.0 reports neither `entries-added` nor `max-deleted-entry-id`.
   const added = (facts["entries-added"] ?? length) as number | bigint;
   sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });
 }

@@ -6,7 +6,7 @@ import type { NodeConfig } from "../../node/node-config.ts";
 
 export interface BannerFacts {
   readonly config: NodeConfig;
-  /** HOST:PORT where clients reach the node. */
+  /** The node's client address as HOST:PORT. */
   readonly address: string;
   readonly pid: number;
   /** The command that invokes this program, such as "kvorum" or "node bin/kvorum.js". */
@@ -51,7 +51,7 @@ export function ownCommand(
 ): string {
   if (script === undefined) return "kvorum";
   const path = relative(directory, script).replaceAll("\\", "/");
-  // If kvorum is installed for one project only, or was fetched by npx, the shell does not find it by its name.
+  // `kvorum` is not on the PATH if it is installed locally in a project or was fetched by npx.
   const isForProject = /^node_modules\//.test(path) || /[\\/]_npx[\\/]/.test(script);
   if (isForProject || environment.npm_command === "exec") return "npx kvorum";
   const isInstalled = basename(script) === "kvorum" || /\/node_modules\/kvorum\/bin\/kvorum\.js$/.test(path);

@@ -6,7 +6,7 @@ import { quoted } from "./print-pretty.ts";
 
 /** Formats log entries for `kvorum dump-log`. */
 export interface LogLines {
-  /** One line for each command of the entry, or a single line if it has none. */
+  /** Returns one line per command in the entry, or a single line if it has no commands. */
   entry(entry: Entry): Iterable<string>;
   /** Returns the marker line printed before an entry that overwrites the log from `index` onward. */
   truncated(index: number): string;
@@ -21,7 +21,7 @@ export const textLines: LogLines = {
   truncated: (index) => `# the log was truncated from ${index} on`,
 };
 
-/** Lines of JSON, with arguments in full. Bytes that are not UTF-8 become { "base64": … }. */
+/** The JSON Lines format, with arguments in full. Bytes that are not UTF-8 become { "base64": … }. */
 export const jsonLines: LogLines = {
   entry: entryJson,
   truncated: (index) => `{"truncated":${index}}`,
@@ -73,7 +73,7 @@ function commandText({ db, words, watched }: LoggedCommand): string {
   return shown.join(" ");
 }
 
-/** A condition of WATCH: `[0] "key" is absent` or `[0] "key" has revision 7`. */
+/** Formats a WATCH condition: `[0] "key" is absent` or `[0] "key" has revision 7`. */
 function conditionText({ db, key, revision }: LoggedCommand["watched"][number]): string {
   return `[${db}] ${shortened(key)} ${revision === 0 ? "is absent" : `has revision ${revision}`}`;
 }

@@ -6,7 +6,7 @@ export function pretty(reply: Reply, colors: Colors): string {
   return layOut(reply, "", colors);
 }
 
-/** Lays a reply out. `indent` is put before every line but the first. */
+/** Formats a reply recursively. `indent` is prepended to every line except the first. */
 function layOut(reply: Reply, indent: string, colors: Colors): string {
   if (Array.isArray(reply)) return list(reply, ")", "(empty array)", indent, colors);
   if (reply instanceof Set) return list([...reply], "~", "(empty set)", indent, colors);

@@ -6,7 +6,8 @@ export interface Progress {
 }
 
 /**
- * A progress bar on standard error. It appears only at a terminal, and only when the work takes longer than a moment.
+ * Creates a progress bar on standard error. It appears only on a terminal, and only after `momentMs` has
+ * elapsed.
  */
 export async function progressBar(what: string): Promise<Progress> {
   if (process.stderr.isTTY !== true) return { update() {}, stop() {} };

@@ -1,7 +1,7 @@
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed, topLevelCommands } from "../../protocol/commands/table.ts";
 
-/** The command at the beginning of a line, and how many words its name has. */
+/** The command at the start of an input line, and the number of words in its name (2 for a subcommand). */
 export interface NamedCommand {
   readonly command: Command;
   readonly nameWords: number;
@@ -14,14 +14,14 @@ export interface NamedCommand {
 export function findNamed(words: readonly string[]): NamedCommand | undefined {
   const name = words[0]?.toLowerCase() ?? "";
   const command = commandNamed(name);
-  // The table also has "config|get", which is not how a user types it.
+  // Reject names like "config|get": the command table uses them for subcommands, but users cannot type them.
   if (command === undefined || name.includes("|")) return undefined;
   const second = words[1]?.toLowerCase();
   const child = command.children.find((row) => row.name === second);
   return child === undefined ? { command, nameWords: 1 } : { command: child, nameWords: 2 };
 }
 
-/** The name as a user types it: "CONFIG GET". */
+/** Returns a command's name as a user types it, such as "CONFIG GET". */
 export function titleOf(command: Command): string {
   return command.fullName.replace("|", " ").toUpperCase();
 }
@@ -50,7 +50,7 @@ function glued(before: string, word: string): string {
   return touches ? word : ` ${word}`;
 }
 
-/** The keywords of a syntax, such as NX and EX. */
+/** Returns the keywords in a syntax string, such as NX and EX. */
 export function tokensOf(syntax: string): string[] {
   return syntax.match(/(?<![\w-])[A-Z][A-Z-]+(?![\w-])/g) ?? [];
 }

@@ -1,9 +1,11 @@
 import { findNamed, tokensOf, topNames } from "./command-words.ts";
 
-/** Commands of the shell itself. */
+/** Built-in commands that the shell handles without sending them to the server. */
 const shellWords: readonly string[] = ["HELP", "CLEAR", "EXIT", "QUIT"];
 
-/** Completes the last word of a line, for readline. Returns the possible words, and the text that they replace. */
+/**
+ * The readline completer. Returns the candidates for the line's last word, and the text that they replace.
+ */
 export function complete(line: string): [completions: string[], fragment: string] {
   const words = line.split(/\s+/);
   const fragment = words.pop()!;

@@ -13,8 +13,8 @@ export interface ShellEvents {
 }
 
 /**
- * The shell's connection. All commands use the same one, since some concern the connection itself (MULTI, WAIT, CLIENT). When it
- * is lost, the next command opens another one to any member of the cluster, with the same database and user.
+ * The shell's connection. All commands share it, because some depend on connection state (MULTI, WAIT,
+ * CLIENT). If it is lost, the next command reconnects to any cluster member with the same database and user.
  */
 export class ShellConnection {
   #target: Target;
@@ -25,7 +25,7 @@ export class ShellConnection {
   #inTransaction = false;
   #isWaiting = false;
   #isInterrupted = false;
-  /** "HOST:PORT" of the cluster's members, as the client of the last connection knew them. */
+  /** The "HOST:PORT" addresses of the cluster's members, as known when the last connection closed. */
   #members: readonly string[] = [];
 
   constructor(target: Target, events: ShellEvents) {
@@ -59,12 +59,12 @@ export class ShellConnection {
       line.destroy("interrupted");
       throw new KvClientError("ABORTED", "interrupted");
     }
-    // Learn the members in the background, to know where to connect if this server is lost.
+    // Discover the members in the background, so that the shell can fail over if this server is lost.
     void line.client.connect().catch(() => {});
     return line;
   }
 
-  /** Sends a command and resolves with its reply. Connects again first if the connection was lost. */
+  /** Sends a command and resolves with its reply. Reconnects first if the connection was lost. */
   async run(words: readonly Buffer[]): Promise<Reply> {
     refuseStreams(words);
     this.#isInterrupted = false;
@@ -150,7 +150,10 @@ function credentialsOf(words: readonly Buffer[]): Pick<Target, "username" | "pas
     : { username: first, password: second };
 }
 
-/** Whether the connection was lost and the command can safely be sent again: it was not sent, or it only reads. */
+/**
+ * Whether the error is a lost connection and the command is safe to retry, because it was never sent or is a
+ * read.
+ */
 function isHarmlessLoss(error: unknown, words: readonly Buffer[]): boolean {
   if (!(error instanceof KvClientError) || error.code !== "CLOSED") return false;
   return error.applied === "no" || isRead(words);

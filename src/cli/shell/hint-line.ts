@@ -33,7 +33,7 @@ function fitting(hint: string, columns: number): string {
   return columns < 4 ? "" : `${hint.slice(0, columns - 1)}…`;
 }
 
-/** The width of the terminal. Some terminals report 0. */
+/** Returns the terminal width in columns, or 80 if the terminal reports 0. */
 export function columnsOf(stdout: NodeJS.WriteStream): number {
   return stdout.columns > 0 ? stdout.columns : 80;
 }

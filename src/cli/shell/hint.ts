@@ -1,6 +1,6 @@
 import { findNamed, syntaxParts, tokensOf } from "./command-words.ts";
 
-/** The hint for a line that is being typed: the rest of the command's syntax. */
+/** Returns the hint for a partially typed line: the rest of the command's syntax. */
 export function hintFor(line: string): string {
   const words = line.split(/\s+/).filter((word) => word !== "");
   const named = findNamed(words);

@@ -2,7 +2,9 @@ import { limits } from "../../base/limits.ts";
 import type { Files } from "../../platform/disk/files.ts";
 import { holdsSecret } from "../secrets.ts";
 
-/** Keeps the lines typed into the shell in a file that only its owner can read. Lines with passwords are left out. */
+/**
+ * Saves the shell's input history to a file that only its owner can read. Lines with passwords are omitted.
+ */
 export class ShellHistory {
   readonly #path: string;
   readonly #files: Files;
@@ -15,8 +17,8 @@ export class ShellHistory {
   }
 
   /**
-   * Returns the lines of earlier sessions, the newest first. Also rewrites the file, with at most `limits.historyLines` lines and
-   * the right permissions. Throws KvorumError if it cannot be written.
+   * Returns the saved history, newest first. Also rewrites the file with owner-only permissions and at most
+   * `limits.historyLines` lines. Throws `KvorumError` if it cannot be written.
    */
   load(): string[] {
     const lines = this.#read()

@@ -3,7 +3,10 @@ import { exitCodes } from "../failure.ts";
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Handles Ctrl-C and other signals for work that has to clean up. A second signal ends the process at once. */
+/**
+ * Handles Ctrl-C and other termination signals for work that needs cleanup. A second signal exits
+ * immediately.
+ */
 export class Interruption {
   #isInterrupted = false;
   readonly #onSignal = (): void => {
@@ -24,7 +27,7 @@ export class Interruption {
     if (this.#isInterrupted) throw new KvorumError("ERR", "interrupted");
   }
 
-  /** Stops handling signals: from now on they end the process at once. */
+  /** Removes the signal handlers, so that a signal terminates the process immediately again. */
   stop(): void {
     for (const signal of signals) process.off(signal, this.#onSignal);
   }

@@ -3,9 +3,9 @@ import { KvorumError } from "../../base/errors.ts";
 const LF = 10;
 const CR = 13;
 
-/** Splits a stream of bytes into lines, without their line ends. Throws if a line is longer than `bytesMax`. */
+/** Splits a byte stream into lines, without line terminators. Throws if a line exceeds `bytesMax`. */
 export async function* linesOf(chunks: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Buffer> {
-  /** Pieces of an incomplete line. They are joined once, when it is complete. */
+  /** The chunks of an incomplete line. They are concatenated only once, when the line is complete. */
   let pieces: Buffer[] = [];
   let pieceBytes = 0;
   for await (const chunk of chunks) {

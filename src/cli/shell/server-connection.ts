@@ -47,20 +47,23 @@ export class ServerConnection {
     return this.#lease.address;
   }
 
-  /** Sends one command. Resolves with the server's reply, which may be an error. Rejects with KvClientError if there is none. */
+  /**
+   * Sends one command. Resolves with the reply, which may be an error reply. Rejects with `KvClientError` if
+   * no reply arrives.
+   */
   call(words: readonly RequestArgument[], timeoutMs?: number): Promise<Reply> {
     const timeout = timeoutMs === undefined ? {} : { timeout: timeoutMs };
     return this.#lease.send(words, { as: "bytes", ...timeout }).catch(toErrorReply);
   }
 
-  /** Closes the connection. Call this when all replies have come. */
+  /** Closes the connection gracefully. Call this after all replies have arrived. */
   async close(): Promise<void> {
     this.#isOver = true;
     this.#lease.release();
     await this.client.close();
   }
 
-  /** Closes the connection at once. Waiting calls reject with `reason`. */
+  /** Closes the connection immediately. Pending calls reject with `reason`. */
   destroy(reason: string): void {
     this.#isOver = true;
     this.client.destroy(reason);

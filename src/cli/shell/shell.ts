@@ -22,10 +22,10 @@ export interface ShellOptions {
   readonly verbose: boolean;
 }
 
-/** The shell prints how long a command took if it was longer than this. */
+/** The shell prints a command's duration if it exceeds this. */
 const slowMs = 500;
 
-/** Runs the interactive shell at a terminal. Resolves when the user leaves. */
+/** Runs the interactive shell on a terminal. Resolves when the user exits. */
 export async function runShell(options: ShellOptions): Promise<void> {
   const shell = new Shell(options);
   await shell.connect();
@@ -197,7 +197,7 @@ function promptHidden(question: string): Promise<string | undefined> {
   process.stdout.write(question);
   return new Promise((resolve) => {
     readline.once("line", resolve);
-    // "close" also fires after a line has been read, when this `resolve` has no effect.
+    // "close" also fires after a line was entered, but by then the promise is already resolved.
     readline.once("close", () => resolve(undefined));
     readline.once("SIGINT", () => readline.close());
     readline.once("line", () => readline.close());

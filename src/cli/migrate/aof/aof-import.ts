@@ -8,8 +8,9 @@ import { Replay } from "./replay.ts";
 import { ReplayStore } from "./replay-store.ts";
 
 /**
- * Copies the final state of an AOF, or compares it. The commands are replayed in this process, not in the cluster: FLUSHALL or INCR must
- * not affect the cluster's own keys, and a repeated import must give the same result. `check` throws to stop the import.
+ * Copies the final state of an AOF to the cluster, or compares the two. The commands are replayed in this
+ * process, because FLUSHALL or INCR must not affect the cluster's own keys, and a repeated import must give
+ * the same result. `check` is called periodically and throws to abort the import.
  */
 export async function importAof(
   { files, isFragment }: Aof,

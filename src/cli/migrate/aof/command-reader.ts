@@ -2,14 +2,14 @@ import { KvorumError } from "../../../base/errors.ts";
 import type { ReadableFile } from "../../../platform/disk/disk.ts";
 
 const readBytes = 1_048_576; // 1 MiB
-/** Redis accepts no larger command by default (client-query-buffer-limit). */
+/** The maximum command size, equal to Redis's default `client-query-buffer-limit`. */
 const commandBytesMax = 1_073_741_824; // 1 GiB
 /** The maximum length of a RESP header: "*" or "$", a number, and CRLF. */
 const headerBytesMax = 24;
 
 /**
- * Reads the commands of an AOF. Unlike RequestDecoder it applies none of the limits for clients, and accepts annotations instead of
- * inline commands.
+ * Reads the RESP commands of an AOF. Unlike `RequestDecoder`, it does not enforce client limits, skips
+ * annotation lines ("#…"), and rejects inline commands.
  */
 export class CommandReader {
   readonly #file: ReadableFile;
@@ -25,7 +25,10 @@ export class CommandReader {
     this.#size = size;
   }
 
-  /** The file offset after the last complete command. If it is less than the size at the end, the file is truncated. */
+  /**
+   * The file offset after the last complete command. If the file has been read to the end and this is less
+   * than its size, the file is truncated.
+   */
   get position(): number {
     return this.#offset + this.#at;
   }
@@ -37,7 +40,8 @@ export class CommandReader {
     if (from >= this.#size) return false;
     if (rest.length >= commandBytesMax)
       this.#refuse(`a command of more than ${commandBytesMax} bytes`, this.#at);
-    // Doubling keeps the time for a large command linear.
+    // Read at least as much as is already buffered, so that the total copying for a large command stays
+    // linear.
     const more = Math.min(Math.max(readBytes, rest.length), this.#size - from);
     const bytes = Buffer.allocUnsafe(rest.length + more);
     rest.copy(bytes);

@@ -8,15 +8,15 @@ import { InlineSplitter } from "../../../protocol/inline.ts";
 
 /** The files of an append-only file (AOF). */
 export interface Aof {
-  /** Paths in the order of loading. */
+  /** The file paths, in load order. */
   readonly files: readonly string[];
   /** True for one part of a multi-part AOF whose other parts are unknown. */
   readonly isFragment: boolean;
 }
 
-/** A manifest has one short line per file, and Redis keeps a few files at most. */
+/** The maximum manifest size. A real manifest has one short line for each of a few files. */
 const manifestBytesMax = 1_048_576;
-/** The auxiliary fields of an RDB file are within its first bytes. */
+/** Number of bytes read from the start of a file to find its RDB auxiliary fields. */
 const headBytes = 1_024;
 
 /**
@@ -41,7 +41,7 @@ export async function locateAof(path: string): Promise<Aof | undefined> {
   return { files: [path], isFragment: prefix !== undefined || kind === "base" };
 }
 
-/** Finds the AOF in its own directory, or in Redis' working directory. */
+/** Finds the AOF in `directory`, which is either the AOF directory or Redis's working directory. */
 async function locateIn(directory: string, names: readonly string[]): Promise<Aof | undefined> {
   const manifests = names.filter((name) => name.endsWith(".manifest") && !name.startsWith("temp-"));
   if (manifests.length > 1)
@@ -59,7 +59,9 @@ async function locateIn(directory: string, names: readonly string[]): Promise<Ao
   return (await locateAof(path)) ?? { files: [path], isFragment: false };
 }
 
-/** The base file and the incremental files that a manifest lists. Throws KvorumError if it is invalid. */
+/**
+ * Returns the base file and incremental files listed in a manifest. Throws `KvorumError` if it is invalid.
+ */
 function filesOf(manifest: string): string[] {
   const byType: Record<string, string[]> = { b: [], i: [], h: [] };
   const [splitter, args] = [new InlineSplitter(), new Arguments()];
@@ -102,7 +104,7 @@ function kindOf(path: string): Promise<"base" | "single" | "other"> {
   });
 }
 
-/** The names in a directory; undefined if the path is not a readable directory. */
+/** Lists a directory. Returns undefined if the path is not a readable directory. */
 async function namesIn(path: string): Promise<string[] | undefined> {
   try {
     return await systemDisk.list(path);

@@ -19,11 +19,12 @@ import { pagesOf } from "../key-pages.ts";
 import type { KeySource } from "../redis/key-transfer.ts";
 
 /**
- * An engine in which no key expires until `setWallAhead(0)`: its wall clock is in 1970. Redis does not expire keys while it loads an AOF
- * either, because a later command may extend their TTL.
+ * An engine for loading an AOF. `ReplayStore` sets its wall clock to 1970, so no key expires until
+ * `setWallAhead(0)` restores it. Redis also suspends expiry while loading an AOF, because a later command may
+ * extend a key's TTL.
  */
 class LoadingEngine extends Engine {
-  /** Set while a command stores the delivery times of a stream, which need the real wall clock. */
+  /** Set during stream commands, because the delivery times that they store must use the real wall clock. */
   usesRealTime = false;
 
   override get wallAheadMs(): number {
@@ -46,7 +47,7 @@ export class ReplayStore implements KeySource {
     this.#engine.setWallAhead(-nowMs);
   }
 
-  /** Ends the replay and removes the keys that have expired. Returns their number. */
+  /** Ends the replay and deletes the expired keys. Returns the number of keys that expired. */
   finishLoading(): number {
     const engine = this.#engine;
     engine.setWallAhead(0);
@@ -82,7 +83,10 @@ export class ReplayStore implements KeySource {
     return this.#takeReply();
   }
 
-  /** The keys that a command names. For an unknown command, such as one of a module, that is presumably its first argument. */
+  /**
+   * Returns a command's key arguments. For an unknown command, such as a module's, assumes that the first
+   * argument is the key.
+   */
   keysOf(words: readonly Buffer[]): readonly Buffer[] {
     const command = this.#parse(words);
     if (command === undefined) return words.slice(1, 2);
@@ -121,7 +125,10 @@ export class ReplayStore implements KeySource {
     return keySpecsOf(command).flatMap((spec) => keyPositions(spec, this.#args, 0) ?? []);
   }
 
-  /** Checks what the engine expects its caller to check. Returns an error, or "". */
+  /**
+   * Validates a command's arity and sizes, which the engine leaves to its caller. Returns an error message,
+   * or "".
+   */
   #refusalOf(command: Command): string {
     const args = this.#args;
     if (command.isInternal) return "ERR kvorum does not support it";

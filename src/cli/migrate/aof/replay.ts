@@ -15,7 +15,7 @@ import type { ImportReport } from "../report.ts";
 import { CommandReader } from "./command-reader.ts";
 import type { ReplayStore } from "./replay-store.ts";
 
-/** Called after each part of a file. Throws to stop the replay. */
+/** A progress callback, called after each chunk of a file. It may throw to abort the replay. */
 type Progress = (done: number, total: number) => void;
 
 /** Commands that Redis may write to an AOF and that change no data. */
@@ -35,8 +35,9 @@ export class Replay {
   }
 
   /**
-   * Replays one file: RDB, commands, or both. Resolves with the offset of an incomplete command or transaction at its end, or with
-   * undefined. Rejects with KvorumError if the file is corrupt.
+   * Replays one file, which holds RDB data, commands, or both. If it ends with an incomplete command or
+   * transaction, resolves with the offset at which that starts; otherwise with undefined. Rejects with
+   * `KvorumError` if the file is corrupt.
    */
   file(path: string, progress: Progress): Promise<number | undefined> {
     return withFile(systemDisk, path, { mode: "read" }, async (file) => {
@@ -63,7 +64,7 @@ export class Replay {
     });
   }
 
-  /** Resolves with the length of the RDB part. */
+  /** Loads the RDB preamble into the store. Resolves with its length in bytes. */
   async #loadPreamble(path: string, progress: Progress): Promise<number> {
     const underway = new InFlightWrites();
     const sink = new FileCopy((db, words) => this.#store.call(db, words), this.#report, underway);
@@ -99,7 +100,7 @@ export class Replay {
     for (const key of keys) this.#report.add(reason, db, key);
   }
 
-  /** Executes a RESTORE whose value has more elements than one command may write. */
+  /** Executes a RESTORE in several writes, for a value that exceeds the per-command element limit. */
   async #restoreInParts(db: number, [, key, ttl, payload, ...options]: readonly Buffer[]): Promise<Reply> {
     const underway = new InFlightWrites();
     const writer = new KeyWriter(underway);
@@ -126,7 +127,10 @@ export class Replay {
 
 const loadLibrary: readonly Buffer[] = ["FUNCTION", "LOAD", "REPLACE"].map((word) => Buffer.from(word));
 
-/** Redis logs an approximate trim as an exact one but keeps its LIMIT, which it ignores on loading and refuses from clients. */
+/**
+ * Removes LIMIT from an XADD or XTRIM. Redis logs an approximate trim as an exact one but keeps LIMIT. It
+ * ignores that when loading an AOF, but rejects the combination from clients.
+ */
 function withoutLimit(words: readonly Buffer[]): readonly Buffer[] {
   for (let at = 2; at < words.length; at++) {
     const option = nameOf([words[at]!]);

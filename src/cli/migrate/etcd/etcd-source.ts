@@ -8,11 +8,11 @@ import type { Accounts } from "../users/accounts.ts";
 import { accountsOfEtcd } from "./etcd-accounts.ts";
 import { GrpcClient, GrpcError } from "./grpc-client.ts";
 
-/** A key of etcd without its value. */
+/** The name and revisions of an etcd key. */
 export interface ListedKey {
   /** The key's bytes as a latin1 string, which is the most compact representation. */
   readonly name: string;
-  /** The revisions at which the key was created, and last changed. */
+  /** The key's create revision. `modified` is its mod revision. */
   readonly created: number;
   readonly modified: number;
 }
@@ -32,9 +32,8 @@ export interface LeaseTtl {
 }
 
 /**
- * The target number of pages per listing. For each page, etcd counts all remaining keys and loads the values
- * of the page. With 1% of the keys per page, neither the total counting time nor the memory per page gets
- * large.
+ * The target number of pages per listing. For each page, etcd counts all remaining keys and loads the page's
+ * values. With 1% of the keys per page, both the total counting time and the memory per page stay small.
  */
 const pagesMax = 100;
 const pageKeysMin = 1_000;
@@ -88,7 +87,7 @@ export class EtcdSource {
     return header!.cluster_id;
   }
 
-  /** All keys at one revision, without their values. */
+  /** Lists all keys at one revision, without their values. */
   async list(progress: (done: number, total: number) => void): Promise<Listing> {
     for (let tries = 1; ; tries++) {
       try {

@@ -11,7 +11,7 @@ import type { LeaseTtl } from "./etcd-source.ts";
 
 /** The number of keys listed per page. */
 const pageKeys = 1_000;
-/** The length of the store revision that starts every reply to the ETCD command. */
+/** The size in bytes of the store revision at the start of every reply to the ETCD command. */
 export const revisionBytes = 6;
 /** The maximum number of attempts per request. An attempt can be lost in a leader change. */
 const triesMax = 5;
@@ -76,7 +76,7 @@ export class EtcdTarget {
     });
   }
 
-  /** Rejects with KvorumError if the cluster refuses the request. */
+  /** Sends an etcd API request and decodes the response. Rejects with `KvorumError` on an error reply. */
   async #ask<Request extends MessageName, Response extends MessageName>(
     word: string,
     [request, draft]: readonly [Request, Draft<Request>],

@@ -68,7 +68,9 @@ export class GrpcClient {
     return client;
   }
 
-  /** Calls a method, such as KV/Range. Rejects with GrpcError if the server refuses it. */
+  /**
+   * Calls an etcd method, such as KV/Range. Rejects with `GrpcError` if the server returns an error status.
+   */
   async call<Request extends MessageName, Response extends MessageName>(
     method: string,
     [request, draft]: readonly [Request, Draft<Request>],

@@ -54,7 +54,10 @@ export class OrderedWriter {
   /** For each kind of key, the cluster revision of the last key that is in the correct order. */
   readonly #lastRevisions: Record<Kind, number>;
 
-  /** Keys whose revision in the cluster is not above `floor` are written again. The cluster's revision must be at least `floor`. */
+  /**
+   * Keys whose revision in the cluster is at or below `floor` are rewritten. The cluster's current revision
+   * must be at least `floor`.
+   */
   constructor(target: EtcdTarget, report: ImportReport, floor: number) {
     this.#lastRevisions = { leased: floor, lasting: floor };
     this.#target = target;

@@ -16,7 +16,7 @@ import { readRdb } from "./read-rdb.ts";
 /** The maximum number of key names tracked in memory at once (about 200 MiB). */
 const namesMax = 4_000_000;
 
-/** Copies an RDB file or an AOF, or compares it with the cluster. */
+/** Imports an RDB file or an AOF into the cluster, or compares it with the cluster. */
 export class FileImport implements Source {
   readonly #parts: SourceParts;
   #reason: string | undefined;

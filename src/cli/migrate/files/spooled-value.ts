@@ -72,7 +72,7 @@ export class SpooledValue implements ValueSink {
   }
 
   /**
-   * Replays the whole value into `writer`. Awaits `flush` after each page, so that the caller can drain the
+   * Replays the whole value into `writer`. Awaits `settle` after each page, so that the caller can drain the
    * writer.
    */
   replay(writer: ValueWriter, settle: () => Promise<void>): Promise<void> {
@@ -90,7 +90,7 @@ export class SpooledValue implements ValueSink {
     }
   }
 
-  /** Replays a non-stream value into any sink, awaiting `flush` after each page. */
+  /** Replays a non-stream value into any sink, awaiting `settle` after each page. */
   async replayElements(sink: ValueSink, settle: () => Promise<void>): Promise<void> {
     sink.begin(this.#kind, this.#count, this.#hasDeadlines);
     let field: Buffer | undefined;

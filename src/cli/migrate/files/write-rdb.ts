@@ -87,7 +87,7 @@ async function* prefetchedGroups(
   for await (const page of pagesOf(ask))
     for (const { keys } of await groupsOf(ask, page)) {
       const found = findKeys(ask, { keys, isLarge: false });
-      // A failure is thrown where it is awaited below.
+      // Avoid an unhandled rejection. The error is thrown when `found` is awaited below.
       found.catch(() => {});
       ahead.push({ keys, found });
       if (ahead.length < groupsAhead) continue;

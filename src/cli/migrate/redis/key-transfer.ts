@@ -25,9 +25,9 @@ type Work = (db: number, group: Group, source: SendCommand) => Promise<void>;
 export interface KeySource {
   /** Whether all databases are copied rather than a single one. */
   readonly isWhole: boolean;
-  /** The databases that have keys now. */
+  /** Returns the current key count of each non-empty database. */
   databases(): Promise<Databases>;
-  /** Returns a function that sends commands about the keys of a database. */
+  /** Returns a function that sends key commands to database `db`. */
   open(db: number): SendCommand;
   /** Lists the keys of a database, page by page. */
   keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined>;

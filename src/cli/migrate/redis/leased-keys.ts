@@ -10,8 +10,8 @@ import { valid } from "../pages.ts";
 const leasesAtOnce = 500;
 
 /**
- * The keys of a kvorum that are attached to leases. DUMP and RDB files have no leases, so a copy gets the lease's remaining time as its
- * TTL. Otherwise a copied lock would never be released.
+ * The keys in a kvorum source that are attached to leases. DUMP payloads and RDB files cannot hold leases, so
+ * each copied key gets its lease's remaining time as a TTL. Otherwise a copied lock would never be released.
  */
 export class SourceLeases {
   readonly keys: (readonly [db: number, key: Buffer])[] = [];
@@ -19,7 +19,7 @@ export class SourceLeases {
   revision = 0;
   /** Why the leases could not be read, or "". */
   problem = "";
-  /** Expiration times in ms since 1970, by database and key. */
+  /** The lease expiry time of each key in Unix milliseconds, by database and key. */
   readonly #deadlines = new Map<string, number>();
 
   static async read(call: Call, databases: readonly number[]): Promise<SourceLeases> {

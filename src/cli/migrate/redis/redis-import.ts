@@ -10,7 +10,10 @@ import { SourceLeases } from "./leased-keys.ts";
 import { RedisSource, replicationIdIn } from "./redis-source.ts";
 import { checkRevision, raiseRevision } from "./revisions.ts";
 
-/** Copies the keys, functions and users of a running Redis, Valkey or kvorum, or compares them. */
+/**
+ * Imports the keys, functions and users of a running Redis, Valkey or kvorum, or compares them with the
+ * cluster's.
+ */
 export class RedisImport implements Source {
   readonly #parts: SourceParts;
   readonly #source: RedisSource;
@@ -53,13 +56,17 @@ export class RedisImport implements Source {
       );
   }
 
-  /** Reads the leases of a kvorum source. Its revisions are fencing tokens, so the cluster's revisions must continue above them. */
+  /**
+   * Reads the leases of a kvorum source. Also raises the cluster's revision above the source's (or checks it,
+   * in "compare" mode), because revisions serve as fencing tokens and must not decrease.
+   */
   async #leasedKeys(databases: readonly number[], mode: "copy" | "compare"): Promise<SourceLeases> {
     const leased = await SourceLeases.read((db, words) => this.#source.call(db, words), databases);
     const { cluster, report } = this.#parts;
     report.skip(leased.problem);
     if (leased.revision === 0) return leased;
-    // Without leases no lock is held, and most such sources have never issued a token.
+    // Failing to raise the revision is an error only if there are leased keys. Otherwise no lock is held, and
+    // the source has probably never issued a fencing token.
     const isRequired = leased.keys.length > 0;
     if (mode === "copy") {
       const problem = await raiseRevision(cluster, leased.revision, databases);
@@ -69,7 +76,7 @@ export class RedisImport implements Source {
     return leased;
   }
 
-  /** The indexes of the search module are not keys, so SCAN does not find them. */
+  /** Reports the search module's indexes as not copied. They are not keys, so SCAN does not find them. */
   async #reportSearchIndexes(): Promise<void> {
     if (!/^module:name=search,/m.test(this.#source.info)) return;
     const reply = await this.#source.call(0, ["FT._LIST"]);

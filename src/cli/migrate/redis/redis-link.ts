@@ -6,7 +6,7 @@ import type { SlotOwners } from "./slot-owners.ts";
 /** The maximum number of MOVED or ASK redirects to follow. More than a few mean that no node has the key. */
 const hopsMax = 5;
 
-/** Connections to one database of a Redis: to the server itself, or to each node of its cluster. */
+/** Connections to one Redis database: one for a standalone server, or one per node for a Redis Cluster. */
 export class RedisLink {
   readonly #owners: SlotOwners;
   readonly #dial: (address: string) => Promise<Connection>;

@@ -106,7 +106,7 @@ export class RedisSource implements KeySource {
     return this.#kvorum?.call(db, words) ?? this.#linkOf(db).ask(words);
   }
 
-  /** Sends a command to each primary: in a Redis cluster, each one has its own users and functions. */
+  /** Sends a command to every primary, because each Redis Cluster primary has its own users and functions. */
   async callNodes(words: readonly RequestArgument[]): Promise<Reply[]> {
     return this.#kvorum === undefined ? this.#askAll(this.#db ?? 0, words) : [await this.call(0, words)];
   }
@@ -231,7 +231,10 @@ function databasesIn(info: string): Databases {
   );
 }
 
-/** Identifies a server: the members of a cluster, and a Redis and its replicas, have the same ID. */
+/**
+ * Returns the replication ID from an INFO reply. It is shared by all members of a kvorum cluster, and by a
+ * Redis primary and its replicas.
+ */
 export function replicationIdIn(info: string): string | undefined {
   return /^master_replid:(\w+)/m.exec(info)?.[1];
 }

@@ -3,14 +3,15 @@ import { ReplyError } from "../../../protocol/reply.ts";
 import { type ClusterKeys, isUnsupported } from "../cluster-keys.ts";
 
 /**
- * Distance between the source's revision and the cluster's. The source accepts writes until its clients have switched over, and must
- * not overtake the cluster by then. `kvorum restore` uses the same minimum.
+ * How far the cluster's revision is raised above the source's. The source accepts writes until its clients
+ * have switched over, and must not overtake the cluster in that time. `kvorum restore` uses the same minimum.
  */
 const revisionMargin = 1_000_000_000;
 
 /**
- * Raises the cluster's revision above that of the source, and compacts the history of the databases up to there. Call it before the
- * first write, so that each key gets a higher revision than it has in the source. Resolves with what was not copied and why, or with "".
+ * Raises the cluster's revision above the source's, and compacts the history of `databases` up to it. Call
+ * this before the first write, so that every key gets a higher revision than it has in the source. Resolves
+ * with "" on success, or with a message for `ImportReport.skip`.
  */
 export async function raiseRevision(
   cluster: ClusterKeys,

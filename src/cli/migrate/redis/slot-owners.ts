@@ -17,7 +17,7 @@ export class SlotOwners {
     this.home = home;
   }
 
-  /** All nodes that have keys. */
+  /** The addresses of all nodes that may hold keys. */
   get nodes(): readonly string[] {
     return this.#owners === undefined ? [this.home] : [...new Set([...this.#owners, ...this.#importing])];
   }

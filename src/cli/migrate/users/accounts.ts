@@ -1,14 +1,14 @@
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { factsOf } from "../pages.ts";
 
-/** The rules of ACL SETUSER by name. Names and rules are latin1 text. */
+/** ACL SETUSER rules by user or role name. Names and rules are raw bytes, held as latin1 strings. */
 export type RulesByName = ReadonlyMap<string, readonly string[]>;
 
-/** The users of a server, and the roles of etcd's API with their "range:" rules. */
+/** A server's users, and its etcd API roles with their "range:" rules. */
 export interface Accounts {
   readonly users: RulesByName;
   readonly roles: RulesByName;
-  /** False for etcd, which does not reveal password hashes. */
+  /** Whether the rules include password hashes. False for etcd, which does not reveal them. */
   readonly hasPasswords: boolean;
 }
 

@@ -44,6 +44,6 @@ export async function accountsOfRedis(source: RedisSource, report: ImportReport)
   )
     report.notes.push("user default: the source's requirepass is a setting of its nodes, and is not copied");
   const roles = source.isKvorum ? await source.call(0, ["ETCD", "ROLES"]) : [];
-  // Users whose roles are unknown are reported when they are transferred.
+  // Ignore an error from ETCD ROLES: users whose roles are missing are reported during the transfer.
   return { users, roles: rolesIn(roles instanceof ReplyError ? [] : roles), hasPasswords: true };
 }

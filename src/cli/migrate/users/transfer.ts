@@ -18,8 +18,9 @@ import { passwordsOf, permissionsOf, type Translation, translate } from "./trans
 const allPermissions: string = permissionsOf(UserRules.from(defaultRules));
 
 /**
- * Creates the users and roles that the cluster lacks, or compares them, and reports each one that differs afterwards. Existing users and
- * roles are never changed, so an import cannot lock anybody out or extend their permissions.
+ * Creates the users and roles that the cluster lacks (or only compares them), and reports each one that still
+ * differs. Existing users and roles are never changed, so an import cannot lock anyone out or extend their
+ * permissions.
  */
 export async function transferAccounts(
   accounts: Accounts,
@@ -50,7 +51,7 @@ export async function transferAccounts(
   }
 }
 
-/** Resolves with the "role:" rules of the roles that are the same in the source and in the cluster. */
+/** Creates or compares the roles. Resolves with the "role:" rule of each role that now matches the source. */
 async function transferRoles(
   roles: RulesByName,
   { cluster, report }: SourceParts,
@@ -101,7 +102,9 @@ class UserTransfer {
     this.#isProtected = isProtected;
   }
 
-  /** Creates or compares one user. Resolves with what is wrong with it in the cluster, or with "". */
+  /**
+   * Creates or compares one user. Resolves with a description of the problem, or with "" if there is none.
+   */
   async run(name: string, wanted: Translation, mode: "copy" | "compare"): Promise<string> {
     const { cluster, report } = this.#parts;
     if (wanted.unsupported !== "")

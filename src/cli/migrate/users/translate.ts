@@ -3,7 +3,7 @@ import { SelectorRules } from "../../../engine/state/users/selector-rules.ts";
 import { UserRules } from "../../../engine/state/users/user-rules.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 
-/** The rules of a source's user, as kvorum applies them. */
+/** A source user's ACL rules, translated for kvorum. */
 export interface Translation {
   readonly user: UserRules;
   /** The arguments for ACL SETUSER. */
@@ -14,7 +14,10 @@ export interface Translation {
   readonly unsupported: string;
 }
 
-/** Rules without an effect in kvorum: RESTORE always checks its payload, and each user may access all databases. */
+/**
+ * Rules that have no effect in kvorum, where RESTORE always validates its payload and every user may access
+ * all databases.
+ */
 const withoutEffect: ReadonlySet<string> = new Set(["sanitize-payload", "skip-sanitize-payload", "alldbs"]);
 
 /** Translates the rules of ACL LIST. Never drops a rule that restricts something a kvorum client can do. */
@@ -32,13 +35,13 @@ export function translate(listed: readonly string[]): Translation {
     );
   const user = new UserRules();
   let unsupported = rules.filter((rule) => user.apply(rule) !== "")[0] ?? "";
-  // The cluster stores a user as text, so the text must parse to the same user.
+  // The cluster stores users as text, so reject rules that do not survive a round trip through it.
   if (unsupported === "" && UserRules.from(user.text).text !== user.text)
     unsupported = rules.find((rule) => /^\(.*\).*\)$/.test(rule)) ?? user.text;
   return { user, rules, dropped, unsupported };
 }
 
-/** Everything but the passwords of a user, as text that can be compared. */
+/** Returns a user's rules, excluding passwords, as a string for comparison. */
 export function permissionsOf({ isOn, selectors, grants }: UserRules): string {
   const [root, ...others] = selectors.map(({ text }) => text);
   return [isOn ? "on" : "off", root, ...others.map((text) => `(${text})`), ...[...grants.keys()].sort()].join(
@@ -46,7 +49,7 @@ export function permissionsOf({ isOn, selectors, grants }: UserRules): string {
   );
 }
 
-/** The passwords of a user, as text that can be compared. */
+/** Returns a user's password hashes as a string for comparison. */
 export function passwordsOf({ needsNoPassword, passwords }: UserRules): string {
   return needsNoPassword ? "nopass" : [...passwords].sort().join(" ");
 }
@@ -54,7 +57,8 @@ export function passwordsOf({ needsNoPassword, passwords }: UserRules): string {
 function namesAbsentCommand(rule: string): boolean {
   const selector = new SelectorRules();
   if (!/^[+-]/.test(rule) || selector.apply(rule) !== "" || unknownIn(selector) === "") return false;
-  // A command that parses its subcommand itself may execute one that has no name in ACL rules.
+  // Keep a deny rule if the parent command parses its own subcommands: kvorum may support the subcommand even
+  // though the command table does not list it.
   const parent = commandNamed(rule.slice(1).split("|")[0]!.toLowerCase());
   return (
     rule.startsWith("+") || parent === undefined || (parent.children.length > 0 && !parent.parsesSubcommand)
