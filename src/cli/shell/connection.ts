@@ -44,7 +44,10 @@ export class ShellConnection {
     this.#target = { ...this.#target, password };
   }
 
-  /** Connects if necessary. Resolves with the server's address. Rejects with ConnectionError, or KvClientError ABORTED. */
+  /**
+   * Connects if necessary, and resolves with the server's address. Rejects with `ConnectionError`, or with
+   * `KvClientError` ABORTED if interrupted.
+   */
   async connect(): Promise<string> {
     this.#line ??= await this.#dial();
     return this.#line.address;

@@ -71,8 +71,8 @@ export class ServerConnection {
 }
 
 /**
- * Connects to the first server of the target that accepts a connection, and selects the database. Rejects with ConnectionError,
- * or with KvClientError ABORTED.
+ * Connects to the first of the target's servers that accepts a connection, and selects the database. Rejects
+ * with `ConnectionError`, or with `KvClientError` ABORTED if the signal aborts.
  */
 export async function dial(target: Target, options: DialOptions): Promise<ServerConnection> {
   const client = clusterClient(target, { timeoutMs: options.callMs, isLazy: true });

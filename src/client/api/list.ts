@@ -26,7 +26,10 @@ export class List<T extends Value> extends Collection {
     return this.run("write", "LPOP", [], bulk, options);
   }
 
-  /** Reads the elements from `start` to `stop` inclusive: `range(0, 9)` gives the first ten, `range(-10)` the last ten. */
+  /**
+   * Reads the elements from `start` to `stop` inclusive. For example, `range(0, 9)` returns the first ten and
+   * `range(-10)` the last ten.
+   */
   range<A extends Form = "text">(start = 0, stop = -1, options?: FormOptions<A>): Promise<Stored<T, A>[]> {
     return this.run("read", "LRANGE", [start, stop], list, options);
   }

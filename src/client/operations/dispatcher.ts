@@ -38,7 +38,7 @@ const delayMsMax = 500;
  * 1. A write is assigned a session sequence number, so that it is safe to retry.
  * 2. The router picks a node, and the operation is sent on a shared connection to it.
  * 3. If it was not applied, or its outcome is unknown but a retry is safe, step 2 is repeated, immediately or
- * after a backoff.
+ *    after a backoff.
  * 4. Otherwise it succeeds, or fails with an error that says whether it may have been applied.
  */
 export class Dispatcher implements Owner {

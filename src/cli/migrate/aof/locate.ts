@@ -20,8 +20,8 @@ const manifestBytesMax = 1_048_576;
 const headBytes = 1_024;
 
 /**
- * Finds the AOF that a path belongs to. The path may be a directory, a manifest, a file that a manifest lists, or the single AOF of
- * Redis 6. Resolves with undefined for any other file.
+ * Finds the AOF that a path belongs to. The path may be a directory, a manifest, a file listed in a manifest,
+ * or a single-file AOF from Redis 6. Resolves with undefined for any other file.
  */
 export async function locateAof(path: string): Promise<Aof | undefined> {
   const names = await namesIn(path);
