@@ -10,28 +10,30 @@ import { readU32, writeU32 } from "../base/numbers.ts";
  * rolling upgrades.
  */
 export const broughtBy = {
-  /** Keys with EXAT or EXPIREAT follow corrections of wall time: deadline.ts. Snapshots have format 3. */
+  /**
+   * Absolute expiry times (EXAT, EXPIREAT) follow wall clock corrections (deadline.ts). Snapshot format 3.
+   */
   calendarDeadlines: 2,
-  /** A transaction that takes too much work is undone and fails with an error. See `Executor.transaction`. */
+  /** A transaction that exceeds the work limit is rolled back with an error. See `Executor.transaction`. */
   boundedTransactions: 3,
   /** Hashes, lists, sets and sorted sets, with their commands. */
   collections: 4,
-  /** The history of keys, and what is built on it. Snapshots have format 5. */
+  /** Key history (earlier revisions) and the features that depend on it. Snapshot format 5. */
   history: 5,
-  /** Values of up to limits.valueBytesMax, which come in parts. Snapshots have format 6. */
+  /** Values of up to limits.valueBytesMax, replicated in several parts. Snapshot format 6. */
   longArguments: 6,
-  /** Streams, scripts, and commands that wait for an element. Snapshots have format 7. */
+  /** Streams, scripts and blocking commands. Snapshot format 7. */
   applications: 7,
   /** Limits on the stack and memory of scripts and on the work of etcd transactions; state checks. Release 0.2.0. */
   containment: 8,
 } as const;
 
-/** The highest version that this program knows. */
+/** The highest engine version that this release supports. */
 export const engineVersionMax: number = Math.max(...Object.values(broughtBy));
 
 const payloadBytes = 4;
 
-/** The payload of an entry that raises the version: u32, little endian. */
+/** Encodes the payload of a log entry that raises the engine version, as a little-endian u32. */
 export function encodeEngineVersion(version: number): Buffer {
   const payload = Buffer.alloc(payloadBytes);
   writeU32(payload, 0, version);

@@ -69,7 +69,7 @@ import { lcsCommands } from "./string/lcs.ts";
 import { setCommands } from "./string/set.ts";
 import { stringCommands } from "./string/strings.ts";
 
-/** Every engine command by its full name. A new family is added here. */
+/** The registrations of all engine commands, by full name. Add new command families here. */
 const engineCommands: EngineCommands = {
   ...stringCommands,
   ...setCommands,
@@ -138,7 +138,7 @@ const engineCommands: EngineCommands = {
   ...sortedSetWaitCommands,
 };
 
-/** Commands of the engine by id; undefined for a command that the connection or the node executes. */
+/** Registrations by command id. Undefined for commands that the connection or the node executes. */
 export const commandsById: readonly (EngineCommand | undefined)[] = commands.map(
   ({ fullName }) => engineCommands[fullName],
 );

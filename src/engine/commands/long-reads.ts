@@ -18,7 +18,7 @@ export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number):
 
 /**
  * Predicts whether a queued read will run in time slices because it visits all keys or many elements of large
- * collections. For a command without `isLong`, the job runner decides this only when the command executes.
+ * collections. Commands without `isLong` cannot be predicted: the job runner decides when they execute.
  */
 export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
   const isLong = commandsById[command.id]?.isLong;

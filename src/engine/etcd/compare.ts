@@ -42,12 +42,12 @@ export function isTrue(compare: Compare, version: KeyVersion): boolean {
   return order !== 0;
 }
 
-/** The field that a comparison reads. An unknown one counts as the modified revision. */
+/** Returns the target (field) of a comparison. An unknown target is treated as the modified revision. */
 export function targetOf({ target }: Compare): number {
   return target >= targets.version && target <= targets.lease ? target : targets.modified;
 }
 
-/** A field of a key. A value is not copied, and is valid until the next write. */
+/** Returns the field `target` of a key. A value is not copied, and is valid only until the next write. */
 export function actualOf(target: number, version: KeyVersion): Operand {
   const { exists, value, lease } = version;
   if (target === targets.value) return value.bytes.subarray(value.from, value.to);
@@ -57,7 +57,7 @@ export function actualOf(target: number, version: KeyVersion): Operand {
   return target === targets.created ? version.created : version.modified;
 }
 
-/** What the field is compared with. */
+/** Returns the operand that the key's field is compared with. */
 export function wantedOf({ target, number, bytes }: Compare): Operand {
   if (target === targets.value) return bytes;
   if (target === targets.lease) return bytes.length === 0 ? noLease : bytes;

@@ -5,13 +5,13 @@ import { keyRangeOf } from "./range.ts";
 import type { Operation, TransactionRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
-/** A range of keys as latin1. Without `to`, it has no upper end. */
+/** A key range [from, to) as latin1 strings. If `to` is undefined, it has no upper bound. */
 interface Interval {
   readonly from: string;
   readonly to: string | undefined;
 }
 
-/** What a list of operations may write. */
+/** The keys that a list of operations may put or delete. */
 interface Written {
   /** Keys that are put, as latin1. */
   readonly puts: Set<string>;
@@ -84,5 +84,5 @@ function endsAfter({ to }: Interval, key: string): boolean {
   return to === undefined || key < to;
 }
 
-/** Engine versions without a work limit refused a transaction with more pairs of a put and a delete. */
+/** Maximum of puts × deletes in one transaction, for engine versions without a work limit. */
 const oldPairsMax = 1_000_000;

@@ -35,7 +35,7 @@ export function evaluateRanges(
   spend(bounds.length * stepsPerCompareBound);
   bounds.sort((a, b) => (a.key && b.key ? a.key.compare(b.key) : Number(!a.key) - Number(!b.key)));
 
-  /** The first segment of each range that has begun and not ended. */
+  /** Maps each comparison whose range is currently open to its first segment. */
   const open = new Map<Compare, number>();
   for (const [segment, { key, compare }] of bounds.entries()) {
     const first = open.get(compare);
@@ -65,7 +65,7 @@ export function evaluateRanges(
   return results;
 }
 
-/** Where the range of a comparison begins or ends; no key: after the last one. */
+/** The start or end of a comparison's range. An undefined `key` means the end of the keyspace. */
 interface Bound {
   readonly key: Buffer | undefined;
   readonly compare: Compare;
@@ -79,7 +79,7 @@ function rangeCompares(request: TransactionRequest, found: Compare[]): Compare[]
   return found;
 }
 
-/** Whether the minimum and the maximum of a range decide the comparison: all but "not equal". */
+/** Whether the comparison can be decided from a range's minimum and maximum: true for all but "not equal". */
 function isOrdering({ result }: Compare): boolean {
   return result >= 0 && result <= 2;
 }
@@ -88,7 +88,7 @@ function isOrdering({ result }: Compare): boolean {
 class Column {
   readonly #minimum = new Extreme(1);
   readonly #maximum = new Extreme(-1);
-  /** The last segment that contains each operand of a "not equal"; -1: none. */
+  /** Maps each operand of a "not equal" comparison to the last segment that contains it, or -1. */
   readonly #lastSeen = new Map<number | string, number>();
   readonly #lengths = new Set<number>();
 
@@ -105,7 +105,9 @@ class Column {
     if (this.#lastSeen.has(name)) this.#lastSeen.set(name, segment);
   }
 
-  /** Whether a comparison holds for all keys from a segment on; undefined if there are none. */
+  /**
+   * Whether a comparison holds for all keys from segment `first` onward. Undefined if there are no such keys.
+   */
   evaluate(compare: Compare, first: number): boolean | undefined {
     const minimum = this.#minimum.since(first);
     if (minimum === undefined) return undefined;

@@ -35,7 +35,7 @@ export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange 
 }
 
 interface RangeOptions {
-  /** The range is a read outside any transaction, so it may use this member's cache of counts. */
+  /** Whether this is a read outside any transaction, which may use this member's cache of key counts. */
   readonly isCommitted?: boolean;
   readonly spend?: Spend;
 }
@@ -85,7 +85,7 @@ export function writeRange(
       writeKeyValue(writer, 2, each, version, keysOnly);
       checkLength(writer);
       if (++written === limit) last = each.copy();
-      // Stop at the last key, since very many may have been created after it since the revision.
+      // Stop after the last counted key: very many later keys may have been created since the revision.
       return written < count;
     });
     // Expired keys that await removal still exist for a later read of this revision, so the count is not
@@ -136,8 +136,8 @@ export function writeRange(
 }
 
 /**
- * Returns a slice that incrementally counts the keys that a range had at an earlier revision. It returns true
- * once the count is known or not needed. Writes may run between its calls.
+ * Returns a slice function that incrementally counts the keys that a range had at an earlier revision. It
+ * returns true once the count is cached or not needed. Writes may run between its calls.
  */
 export function countingOf(state: State, request: RangeRequest): Slice {
   const { key, rangeEnd, revision } = request;
@@ -210,7 +210,7 @@ function copyOf(key: Span, version: KeyVersion): Found {
   return { key: new Span().set(key.copy(), 0, key.length), version: copy };
 }
 
-/** Keys that are equal by the target stay in the order of their bytes. */
+/** Returns the comparator for a request's sort target and order. Ties stay in key order. */
 function orderOf({ sortTarget, sortOrder }: RangeRequest): (a: Found, b: Found) => number {
   const sign = sortOrder === 2 ? -1 : 1;
   return (a, b) => sign * compareBy(sortTarget, a, b);
@@ -237,10 +237,10 @@ function tooLong(): EtcdFault {
   );
 }
 
-/** Changed keys that one slice checks: about 4 ms. */
+/** Number of changed keys that one slice checks, which takes about 4 ms. */
 const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
-/** The overhead of a key in bytes while it is sorted, which is more than its overhead in a reply. */
+/** Memory overhead in bytes per key during sorting. Also an upper bound for its overhead in a reply. */
 export const keyOverheadBytes = 200;
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

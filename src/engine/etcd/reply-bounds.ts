@@ -10,15 +10,16 @@ import { keyOverheadBytes, keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
 
 /**
- * Gives upper bounds for the bytes of range replies, without reading the ranges. A range affects the state only by being too large,
- * which undoes its transaction. So a member that sends no reply can skip the ranges of a transaction whose bounds fit.
+ * Computes upper bounds for the size of range replies without reading the ranges. A range read affects the
+ * state only if it is too large, which aborts its transaction. So a member that sends no reply can skip the
+ * reads if their bounds are within the limit.
  */
 export class ReplyBounds {
   readonly #state: State;
   readonly #byModified: Sums;
   readonly #byCreated: Sums;
   #largest = 0;
-  /** Bytes of the keys that the running transaction has put since the constructor. */
+  /** Total bytes that the running transaction has put since this object was created. */
   #putBytes = 0;
 
   /** Reads the sizes of all current and earlier versions of keys. */
@@ -47,12 +48,14 @@ export class ReplyBounds {
     this.#putBytes += bytes + keyOverheadBytes;
   }
 
-  /** Bounds for the keys that match a request, which sorting holds in memory, and for those in its reply. */
+  /**
+   * Returns upper bounds in bytes for the matching keys, which sorting holds in memory, and for the reply.
+   */
   of(request: RangeRequest): { readonly matching: number; readonly reply: number } {
     const { key, rangeEnd, revision, limit, countOnly } = request;
     if (countOnly) return { matching: 0, reply: keyOverheadBytes };
     const keyspace = this.#state.keyspaces[etcdDatabase]!;
-    // The puts of the transaction take the next revision.
+    // The transaction's own puts have the next revision.
     const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#state.revision + 1;
     const putBytes = mayMatchPuts ? this.#putBytes : 0;
     const matching = Math.min(
@@ -85,7 +88,9 @@ class Sums {
     }
   }
 
-  /** Bytes of the versions from one revision to another, both included; a `max` of 0: no upper bound. */
+  /**
+   * Returns the total bytes of the versions with a revision in [min, max]. A `max` of 0 means no upper bound.
+   */
   between(min: number, max: number): number {
     const first = firstIndexWhere(this.#revisions, (revision) => revision >= min);
     const end = firstIndexWhere(this.#revisions, (revision) => max !== 0 && revision > max);

@@ -3,8 +3,9 @@ import { EtcdFault, tooManyOperations } from "./fault.ts";
 import type { PutRequest, TransactionRequest } from "./requests.ts";
 
 /**
- * Throws EtcdFault if a transaction has more operations than etcd accepts, or a key that cannot be stored. As in etcd, the longest of
- * its three lists counts, and a nested transaction gets only what its parents have left of the limit.
+ * Throws EtcdFault if a transaction has more operations than etcd accepts, or a key that cannot be stored. As
+ * in etcd, the count is the longest of `compares`, `success` and `failure`, and a nested transaction gets
+ * only what its parents have left of the limit.
  */
 export function checkTransaction(request: TransactionRequest, left: number = limits.etcdOperationsMax): void {
   const { compares, success, failure } = request;

@@ -5,20 +5,20 @@ import type { LeaseId } from "../state/leases.ts";
 import { EtcdFault, noKey, tooManyOperations } from "./fault.ts";
 
 /**
- * The decoded requests of etcd's KV service (etcdserverpb). Omitted fields have their Protocol Buffers
- * defaults.
+ * A decoded RangeRequest of etcd's KV service (etcdserverpb). In all request types here, omitted fields have
+ * their Protocol Buffers defaults.
  */
 export interface RangeRequest {
   key: Buffer;
-  /** Undefined for a single key. */
+  /** Exclusive end of the range, or undefined for a single key. */
   rangeEnd: Buffer | undefined;
-  /** 0: no limit. */
+  /** Maximum number of keys to return, or 0 for no limit. */
   limit: number;
-  /** 0 for the current revision. */
+  /** Revision to read at, or 0 for the current one. */
   revision: number;
-  /** 0 none, 1 ascending, 2 descending. */
+  /** Sort order: 0 none, 1 ascending, 2 descending. */
   sortOrder: number;
-  /** 0 key, 1 version, 2 created, 3 modified, 4 value. */
+  /** Field to sort by: 0 key, 1 version, 2 created revision, 3 modified revision, 4 value. */
   sortTarget: number;
   keysOnly: boolean;
   countOnly: boolean;
@@ -31,7 +31,7 @@ export interface RangeRequest {
 export interface PutRequest {
   key: Buffer;
   value: Buffer;
-  /** Undefined for no lease. */
+  /** The lease to attach the key to, or undefined for none. */
   lease: LeaseId | undefined;
   wantsPrevious: boolean;
   ignoresValue: boolean;
@@ -45,15 +45,15 @@ export interface DeleteRequest {
 }
 
 export interface Compare {
-  /** 0 equal, 1 greater, 2 less, 3 not equal. */
+  /** Comparison operator: 0 equal, 1 greater, 2 less, 3 not equal. */
   result: number;
-  /** 0 version, 1 created, 2 modified, 3 value, 4 lease. */
+  /** Field to compare: 0 version, 1 created revision, 2 modified revision, 3 value, 4 lease. */
   target: number;
   key: Buffer;
   rangeEnd: Buffer | undefined;
-  /** What a version or a revision is compared with. */
+  /** The operand if the target is a version or a revision. */
   number: number;
-  /** What a value or a lease is compared with. */
+  /** The operand if the target is a value or a lease. */
   bytes: Buffer;
 }
 
@@ -141,7 +141,10 @@ export function readDelete(reader: ProtobufReader): DeleteRequest {
   return request;
 }
 
-/** Reads a TxnRequest. `depthLeft`: the levels of nested transactions that it may have; etcd's limit allows one per operation. */
+/**
+ * Decodes a TxnRequest. `depthLeft` is the maximum nesting depth; etcd's operation limit allows one level per
+ * operation.
+ */
 export function readTransaction(
   reader: ProtobufReader,
   depthLeft: number = limits.etcdOperationsMax,
@@ -162,7 +165,7 @@ export function readTransaction(
   return request;
 }
 
-/** Whether a TxnRequest has a put in one of its branches. Throws ProtobufError if it is damaged. */
+/** Whether a TxnRequest has a put in one of its branches. Throws ProtobufError if it is malformed. */
 export function putsKeys(reader: ProtobufReader, depth: number = 0): boolean {
   if (depth > limits.etcdOperationsMax) return true;
   while (reader.next()) {

@@ -8,7 +8,10 @@ import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
-/** Ranges were skipped, and their bounds do not prove that the reply fits. The transaction must be repeated without skipping. */
+/**
+ * Thrown if range reads were skipped and the reply might exceed the size limit. The transaction must then be
+ * executed again without skipping.
+ */
 export class InexactReply extends Error {}
 
 /**
@@ -22,10 +25,13 @@ export class TransactionRanges {
   readonly #maySkip: boolean;
   #replies: Map<string, Buffer> | undefined;
   #bounds: ReplyBounds | undefined;
-  /** An upper bound for the replies that were skipped. */
+  /** Upper bound for the total bytes of the skipped range replies. */
   #skippedBytes = 0;
 
-  /** `maySkip`: nobody reads the reply and no work limit applies, as when a log entry of release 0.1.0 is replayed. */
+  /**
+   * `maySkip` allows skipping range reads. Set it only if the reply is unused and no work limit applies, as
+   * when a log entry of release 0.1.0 is replayed.
+   */
   constructor(state: State, writer: ProtobufWriter, meter: WorkMeter, maySkip: boolean) {
     this.#state = state;
     this.#writer = writer;
@@ -56,7 +62,10 @@ export class TransactionRanges {
     }
   }
 
-  /** Call this after each write. `putBytes`: the key and the value of a put. */
+  /**
+   * Invalidates the cached replies; call it after each write. `putBytes` is the size of a put's key and
+   * value.
+   */
   changed(putBytes: number = 0): void {
     this.#replies = undefined;
     if (putBytes > 0) this.#bounds?.put(putBytes);
@@ -70,7 +79,7 @@ export class TransactionRanges {
 
   #skip(request: RangeRequest, revision: number): boolean {
     const state = this.#state;
-    // Computing the bounds reads all keys, which pays only after the transaction has done as much work.
+    // Computing the bounds reads all keys, so it pays off only once the transaction has done that much work.
     const worthwhile = (state.keyspaces[etcdDatabase]!.records + state.tables.count) * stepsPerWalkedKey;
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);
@@ -82,5 +91,5 @@ export class TransactionRanges {
   }
 }
 
-/** Longer replies are not cached, since few of them fit within `limits.listingBytesMax`. */
+/** Maximum bytes of a cached range reply. Few larger ones fit within `limits.listingBytesMax` anyway. */
 const rememberedBytesMax = 1_048_576;

@@ -18,7 +18,10 @@ export class EtcdTransaction {
   readonly #root: TransactionRequest;
   /** Whether the comparisons hold, for each transaction that is reached. */
   readonly #branches = new Map<TransactionRequest, boolean>();
-  /** The results of all range comparisons, once evaluating them one by one has become expensive. */
+  /**
+   * Results of all range comparisons, computed in one pass once evaluating them one by one gets too
+   * expensive.
+   */
   #rangeResults: Map<Compare, boolean> | undefined;
   /** Steps of the comparisons that were evaluated one by one. */
   #comparedSteps = 0;
@@ -95,7 +98,7 @@ export class EtcdTransaction {
       this.#applyOne(operation, ranges);
       checkLength(writer);
       ranges.checkSkipped();
-      // Ending a message moves its bytes, once more for each level of nesting.
+      // Closing a protobuf message moves its bytes, and this repeats at each nesting level.
       this.#writes.meter.spend(stepsPerCommand + ((writer.length - response) >>> 1));
       const header = writer.begin(1);
       // etcd omits the revision from the header of a nested transaction.
@@ -118,7 +121,10 @@ export class EtcdTransaction {
   }
 }
 
-/** The fields of RequestOp and ResponseOp. */
+/** Protobuf field numbers in RequestOp and ResponseOp. */
 const fieldOf = { range: 1, put: 2, delete: 3, transaction: 4 } as const;
-/** Up to here range comparisons are evaluated one by one, which reads no range of a branch that is not taken: about 20 ms. */
+/**
+ * Maximum steps (about 20 ms) spent on evaluating range comparisons one by one, which avoids reading the
+ * ranges of branches that are not taken. Beyond this, all are evaluated in one pass.
+ */
 const separateStepsMax = 20_000_000;

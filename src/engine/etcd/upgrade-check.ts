@@ -13,8 +13,9 @@ import { readPut, readTransaction, type TransactionRequest } from "./requests.ts
 import { WorkFault, WorkMeter } from "./work-meter.ts";
 
 /**
- * The error for an etcd write that must not be proposed while members of release 0.1.0 may be in the cluster; "": none. Those apply
- * a request without limits, so the proposer checks the limits, and measures the reads of a transaction on its own data.
+ * Returns the error for an etcd write that must not be proposed while the cluster may contain members of
+ * release 0.1.0, or "" if it is safe. Those members apply requests without limits, so the proposer checks the
+ * limits, and measures a transaction's reads against its local data.
  */
 export function etcdRefusalWhileUpgrading(state: State, command: Command, args: Arguments): string {
   if (state.version >= broughtBy.containment) return "";
@@ -37,7 +38,10 @@ export function etcdRefusalWhileUpgrading(state: State, command: Command, args: 
   }
 }
 
-/** Executes the comparisons and ranges one by one, as release 0.1.0 does. `isTaken`: the transaction is in a branch that runs. */
+/**
+ * Measures the work of running the comparisons and ranges one by one, as release 0.1.0 does. `isTaken` is
+ * whether `request` is in a branch that executes.
+ */
 function measure(state: State, request: TransactionRequest, isTaken: boolean, spend: Spend): void {
   const succeeds = isTaken && request.compares.every((compare) => holds(state, compare, spend));
   for (const operations of [request.success, request.failure]) {
@@ -49,7 +53,7 @@ function measure(state: State, request: TransactionRequest, isTaken: boolean, sp
       try {
         writeRange(state, operation.request, state.revision, new ProtobufWriter(), { spend });
       } catch (error) {
-        // Other faults depend on the data when the entry is applied.
+        // Ignore other etcd errors: they depend on the data at the time the entry is applied.
         if (error instanceof WorkFault || !(error instanceof EtcdFault)) throw error;
       }
     }

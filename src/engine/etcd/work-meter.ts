@@ -15,7 +15,10 @@ export class WorkFault extends EtcdFault {
 /** Counts the steps of one etcd request (../costs.ts). */
 export class WorkMeter {
   steps = 0;
-  /** False for log entries of engine versions that had no limit: they must keep their results. */
+  /**
+   * Whether the work limit is enforced. False for entries of older engine versions, whose results must not
+   * change.
+   */
   readonly isLimited: boolean;
 
   constructor(isLimited: boolean) {

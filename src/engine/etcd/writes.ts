@@ -14,14 +14,17 @@ import { checkLength, keyRangeOf } from "./range.ts";
 import type { DeleteRequest, PutRequest } from "./requests.ts";
 import { WorkMeter } from "./work-meter.ts";
 
-/** Executes the puts and deletes of one request, which all take the same revision. Check each one before executing any. */
+/**
+ * Executes the puts and deletes of one request, which share one revision. Validate all of them before
+ * executing any.
+ */
 export class EtcdWrites {
-  /** Whether a key has changed so far: then the store's revision is the one that this request takes. */
+  /** Whether the request has changed a key yet. If so, `revision` is the request's new revision. */
   changed = false;
   readonly meter: WorkMeter;
-  /** Keys in the ranges that are to be deleted. */
+  /** Number of keys in the ranges that `checkDelete` has validated. */
   #toDelete = 0;
-  /** Keys that ranges have deleted. */
+  /** Number of keys that range deletes have removed so far. */
   #deleted = 0;
   readonly #state: State;
   readonly #writer: ProtobufWriter;
@@ -57,10 +60,10 @@ export class EtcdWrites {
       );
   }
 
-  /** Sets a key, and writes fields of PutResponse. Returns the bytes of the key and its value. */
+  /** Sets a key and writes the fields of PutResponse. Returns the total bytes of the key and its value. */
   put({ key, value, lease, wantsPrevious, ignoresValue, ignoresLease }: PutRequest): number {
     if (key.length > limits.keyBytesMax) {
-      // Only old log entries get here. They took a revision and wrote a corrupt record, which nobody could read.
+      // Only old log entries get here. They used to consume a revision and write an unreadable record.
       this.changed = true;
       return key.length;
     }
@@ -116,7 +119,10 @@ export class EtcdWrites {
     return keys.length;
   }
 
-  /** Counts the change of the key in `before`: the index, the order of keys, and the history with its copy of the old value. */
+  /**
+   * Charges the steps to change the key in `before`: updating the hash index, the ordered index, and the
+   * history with its copy of the old value.
+   */
   #spendOnChange(key: Buffer, valueBytes: number): void {
     const oldBytes = before.exists ? Math.min(before.value.length, limits.historyValueBytesMax) : 0;
     this.meter.spend(4 * (stepsPerChange + key.length) + valueBytes + (oldBytes >>> 1));
@@ -130,7 +136,10 @@ function tooManyDeletes(count: number): EtcdFault {
   );
 }
 
-/** The most keys that one request may delete: about 0.2 s, half of the shortest election timeout. */
+/**
+ * Maximum number of keys that one request may delete. That takes about 0.2 s, half the shortest election
+ * timeout.
+ */
 const deletedMax = 100_000;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();

@@ -7,9 +7,9 @@ import type { Executor } from "./executor.ts";
 import { firstQueued, forEachQueued } from "./transaction.ts";
 
 /**
- * Executes a transaction and writes its reply: an array of the commands' replies, or null if a watched key has changed.
- * A transaction that takes too much work is undone and answered with an error; then the result is false. Commands that
- * the connection executes itself go to `perform`.
+ * Executes a transaction and writes its reply: an array of the commands' replies, or null if a watched key
+ * has changed. If it exceeds the work limit, rolls it back, replies with an error and returns false.
+ * Connection-level commands, which have no engine handler, are passed to `perform`.
  */
 export function applyTransaction(
   executor: Executor,

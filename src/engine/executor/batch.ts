@@ -7,19 +7,20 @@ import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { encodeArguments } from "./transaction.ts";
 
 /**
- * The payload of a log entry that holds commands, or holds none and only moves the time:
+ * Size of the header of a batch, which is the payload of a log entry with commands. An empty batch only
+ * advances the cluster time. Layout, by byte offset:
  *
- *     0  f64   cluster time of the entry, ms since 1970
+ *     0  f64   cluster time of the entry, Unix time in ms
  *     8  u8    database   ┐
  *     9  …     command    ┘ as raw RESP, repeated up to the end
  *
- * A transaction is one such command (transaction.ts). Where a node numbers its batches, to have each applied once, the
- * number comes first, in the form of a command:
+ * A transaction is encoded as one command (transaction.ts). If a node numbers its batches so that each is
+ * applied only once, the sequence number comes first, encoded as a command:
  *
  *     SESSION BATCH  session  sequence
  *
- * A numbered batch is applied only as the next one of its session (Sessions.admit); otherwise the entry only moves the
- * time. SESSION BATCH has no command definition, so no client can send it.
+ * A numbered batch is applied only if it is the next one in its session (Sessions.admit); otherwise the entry
+ * only advances the time. SESSION BATCH has no command definition, so no client can send it.
  */
 export const batchHeaderBytes = 8;
 
@@ -27,7 +28,7 @@ export function writeBatchTime(payload: Buffer, timeMs: number): void {
   payload.writeDoubleLE(timeMs, 0);
 }
 
-/** Builds an entry with one command, which the leader writes by itself. */
+/** Builds the payload of a log entry with one command that originates on the leader. */
 export function encodeEntry(timeMs: number, { bytes, from, to }: Arguments): Buffer {
   const payload = Buffer.alloc(batchHeaderBytes + 1 + to - from);
   writeBatchTime(payload, timeMs);
@@ -35,14 +36,14 @@ export function encodeEntry(timeMs: number, { bytes, from, to }: Arguments): Buf
   return payload;
 }
 
-/** Builds the item SESSION BATCH, which begins a numbered batch. The database byte before that item means nothing. */
+/** Builds the SESSION BATCH command that starts a numbered batch. Its database byte is ignored. */
 export function encodeBatchNumber(session: number, sequence: number): Arguments {
   return encodeArguments(
     ["SESSION", "BATCH", String(session), String(sequence)].map((word) => Buffer.from(word)),
   );
 }
 
-/** Bytes of the longest SESSION BATCH item, its database byte included. */
+/** Maximum size in bytes of an encoded SESSION BATCH command, including its database byte. */
 export const batchNumberBytesMax: number =
   1 + encodeBatchNumber(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER).to;
 
@@ -59,7 +60,7 @@ export function withoutCommands(payload: Buffer): Buffer {
 export class BatchReader {
   /** Cluster time of the entry. */
   timeMs = 0;
-  /** The session of the node that numbered the batch; 0 where the batch has no number. */
+  /** Session ID of the node that numbered the batch, or 0 if the batch is not numbered. */
   session = 0;
   sequence = 0;
   db = 0;

@@ -12,8 +12,9 @@ export type EngineCommand = Registration & (Blocking | { readonly serve?: never;
 interface Registration {
   readonly run: Handler;
   /**
-   * The engine version (version.ts) that all members need before the command may enter the log, because a member stops at a
-   * command that it does not know. Reads have one too, since transactions contain them. A new command takes the unreleased version.
+   * The engine version (version.ts) that all members must support before the command may enter the log,
+   * because a member halts on an unknown command. Reads need one too, since transactions contain them. Use
+   * the unreleased version for a new command.
    */
   readonly since: 1 | (typeof broughtBy)[keyof typeof broughtBy];
   readonly allocates: Allocation;
@@ -22,33 +23,43 @@ interface Registration {
   /** The keyspace event for the keys that the command removes. Defaults to "del". */
   readonly removalEvent?: KeyspaceEvent;
   /**
-   * Tells a replica in advance that a read may run in slices. A function returns how many elements the command visits, given the
-   * size of the collection at each of its keys.
+   * Lets the replica predict that a read may run in slices. If a function, it returns the number of elements
+   * that the command visits, given the size of the collection at each of its keys.
    */
   readonly isLong?: true | ((counts: readonly number[], args: Arguments) => number);
-  /** The command is a transaction by itself: a script. If it takes too much work, all its changes are undone. */
+  /**
+   * Whether the command is a transaction by itself (a script). It is rolled back if it exceeds the work
+   * limit.
+   */
   readonly isTransaction?: true;
-  /** The command reads ranges of keys, and runs in slices until the ordered index is complete. See `inOrder`. */
+  /**
+   * Whether the command reads key ranges, and so runs in slices until the ordered index is built. See
+   * `inOrder`.
+   */
   readonly needsOrder?: true;
 }
 
-/** What a command that can block must also state. */
+/** Additional registration fields that a blocking command requires. */
 export interface Blocking {
   /**
-   * Executes the blocked command for the key in argument `key`. Returns false, without a change or a reply, if that key has
-   * nothing for it.
+   * Executes the blocked command for the key at argument index `key`. Returns false, without changing or
+   * replying anything, if that key has no data for it.
    */
   readonly serve: (x: Execution, key: number) => boolean;
   /**
-   * Returns the command that restores what was taken for a client that has disconnected. `key` and `taken` are the elements of
-   * the RESP2 reply that it would have received. "nothing" if no data is lost, as with BLMOVE.
+   * Returns the command that restores the elements popped for a client that has since disconnected. `key` and
+   * `taken` come from the RESP2 reply that it would have received. Use "nothing" if no data is lost, as with
+   * BLMOVE.
    */
   readonly giveBack:
     | ((key: Buffer, taken: readonly unknown[], args: Arguments) => readonly (string | Buffer)[])
     | "nothing";
 }
 
-/** A keyspace event, with the class by which `notify-keyspace-events` enables it. Only watches receive "silent" events. */
+/**
+ * A keyspace event and its `notify-keyspace-events` class. Events of class "silent" are delivered only to
+ * watches.
+ */
 export type KeyspaceEvent = readonly [eventClass: EventClass, name: string];
 export type EventClass =
   | "generic"

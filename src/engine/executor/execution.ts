@@ -8,11 +8,12 @@ import type { Branch } from "./branch.ts";
 import type { EngineCommand } from "./engine-command.ts";
 
 /**
- * What a handler sees while it carries out one command. The engine reuses the object, so a handler keeps nothing of it.
+ * The context of a handler while it executes one command. The object is reused, so handlers must not retain
+ * it.
  *
- * A handler checks everything first, then changes keys, then writes exactly one reply. Replies and changes depend on the
- * arguments, the keys and `now` alone, never on where a record lies in memory, so that all members do the same. (Only
- * RANDOMKEY outside a transaction may answer differently on another member.)
+ * A handler validates everything first, then changes keys, then writes exactly one reply. Replies and changes
+ * depend only on the arguments, the keys and `now`, never on a record's memory address, so that all members
+ * behave the same. (Only RANDOMKEY outside a transaction may reply differently on another member.)
  */
 export interface Execution {
   readonly state: State;
@@ -23,47 +24,57 @@ export interface Execution {
   /** The selected database. */
   readonly keyspace: Keyspace;
   readonly db: number;
-  /** Cluster time of the entry, or of the read, in ms since 1970. */
+  /** Cluster time of the log entry or the read, as Unix time in ms. */
   readonly now: number;
-  /** Collects items whose number must stand before them in the reply. A handler empties it before use. */
+  /** Temporary buffer for reply items whose count must be written before them. Clear it before use. */
   readonly scratch: ReplyWriter;
-  /** Whether the command may answer in slices: false inside a transaction, and from the start of a script on. */
+  /** Whether the command may run in slices. False inside a transaction and once a script has started. */
   maySlice: boolean;
   /**
-   * Number of random draws so far, from which the next one is made; the handler that draws adds one. Inside a transaction
-   * the count starts from the revision, so that every member draws the same.
+   * Counter that seeds the next random draw; a handler increments it for each draw. Inside a transaction it
+   * is initialized from the revision, so that all members draw the same values.
    */
   draws: number;
   /**
-   * Steps of work that the handler has counted for this command (costs.ts). A handler that copies values or walks over
-   * keys adds their steps. The bytes and keys of the request are counted by the engine.
+   * Steps (costs.ts) that the handler has counted for this command, such as for copying values or iterating
+   * over keys. The executor counts the bytes and keys of the request separately.
    */
   work: number;
-  /** Steps of work that the command may take, in a transaction or as a read. Scripts and walks stop beyond it. */
+  /**
+   * Maximum steps that the command may use in a transaction or as a read. Scripts and key scans stop beyond
+   * it.
+   */
   readonly workLeft: number;
-  /** Set by a handler that changed something: then the command takes a revision. */
+  /** Set by a handler that modified the state, so that the command is assigned a new revision. */
   changed: boolean;
   /**
-   * Set by a long command that writes its reply later. The replica calls the slice until it returns true, and lets others have
-   * a turn in between: any command beside a long read, and only reads beside a long write.
+   * Set by a long command that writes its reply later. The replica calls it until it returns true. Between
+   * calls, any command may run during a long read, but only reads during a long write.
    */
   slice: Slice | undefined;
 }
 
 /** The part of the Executor that a handler may use. */
 export interface NestedExecutor {
-  /** What IF has decided in the running transaction. */
+  /** Tracks which IF/ELSE branch of the running transaction is executed. */
   readonly branch: Branch;
-  /** Whether this is an engine command that all members know. */
+  /** Whether `command` is an engine command that the cluster's engine version supports. */
   has(command: Command): boolean;
   /**
-   * Executes the write or transaction that the running command wraps, such as SESSION ID. Only the inner command takes a
-   * revision. Its reply goes to `out`, at once or with the last of the returned slices.
+   * Executes the write or transaction that the running command, such as SESSION ID, wraps. Only the inner
+   * command is assigned a revision. Its reply goes to `out`, immediately or when the returned slice function
+   * finishes.
    */
   executeWithin(command: Command, args: Arguments, out: ReplyWriter): Slice | undefined;
-  /** Executes a command as a part of the running one: a script, or KVORUM AS. Returns how many of `steps` it took. */
+  /**
+   * Executes a command as part of the running script or KVORUM AS, with a budget of `steps`. Returns the
+   * steps used.
+   */
   executeInside(command: Command, args: Arguments, db: number, out: ReplyWriter, steps?: number): number;
-  /** Returns the slice of a long write. All calls of `step` together are one transaction, which commits when it returns true. */
+  /**
+   * Returns the slice function of a long write. All calls of `step` form one transaction, which commits when
+   * `step` returns true.
+   */
   sliceOfWrite(x: Execution, step: () => boolean): Slice;
 }
 
@@ -75,6 +86,9 @@ export interface CommandTable {
   readonly changeNamesById: readonly ChangeNames[];
 }
 
-/** Does one slice of a long command. Returns true when the reply is written. With `isGone` nobody takes it: a read ends at once. */
+/**
+ * Runs one slice of a long command and returns true once the reply is written. `isGone` means that the reply
+ * is no longer needed, so a read ends immediately.
+ */
 export type Slice = (isGone?: boolean) => boolean;
 export type Handler = (x: Execution) => void;

@@ -35,7 +35,9 @@ export class Executor implements NestedExecutor {
   #isDryRun = false;
   /** Receives the replies of a dry run. */
   readonly #discarded = new ReplyWriter();
-  /** Whether a command is executing the one that it wraps. Blocked commands are served when both are done. */
+  /**
+   * Whether a wrapper command is executing its inner command. Blocked commands are served after both finish.
+   */
   #isNested = false;
 
   constructor(state: State, table: CommandTable) {
@@ -71,9 +73,10 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Executes a read at the cluster time `estimate`, which may be ahead of the last entry. Returns false if the read found a key
-   * that has expired by the estimate but not by the log. The caller then drops the reply and repeats the read after an entry of
-   * that time. A long read returns a slice, as in `execute`; its slices see the time of the last entry.
+   * Executes a read at the estimated cluster time `estimate`, which may be ahead of the last log entry.
+   * Returns false if it found a key that has expired according to the estimate but not the log. The caller
+   * then discards the reply and retries after an entry with that time is applied. A long read returns a slice
+   * function, as in `execute`; its slices see the time of the last entry.
    */
   read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
     const x = this.#execution;
@@ -91,9 +94,9 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Executes several commands as one transaction with one revision. `run` calls `step` for each command and stops when it returns
-   * false. The transaction is undone, and the result is false, if its scripts take more work than `State.scriptTime` allows or
-   * its other commands more than `limits.transactionWorkMax`.
+   * Executes several commands as one transaction with one revision. `run` calls `step` for each command and
+   * stops when it returns false. Rolls back and returns false if the scripts use more steps than
+   * `State.scriptTime` allows, or the other commands more than `limits.transactionWorkMax`.
    */
   transaction(out: ReplyWriter, run: (step: TransactionStep) => unknown): boolean {
     const x = this.#execution;
@@ -105,7 +108,7 @@ export class Executor implements NestedExecutor {
     context.isUndoable = true;
     x.maySlice = false;
     const drawn = x.draws;
-    // Spread the revision over all bits, or the next transaction would draw nearly the same keys.
+    // Hash the revision, or consecutive transactions would pick nearly the same random keys.
     x.draws = Math.imul(state.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
     const changedDbs: number[] = [];
@@ -144,8 +147,8 @@ export class Executor implements NestedExecutor {
   }
 
   /**
-   * Retries a blocked command for the key at argument index `key`. Returns false, without a change or a reply, if the key has
-   * nothing for it.
+   * Retries a blocked command for the key at argument index `key`. Returns false, without changing or
+   * replying anything, if the key has no data for it.
    */
   serve({ args, db }: Waiter, key: number, out: ReplyWriter): boolean {
     const x = this.#execution;
@@ -155,7 +158,7 @@ export class Executor implements NestedExecutor {
     this.#prepare(command, args, db, out);
     const serve = this.table.commandsById[command.id]?.serve;
     assert(serve !== undefined, "a blocking command has a serve function");
-    // Nothing undoes the command, so it must not stop halfway.
+    // There is no rollback here, so the command must not stop halfway.
     x.workLeft = Number.POSITIVE_INFINITY;
     const isServed = serve(x, key);
     x.workLeft = limits.transactionWorkMax;
@@ -246,19 +249,19 @@ export class Executor implements NestedExecutor {
     return isDone;
   }
 
-  /** Whether so few pages are left that commands which add data must be rejected. */
+  /** Whether so few memory pages are free that commands that add data must be rejected. */
   get isAlmostFull(): boolean {
     const { pages } = this.state;
     return pages.leastLeft < pagesReserved(pages);
   }
 
   /**
-   * Whether enough pages are left for the worst case of a command or a whole transaction. The proposer checks this before it
-   * appends to the log, since an entry is always executed. `promised` is the number of pages for entries that are proposed and
-   * not yet applied.
+   * Whether enough memory pages are free for the worst case of a command or a whole transaction. The proposer
+   * checks this before it appends to the log, since a log entry cannot be rejected. `promised` is the number
+   * of pages reserved for entries that are proposed but not yet applied.
    *
-   * Commands that may be rejected when memory is short leave a reserve for the others (EXPIRE, RENAME …). Commands that allocate
-   * nothing (DEL, FLUSHALL …) are always admitted.
+   * Commands that may be rejected when memory is low leave a reserve for the others (EXPIRE, RENAME …).
+   * Commands that allocate nothing (DEL, FLUSHALL …) are always admitted.
    */
   hasRoomFor(command: Command, args: Arguments, promised = 0): boolean {
     const { pages } = this.state;
@@ -280,7 +283,7 @@ export class Executor implements NestedExecutor {
     this.#prepare(command, args, db, out);
     out.begins(command, args);
     handler(x);
-    // The caller drops this reply, so cancel the remaining slices.
+    // The read found an expired key and will be retried (see `read`), so cancel the remaining slices.
     if (this.#context.metOverdue && x.slice !== undefined) {
       x.slice(true);
       x.slice = undefined;

@@ -2,13 +2,13 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 
 /**
- * The keywords that identify log items which contain other commands:
+ * The keyword of a transaction in the log. Two kinds of logged command contain other commands:
  *
- *     EXEC watched …                               a transaction: transaction.ts
- *     SESSION ID session sequence low command …    a numbered write, or a numbered transaction
+ *     EXEC watched …                               a transaction (transaction.ts)
+ *     SESSION ID session sequence low command …    a write or transaction with a sequence number
  *
- * Clients send the same words. The ones in the log never change, even if the commands do, since each release reads the logs of
- * all releases before it.
+ * Clients send the same keywords. Those in the log must never change, even if the client commands do, since
+ * each release reads the logs of all earlier releases.
  */
 export const transactionWord: Buffer = Buffer.from("EXEC");
 

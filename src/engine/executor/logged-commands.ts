@@ -5,7 +5,7 @@ import { batchHeaderBytes } from "./batch.ts";
 import { isNumbered, isTransactionAt, transactionWord } from "./item-words.ts";
 import type { Watched } from "./transaction.ts";
 
-/** A command in a log entry, as it was sent. The words are views of the entry's payload. */
+/** A command in a log entry, as it was sent. `words` holds its arguments as views of the entry's payload. */
 export interface LoggedCommand {
   readonly db: number;
   readonly words: readonly Buffer[];
@@ -14,8 +14,8 @@ export interface LoggedCommand {
 }
 
 /**
- * Lists the commands of an entry for people to read. A transaction is shown between MULTI and EXEC. Works without the
- * table of commands, and so also for commands of later versions.
+ * Lists the commands of a log entry for display. A transaction is shown between MULTI and EXEC. Does not use
+ * the command table, so it also works for commands of later releases.
  */
 export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
   const args = new Arguments();
@@ -29,7 +29,7 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
   }
 }
 
-/** Lists a numbered transaction. SESSION ID with its numbers is shown before MULTI. */
+/** Lists a transaction wrapped in SESSION ID. That prefix and its arguments are shown before MULTI. */
 function* numberedTransaction(db: number, args: Arguments): Generator<LoggedCommand> {
   const item = new Arguments();
   item.takeRest(args, sessionPrefixLength);
@@ -40,7 +40,10 @@ function* numberedTransaction(db: number, args: Arguments): Generator<LoggedComm
   }
 }
 
-/** Lists the commands of an item EXEC watched (db key revision)… (db command)…, which transaction.ts describes. */
+/**
+ * Lists the commands of a logged transaction: `EXEC watched (db key revision)… (db command)…`
+ * (transaction.ts).
+ */
 function* transaction(db: number, item: Arguments): Generator<LoggedCommand> {
   const first = 2 + Number(item.text(1)) * 3;
   const watched: Watched[] = [];

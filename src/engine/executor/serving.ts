@@ -9,17 +9,17 @@ import type { Executor } from "./executor.ts";
  */
 export function serveWaiters(executor: Executor): void {
   const { waiters } = executor.state;
-  // BLMOVE adds what it takes to another key, for which others may wait.
+  // Serving BLMOVE pushes to another key, which may unblock more commands.
   while (waiters.hasReady) for (const ready of waiters.takeReady()) serveKey(executor, ready);
 }
 
-/** Serves the waiters of a key in the order in which they began, until the key has nothing more. */
+/** Serves the commands blocked on a key in FIFO order, until the key has no more data. */
 function serveKey(executor: Executor, ready: ReadyKey): void {
   serveTakers(executor, ready);
   for (const group of executor.state.waiters.groupsOf(ready)) serveGroup(executor, ready, group);
 }
 
-/** Serves consumers of a group, until it has no new entries. */
+/** Serves the blocked consumers of a stream consumer group, until it has no new entries. */
 function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer): void {
   const { state } = executor;
   for (let isServed = true; isServed; ) {
@@ -29,7 +29,7 @@ function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer): void {
   }
 }
 
-/** Serves the waiters for the type that the key has. */
+/** Serves the blocked commands that wait for the key's current data type. */
 function serveTakers(executor: Executor, ready: ReadyKey): void {
   const { state } = executor;
   const { db, key } = ready;

@@ -8,8 +8,8 @@ const skippedReply =
   "-ERR an operator skipped this command because it crashed the server: it was not applied\r\n";
 
 /**
- * Replaces the execution of a logged command that an operator has skipped. The session of a numbered write stores an error as the
- * reply: otherwise the client's retry would execute the command after all.
+ * Runs instead of a logged command that an operator has skipped. For a write wrapped in SESSION ID, it stores
+ * an error as the session's reply; otherwise the client's retry would execute the command after all.
  */
 export function skipCommand({ sessions }: State, args: Arguments): void {
   const at = afterMemberPrefix(args);
@@ -33,7 +33,10 @@ export function loggedName(args: Arguments): string {
   return sent?.fullName.replace("|", " ").toUpperCase() ?? "unknown command";
 }
 
-/** Index of the first argument after KVORUM WAIT or KVORUM JOIN, which a member puts before a client's command; 0 without them. */
+/**
+ * Returns the index of the first argument after a KVORUM WAIT or KVORUM JOIN prefix, or 0 if there is none. A
+ * member adds these prefixes to client commands.
+ */
 function afterMemberPrefix(args: Arguments): number {
   const prefixWords = 4;
   const hasPrefix =

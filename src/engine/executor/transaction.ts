@@ -6,7 +6,7 @@ import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { transactionWord } from "./item-words.ts";
 
-/** A key that WATCH names, with the revision that it had then; 0: it was absent. */
+/** A watched key and its revision at the time of WATCH (0 if it did not exist). */
 export interface Watched {
   readonly db: number;
   readonly key: Buffer;
@@ -21,12 +21,12 @@ export interface Queued {
 }
 
 /**
- * Builds the item of a transaction in the log, a single RESP command:
+ * Encodes a transaction for the log as a single RESP command:
  *
  *     EXEC  watched  (db key revision)…  (db command)…
  *
- * `watched` counts the triples, and each `command` is a whole RESP command in one bulk. A numbered transaction begins
- * with the words of SESSION ID, which the caller gives as `number`.
+ * `watched` is the number of triples, and each `command` is a complete RESP command in one bulk string. For a
+ * transaction with a sequence number, `number` holds the SESSION ID prefix.
  */
 export function encodeTransaction(
   watched: readonly Watched[],
@@ -56,7 +56,7 @@ export function firstQueued(item: Arguments): number {
   return 2 + Number(item.text(1)) * 3;
 }
 
-/** Encodes words as one RESP command. `memory` is used for it if it is long enough. */
+/** Encodes arguments as one RESP command, reusing the buffer `memory` if it is large enough. */
 export function encodeArguments(parts: readonly Buffer[], memory?: Buffer): Arguments {
   let size = 16;
   for (const part of parts) size += part.length + 16;

@@ -4,8 +4,8 @@ import { commandOf } from "../../protocol/commands/table.ts";
 import { forEachQueued } from "./transaction.ts";
 
 /**
- * Visits the commands that an item of the log carries out: those of a transaction, the one that SESSION ID numbers, or the
- * item itself.
+ * Visits the commands that a logged command executes: those queued in a transaction, the inner command of a
+ * wrapper such as SESSION ID, or else the command itself.
  */
 export function forEachWithin(
   command: Command,

@@ -4,7 +4,10 @@ import { keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Execution } from "./execution.ts";
 
-/** The steps (costs.ts) of a request, by its keys, arguments and bytes. The handler adds the rest to `Execution.work`. */
+/**
+ * Returns the steps (costs.ts) for a request's keys, arguments and bytes. Handlers add the rest to
+ * `Execution.work`.
+ */
 export function requestWork(command: Command, args: Arguments): number {
   return (
     stepsPerCommand +
@@ -23,14 +26,14 @@ function keysOf({ firstKey, lastKey, keyStep, keyCount, keysAfter }: Command, ar
 }
 
 /**
- * Whether a command has counted more steps than its transaction or script has left. That will be aborted and undone, so the
- * command may stop halfway. A command on its own has no such limit.
+ * Whether a command has used more steps than its transaction or script has left. If so, it will be rolled
+ * back, so the command may stop halfway. A standalone command has no such limit.
  */
 export function isOutOfWork(x: Execution): boolean {
   return x.work > x.workLeft && !x.maySlice;
 }
 
-/** Returns `isOutOfWork`, and if so replaces the reply, which begins at `start`, with an error. */
+/** If `isOutOfWork`, replaces the reply from offset `start` with an error and returns true. */
 export function givesUp(x: Execution, start: number = x.out.length): boolean {
   if (!isOutOfWork(x)) return false;
   x.out.truncate(start);

@@ -1,6 +1,6 @@
 import { namesAllowed, namesRule } from "./register.ts";
 
-/** Words of the first line, with quotes around one that has spaces. */
+/** Matches one token of a library's shebang line. A token that contains spaces is quoted. */
 const words = /"([^"]*)"(?=\s|$)|((?:[^\s"]|"[^"]*")+)/g;
 
 /**

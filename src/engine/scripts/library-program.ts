@@ -12,8 +12,8 @@ import { functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
 /**
- * While a library loads, it can only register functions. The functions see the globals of scripts, except
- * KEYS and ARGV.
+ * The globals of a library: first while it loads, when it can only register functions, then while a function
+ * runs. Functions see the same globals as scripts, except KEYS and ARGV.
  */
 const globals: Globals = [
   makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi, register_function: registerFunction }) }),
@@ -21,7 +21,7 @@ const globals: Globals = [
 ];
 const source = "@user_function";
 
-/** Returns the program of a library, and compiles it if this member has not done so under these rules. */
+/** Returns the compiled library, compiling it first if it is not cached for these `rules`. */
 export function programOfLibrary(functions: Functions, library: Library, rules: Rules): CompiledLibrary {
   if (library.program?.rules !== rules)
     library.program = new LibraryProgram(functions.codeOf(library), rules);
@@ -38,7 +38,7 @@ export class LibraryProgram implements CompiledLibrary {
   /** Compiles a library. Throws a LuaError if the code is invalid. */
   constructor(code: string, rules: Rules) {
     this.rules = rules;
-    // The first line names the library. The lines of the rest keep their numbers.
+    // Strip the shebang line but keep its newline, so that line numbers stay correct.
     const text = code.slice(code.indexOf("\n"));
     this.#load = outsideBudget(() => compile({ text, source, globals, rules }));
     this.#keepsNothing = outsideBudget(() => isStateless(text, source, rules));
@@ -60,7 +60,10 @@ export class LibraryProgram implements CompiledLibrary {
     return found.callback(run.KEYS, run.ARGV);
   }
 
-  /** Loading that happens only once costs the call no steps, since other members may have done it earlier. */
+  /**
+   * Loads the library for a call. A stateless library loads only once, and is not charged steps for it, since
+   * other members may have loaded it earlier.
+   */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
     return this.#keepsNothing ? outsideBudget(() => this.load()) : this.load();
   }

@@ -8,8 +8,8 @@ import { requestWork } from "../executor/work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
- * Commands that a connection normally executes, and the engine does inside a script. Their replies derive
- * from the script's log entry, so they are the same on every member.
+ * Handlers for connection-level commands, which the engine executes when a script calls them. Their replies
+ * depend only on the script's log entry, so they are the same on every member.
  */
 const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["ping", ping],
@@ -30,8 +30,8 @@ export function answerOwn(client: ScriptClient, command: Command): void {
 }
 
 /**
- * Publishes a message and replies 0. Members may briefly count subscribers differently, and a script could
- * store the number.
+ * Publishes a message and always replies 0. The real subscriber count may briefly differ between members, and
+ * a script could store it.
  */
 function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
@@ -44,7 +44,7 @@ function ping({ out, args }: ScriptClient): void {
   else out.bulk(args.bytes, args.start[1]!, args.end[1]!);
 }
 
-/** Chooses the database for the rest of the script. The client that runs the script keeps its own. */
+/** Implements SELECT for the rest of the script. The calling client's database is not affected. */
 function select(client: ScriptClient): void {
   const { args, out } = client;
   const db = parseInt64(args.bytes, args.start[1]!, args.end[1]!);
@@ -56,7 +56,7 @@ function select(client: ScriptClient): void {
   }
 }
 
-/** TIME, which is frozen while a script runs. */
+/** Implements TIME. The clock is frozen while a script runs. */
 function time({ state, out }: ScriptClient): void {
   const now = Math.floor((state.estimate + state.wallAheadMs) * 1_000);
   out.array(2);

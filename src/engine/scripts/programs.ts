@@ -17,14 +17,15 @@ export interface Program {
   readonly bytes: number;
   readonly flags: ScriptFlags;
   /**
-   * Whether the script declares flags. If so, it is rejected before it runs in cases where a script without
-   * flags fails at a command.
+   * Whether the script declares flags in a shebang line. If so, it is rejected up front in cases where a
+   * script without flags would fail only when it calls a command.
    */
   readonly hasFlags: boolean;
 }
 
 /**
- * The limits of the cache, in programs and in bytes of generated code. They exceed what an application needs.
+ * Maximum number of cached scripts and their total bytes, including generated code. Both exceed what an
+ * application needs.
  */
 const keptMax = 2_000;
 const keptBytesMax = 67_108_864;
@@ -43,7 +44,10 @@ export class Programs {
     this.#source = source;
   }
 
-  /** The compiled script, if it is cached. On a miss the caller must get the same result from `make`. */
+  /**
+   * Returns the cached script, or undefined. A cache miss must not change the command's result, so the caller
+   * recompiles with `make`.
+   */
   find(name: string, rules: Rules): Program | undefined {
     const program = this.#kept.get(name);
     return program?.rules === rules ? program : undefined;
@@ -73,13 +77,13 @@ export class Programs {
 
 const globals = makeGlobals({ KEYS: new Table(), ARGV: new Table(), redis: library(scriptApi) });
 
-/** The scripts of EVAL. */
+/** Cache of compiled EVAL scripts. */
 export const scriptPrograms: Programs = new Programs([globals, globals], "@user_script");
 
-/** Names of the scripts that EVAL has run lately, by their text. */
+/** SHA-1 digests of recently run EVAL scripts, keyed by script text. */
 const names = new TextCache<string>(1_000, 8_388_608);
 
-/** The name of a script: the SHA-1 of its text in hexadecimal digits. */
+/** Returns the hex SHA-1 digest of a script's text, from the cache if possible. */
 export function nameOfScript(text: string): string {
   const known = names.get(text);
   if (known !== undefined) return known;

@@ -10,13 +10,13 @@ import type { LuaFunction, Value } from "../../lua/value.ts";
 import { stepsPerLogLine } from "../costs.ts";
 import { errorOf, ScriptClient } from "./script-client.ts";
 
-/** The client of the script that runs now. */
+/** The client through which the running script calls commands. */
 export const client: ScriptClient = new ScriptClient();
 
 const sha1 = new Sha1();
 const digest: Buffer = Buffer.alloc(sha1Bytes);
 
-/** The SHA-1 of a text in hexadecimal digits, by which Redis names scripts. */
+/** Returns the hex SHA-1 digest of a string, which is how Redis identifies scripts. */
 export function sha1Of(text: string): string {
   const bytes = Buffer.from(text, "latin1");
   sha1.digest(bytes, 0, bytes.length, digest);
@@ -93,10 +93,10 @@ function setReplication(...args: Value[]): Value[] {
 
 const logLevels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 
-/** The release of Redis whose scripts run here. */
+/** The Redis version reported to scripts. */
 const version = { REDIS_VERSION: "7.0.15", REDIS_VERSION_NUM: 0x07000f };
 
-/** The library `redis` for the functions of a library, and for scripts. */
+/** Members of the Lua `redis` table that both library functions and scripts can use. */
 export const functionApi: Readonly<Record<string, Value>> = {
   call,
   pcall: (...args) => client.call(args),
@@ -116,7 +116,7 @@ export const functionApi: Readonly<Record<string, Value>> = {
   ...version,
 };
 
-/** The `redis` library for scripts, which has a few more members than that for functions. */
+/** Members of the Lua `redis` table for scripts: `functionApi` and a few more. */
 export const scriptApi: Readonly<Record<string, Value>> = {
   ...functionApi,
   replicate_commands: () => true,
@@ -125,5 +125,5 @@ export const scriptApi: Readonly<Record<string, Value>> = {
   debug: () => none,
 };
 
-/** What a library of functions sees while it is loaded. */
+/** Members of the Lua `redis` table that are available while a function library loads. */
 export const loadApi: Readonly<Record<string, Value>> = { log, ...logLevels, ...version };

@@ -31,7 +31,7 @@ export const namesAllowed: RegExp = /^\w+$/;
 export const namesRule: string =
   "can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
-/** redis.register_function, with arguments in order or in one table. */
+/** Implements redis.register_function, which accepts positional arguments or one table of named ones. */
 export function registerFunction(...args: Value[]): Value[] {
   if (registered === undefined)
     fail("redis.register_function can only be called on FUNCTION LOAD command", 0);

@@ -9,7 +9,7 @@ export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
 
-  /** Reads the one reply that the writer holds. */
+  /** Converts the single reply in the writer's buffer to a Lua value. */
   read({ buffer }: ReplyWriter): Value {
     this.#bytes = buffer;
     this.#at = 0;
@@ -44,7 +44,7 @@ export class ReplyReader {
         return Table.of({ verbatim_string: Table.of({ format: text.slice(0, 3), string: text.slice(4) }) });
       }
       default:
-        // RESP3 has one null for everything.
+        // The remaining type is the RESP3 null ("_"), which becomes nil.
         this.#line();
         return undefined;
     }

@@ -22,9 +22,7 @@ export function writeValue(out: ReplyWriter, value: Value, protocol: number, dep
   else writeTable(out, value, protocol, depth + 1);
 }
 
-/**
- * Writes a number truncated to an integer. One that exceeds 64 bits becomes the smallest integer, as on x86.
- */
+/** Writes a number truncated to an integer. One that does not fit in 64 bits becomes -2^63, as on x86. */
 function writeInteger(out: ReplyWriter, value: number): void {
   if (Number.isSafeInteger(value)) out.integer(value);
   else if (Math.abs(value) < 2 ** 53) out.integer(Math.trunc(value));
@@ -38,8 +36,8 @@ function writeBoolean(out: ReplyWriter, value: boolean, protocol: number): void 
 }
 
 /**
- * Writes a table as an array, unless it has one of the special fields. The first of those that is present
- * decides the reply type.
+ * Writes a table as an array, unless it has a special field (err, ok, double, map, set, big_number or
+ * verbatim_string). The first of those that is present determines the reply type.
  */
 function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: number): void {
   spend(100);
@@ -85,7 +83,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   writeArray(out, table, protocol, depth);
 }
 
-/** Reads a field for the reply, and counts the steps of writing it if it is a string. */
+/** Returns a table field. If it is a string, charges the steps for writing it to the reply. */
 function textOf(table: Table, name: string): Value {
   const value = fieldOf(table, name);
   if (typeof value === "string") spend(2 * value.length);
@@ -103,7 +101,7 @@ function writeEntries(out: ReplyWriter, table: Table, protocol: number, depth: n
   }
 }
 
-/** The array ends before the first nil. */
+/** Writes a table's elements as an array, up to the first nil. */
 function writeArray(out: ReplyWriter, table: Table, protocol: number, depth: number): void {
   let size = 0;
   while (table.get(size + 1) !== undefined) size++;

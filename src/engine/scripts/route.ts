@@ -5,13 +5,13 @@ import type { State } from "../state/state.ts";
 import { nameOfScript, scriptPrograms } from "./programs.ts";
 import { rulesOf } from "./rules.ts";
 
-/** A command that runs a script, as a read and as a write. */
+/** The two variants of a command that runs a script: routed as a read, and routed as a write. */
 interface Routes {
   readonly read: Command;
   readonly write: Command;
 }
 
-/** By the ids of commands. */
+/** The variants of each script command, indexed by command id. Undefined for other commands. */
 const routes: readonly (Routes | undefined)[] = commands.map((command) =>
   runsScript(command) || command.scriptAt !== undefined
     ? { read: routed(command, "read"), write: routed(command, "write") }
@@ -24,9 +24,9 @@ export function runsScript({ script }: Command): boolean {
 }
 
 /**
- * Returns the command as a read or a write, depending on its script. A script that declares no-writes is a
- * read and needs no log entry. But EVAL_RO of a script that the cluster does not know yet is a write, which
- * caches it for EVALSHA_RO.
+ * Returns the read or write variant of a command, depending on its script. A script that declares no-writes
+ * is a read and needs no log entry. However, EVAL_RO of a script that the cluster has not stored yet is a
+ * write, so that it is stored for EVALSHA_RO.
  */
 export function routedScript(state: State, command: Command, args: Arguments): Command {
   const route = command.isPlain ? undefined : routes[command.id];
@@ -36,7 +36,9 @@ export function routedScript(state: State, command: Command, args: Arguments): C
   return isReading(state, runner, args.text(at + 1)) ? route.read : route.write;
 }
 
-/** Whether a command runs a script that cannot change a key, also one that the cluster does not know yet. */
+/**
+ * Whether a command runs a script that cannot modify keys, even if the cluster has not stored the script yet.
+ */
 export function isReadOnlyScript(state: State, command: Command, args: Arguments): boolean {
   if (!runsScript(command)) return false;
   if (command.flags.includes("readonly")) return true;
@@ -46,7 +48,7 @@ export function isReadOnlyScript(state: State, command: Command, args: Arguments
   return readOnlyHead.test(text ?? "");
 }
 
-/** The first line of a script that declares the flag `no-writes`. */
+/** Matches a shebang line that declares the flag `no-writes`. */
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
 function isReading(state: State, { script: namedBy, flags }: Command, script: string): boolean {

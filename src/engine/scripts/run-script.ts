@@ -13,7 +13,7 @@ import { writeValue } from "./reply.ts";
 import { rulesOf } from "./rules.ts";
 import { overMaxmemory } from "./script-client.ts";
 
-/** What a script is run with. */
+/** The parameters of one script execution. */
 export interface Run {
   /** The script's name in error messages: its hash, or the name of the function. */
   readonly name: string;
@@ -29,8 +29,8 @@ export interface Run {
 }
 
 /**
- * Runs a script and writes its reply. A script that takes too long or too much memory is stopped. Its work
- * then counts as infinite, so the enclosing transaction is undone.
+ * Runs a script and writes its reply. A script that exceeds its step or memory limit is aborted. Its work
+ * then counts as infinite, so the enclosing transaction is rolled back.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
   const { state, out, now } = x;
@@ -67,7 +67,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
       out.error(`${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`);
     } else throw error;
   } finally {
-    // A script that used random numbers takes a revision, which seeds the next script.
+    // If the script used random numbers, advance the revision, so that the next script gets a new seed.
     if (luaRun.randomState !== randomState && state.isInTransaction) x.changed = true;
     client.end();
     finish();

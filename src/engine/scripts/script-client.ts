@@ -22,7 +22,7 @@ export class ScriptClient {
   state!: State;
   #executor!: NestedExecutor;
   db = 0;
-  /** A library of functions is being loaded, which may run no commands. */
+  /** Whether a function library is being loaded, during which no commands may be called. */
   isLoading = false;
   /** The user whose permissions the script has; undefined if it is unrestricted. */
   user: User | undefined;
@@ -33,7 +33,7 @@ export class ScriptClient {
    * that it is not stopped halfway.
    */
   isMemoryFull = false;
-  /** Lines that the script has written to the log of the node. */
+  /** Number of `redis.log` calls that the script has made. */
   logged = 0;
   readonly out: ReplyWriter = new ReplyWriter();
   /** The reply writer of the client that runs the script. */
@@ -137,7 +137,7 @@ export class ScriptClient {
   }
 
   #grow(used: number, more: number): void {
-    // The command costs a step for each byte, whether it is executed or refused.
+    // Each byte costs a step, whether the command is executed or rejected, so abort before allocating.
     if (used + more > budget.steps) throw new Exhausted();
     spend(more);
     const grown = Buffer.allocUnsafeSlow(2 * (used + more));
@@ -145,7 +145,7 @@ export class ScriptClient {
     this.#bytes = grown;
   }
 
-  /** Releases the memory of a long command after the script. */
+  /** Resets the client after a script, and releases buffers that grew for a large command. */
   end(): void {
     if (this.#bytes.length > bytesKept) this.#bytes = Buffer.allocUnsafeSlow(bytesKept);
     this.callerOut = this.out;
@@ -160,7 +160,7 @@ export class ScriptClient {
     const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
     if (!arityFits(command, args.count)) return "ERR Wrong number of args calling Redis command from script";
-    // Blocking commands are allowed, and reply at once.
+    // Blocking commands are allowed, and reply immediately instead of blocking.
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
     if (isForbidden || !(isOwn(command) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
@@ -171,14 +171,16 @@ export class ScriptClient {
       state.users.onDenied({ reason, object, user: this.user!.name, out: this.callerOut });
       return denied[reason];
     }
-    // A script that only reads runs at one member, so it may not publish. Redis forbids that, too.
+    // A read-only script runs on only one member, so it may not publish. Redis forbids that too.
     if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
     if (command.denyOom && this.isMemoryFull) return overMaxmemory;
     return this.#refusalOfSize(command);
   }
 
-  /** Applies the size limits that other clients meet when they send the command. */
+  /**
+   * Enforces the same size limits as for regular clients. Returns an error message, or "" if they are met.
+   */
   #refusalOfSize(command: Command): string {
     const { args } = this;
     if (args.to <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax) return "";
@@ -191,7 +193,7 @@ export class ScriptClient {
   }
 }
 
-/** Steps for a command that is encoded but not executed. */
+/** Returns the steps to charge for a command that is encoded but not executed. */
 function stepsOfWords(words: readonly Value[]): number {
   let steps = stepsPerCommand;
   for (const word of words) steps += stepsPerArgument + (typeof word === "string" ? word.length : 0);
@@ -215,5 +217,5 @@ export function errorOf(message: string): Table {
   return Table.of({ err: message, ignore_error_stats_update: true });
 }
 
-/** Memory for a command and for its reply that is kept for the next one. */
+/** Maximum size in bytes of a command or reply buffer that is retained for reuse. */
 const bytesKept = 65_536;

@@ -1,4 +1,7 @@
-/** A cache of what is computed from the texts of scripts. It is bounded in entries and in bytes of text, and drops the oldest entry first. */
+/**
+ * A cache of values derived from script texts, limited by entry count and total bytes. Evicts the oldest
+ * entry first.
+ */
 export class TextCache<T> {
   readonly #entries = new Map<string, { readonly value: T; readonly bytes: number }>();
   readonly #entriesMax: number;

@@ -28,46 +28,47 @@ import type { Pack } from "../storage/trees/pack.ts";
 import { appendElements, restoreTree } from "../structures/collections/load.ts";
 
 /**
- * Bytes of the engine's state in a snapshot, on disk or on the way to another member. Each chunk is read by itself. The
- * order of chunks does not matter, except for the elements of one collection and the parts of one argument. Numbers are little
- * endian.
+ * The format of a chunk, the unit in which snapshots are stored and sent to other members. Each chunk is
+ * parsed on its own. Their order matters only among the elements of one collection, and among the parts of
+ * one long argument (a large value replicated in parts). The columns are byte offset, type (little endian)
+ * and meaning:
  *
  *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument; 3 users
  *                      is reserved
- *              1  …    up to the end
+ *              1  …    contents, up to the end of the chunk
  *
  *     record   0  u8   database 4 bits | raw 1 bit | deadline 1 bit | history 1 bit | collection 1 bit
- *                      raw and collection together: a string that was written through the etcd API
+ *                      raw and collection both set: a string that was written through the etcd API
  *              1  u16  length of the key
  *              3  u32  length of the value
  *              7  u48  modified revision
- *            ┌    i64  deadline                ┐ with `deadline`: see deadline.ts
- *            ┌    u48  created revision        ┐ with `history`; without, the record was written once:
- *            └    u48  version                 ┘ created is modified, and the version is 1
- *                 …    key, value: of a collection as in memory (storage/trees/head.ts). The value of a tree is only its
- *                      first byte, its number of elements and a stream's metadata. The elements follow in chunks of their own.
+ *            ┌    i64  expiry time             ┐ only with `deadline`; see deadline.ts
+ *            ┌    u48  created revision        ┐ only with `history`; otherwise the record was written once,
+ *            └    u48  version                 ┘ so created equals modified and the version is 1
+ *                 …    key, then value. A collection has its in-memory format (storage/trees/head.ts). For a tree, that is only
+ *                      its first byte, its element count and a stream's metadata. The elements follow in separate chunks.
  *
  *     elements 1  u8   database
  *              2  u16  length of the key
- *              4  …    key, elements as in a pack (storage/trees/pack.ts)
+ *              4  …    key, then elements in pack format (storage/trees/pack.ts)
  *
- *     rows     1  …    rows of the system tables as in a pack, in order (state/tables/tables.ts)
+ *     rows     1  …    rows of the system tables in pack format, in order (state/tables/tables.ts)
  *
  *     part     1  u8   length of the id
- *              2  u32  bytes of memory before the argument (state/long-arguments/)
+ *              2  u32  offset of the argument in its buffer (state/long-arguments/)
  *              6  u32  length of the whole argument
- *             10  u32  bytes before this part
- *             14  u48  deadline, ms since 1970
- *             20  …    id, bytes of the argument
+ *             10  u32  offset of this part in the argument
+ *             14  u48  expiry time, Unix time in ms
+ *             20  …    id, then the bytes of this part
  *
  *     session  0  u48  id
- *              6  u32  time to live, ms
- *             10  u64  deadline, ms since 1970
- *             18  u48  lowest sequence that may still be applied or asked for
+ *              6  u32  TTL in ms
+ *             10  u64  expiry time, Unix time in ms
+ *             18  u48  lowest sequence number that may still be applied or queried
  *             24  u32  number of replies
- *            ┌    u48  sequence                           ┐ each
- *            │    u32  length; 2^32 − 1: it was not kept  │
- *            └    …    reply                              ┘
+ *            ┌    u48  sequence number                       ┐ for each reply
+ *            │    u32  length, or 2^32 − 1 if not retained   │
+ *            └    …    reply                                 ┘
  */
 export const recordsKind = 1;
 export const sessionsKind = 2;
@@ -84,27 +85,30 @@ const deadlineBit = 32;
 const historyBit = 64;
 const collectionBit = 128;
 
-/** The bytes of a chunk, in parts that follow each other. */
+/** The bytes of a chunk, as a list of buffers to be concatenated. */
 export type Chunk = readonly Buffer[];
 
 /** Gathers records and sessions into chunks of about `limits.chunkBytes`. A larger record gets a chunk of its own. */
 export class ChunkQueue {
-  /** Bytes of chunks that the caller has not taken yet. */
+  /** Total bytes of the chunks that `take` has not returned yet. */
   bytes = 0;
 
   readonly #ready: Chunk[] = [];
-  /** The chunk that is being filled. `#end` is the end of what it holds; 0: no chunk is begun. */
+  /** Buffer of the chunk being filled. `#end` is its write offset, or 0 if no chunk is open. */
   #open: Buffer = noBytes;
   #end = 0;
-  /** Buffers of waiting chunks that can be used again, since new memory costs more than the copy into it. */
+  /**
+   * Reusable buffers of the queued chunks. They are pooled because allocating costs more than copying into
+   * them.
+   */
   readonly #buffers = new Map<Chunk, Buffer>();
   readonly #spares: Buffer[] = [];
   #taken: Buffer | undefined;
-  /** Buffers of large records that chunks read from, without a copy. */
+  /** The buffer of each large record that a chunk references instead of copying it. */
   readonly #lent = new Map<Chunk, Buffer>();
   /** The collection whose elements go into the open chunk. */
   #owner: ElementsOwner | undefined;
-  /** The chunk that the caller took last and may still read. */
+  /** The chunk that `take` returned last, which the caller may still be reading. */
   #takenChunk: Chunk | undefined;
 
   /** Adds a copy of a record. */
@@ -135,7 +139,7 @@ export class ChunkQueue {
     this.bytes += headEnd + end - start;
   }
 
-  /** Adds elements of a collection that is a tree: the items of a leaf, after those that were added before. */
+  /** Appends the elements of one leaf of a collection that is stored as a tree. */
   addElements(owner: ElementsOwner, { bytes, first, end }: Pack): void {
     const size = end - first;
     if (this.#owner !== owner || this.#end + size > this.#open.length) {
@@ -176,7 +180,7 @@ export class ChunkQueue {
     this.bytes += this.#end - at;
   }
 
-  /** Whether a chunk still reads from this buffer of a large record. */
+  /** Whether a chunk still references this buffer of a large record. */
   hasLent(bytes: Buffer): boolean {
     if (this.#lent.size === 0) return false;
     for (const lent of this.#lent.values()) if (lent === bytes) return true;
@@ -187,7 +191,7 @@ export class ChunkQueue {
     return this.#lent.size > 0;
   }
 
-  /** Takes the next finished chunk. The caller may read it until it takes another one. */
+  /** Dequeues the next finished chunk. It stays valid until the next call. */
   take(): Chunk | undefined {
     if (this.#taken !== undefined && this.#spares.length < sparesMax) this.#spares.push(this.#taken);
     this.#taken = undefined;
@@ -201,7 +205,7 @@ export class ChunkQueue {
     return chunk;
   }
 
-  /** Finishes the chunk that is being filled, also if it is not full. */
+  /** Finishes the open chunk, even if it is not full. */
   endChunk(): void {
     if (this.#end === 0) return;
     const chunk = [this.#open.subarray(0, this.#end)];
@@ -241,18 +245,21 @@ export interface ElementsOwner {
 
 const elementsHeadBytes = 4;
 
-/** Bytes of a value that are in the record of a snapshot. */
+/**
+ * Returns how many bytes of a value are stored in its snapshot record. A tree's elements are stored
+ * separately.
+ */
 function savedLength(arena: Arena, handle: number): number {
   return isTree(arena, handle) ? savedTreeBytes(kindOf(arena, handle)) : valueLength(arena, handle);
 }
 
-/** Buffers kept for new chunks: as many as the image fills in one event loop iteration. */
+/** Maximum number of pooled chunk buffers: as many as a snapshot fills in one event loop iteration. */
 const sparesMax = 16;
 
 const headBytesMax: number = fixedBytes + deadlineBytes + historyBytes;
 const noBytes: Buffer = Buffer.alloc(0);
 
-/** Writes the fields of a record that are before its key. Returns their length. */
+/** Writes the header of a record (the fields before its key). Returns its length in bytes. */
 function writeHead(into: Buffer, at: number, db: number, arena: Arena, handle: number): number {
   const view = viewOf(into);
   const deadline = deadlineOf(arena, handle);
@@ -292,7 +299,7 @@ export function loadChunk(state: State, chunk: Buffer): void {
   for (const _ of loadSteps(state, chunk));
 }
 
-/** Loads a chunk as `loadChunk` does, in steps that are short also for long values. Keep the chunk until the last step. */
+/** Like `loadChunk`, but yields while it copies long values. `chunk` must stay valid until the last step. */
 export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
   const { revision, sessions } = state;
   if (chunk[0] === recordsKind) return yield* recordSteps(state, chunk);
@@ -343,7 +350,7 @@ function loadRows(state: State, chunk: Buffer): void {
   state.reloadTables();
 }
 
-/** Checks the head of a chunk with elements, and returns the length of the key. */
+/** Validates the header of an elements chunk and returns the length of its key. */
 function readElementsHead(chunk: Buffer): number {
   if (chunk.length < elementsHeadBytes) refuse(0, "the chunk ends within its head");
   const length = viewOf(chunk).getUint16(2, true);
@@ -352,19 +359,19 @@ function readElementsHead(chunk: Buffer): number {
   return length;
 }
 
-/** Where the elements begin in a chunk of elements: after the database and the key. */
+/** Returns the offset of the first element in an elements chunk, after the database and the key. */
 export function elementsStart(chunk: Buffer): number {
   return elementsHeadBytes + readElementsHead(chunk);
 }
 
-/** The end of the record that begins at `at`, in a chunk from an Image. Nothing is validated. */
+/** Returns the end offset of the record that starts at `at` in a chunk from an `Image`. Validates nothing. */
 export function recordEnd(chunk: Buffer, at: number): number {
   const flags = chunk[at]!;
   const optionalBytes = (flags & deadlineBit ? deadlineBytes : 0) + (flags & historyBit ? historyBytes : 0);
   return at + fixedBytes + optionalBytes + (chunk[at + 1]! | (chunk[at + 2]! << 8)) + readU32(chunk, at + 3);
 }
 
-/** Numbers of keys and sessions in some chunks. */
+/** Running totals of the keys and sessions in a snapshot's chunks. */
 export interface Counts {
   /** Number of keys in each database. */
   readonly keys: number[];
@@ -381,7 +388,7 @@ export function countChunk(chunk: Buffer, revision: number, counts: Counts): voi
   );
 }
 
-/** Visits each record or session of a chunk. A visited record is in `facts` and `location`. */
+/** Visits each record or session of a chunk. `onRecord` finds the parsed record in `facts` and `location`. */
 function forEachIn(
   chunk: Buffer,
   revision: number,

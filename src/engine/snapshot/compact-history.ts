@@ -14,7 +14,8 @@ export function compactHistory(chunk: Buffer, revision: number): void {
   const rows = new Pack();
   rows.open(chunk, viewOf(chunk), 1, chunk.length, 0, rowShape);
   const value = new Span();
-  // The oldest readable revision and the first revision with known changes, as `History.forget` writes them.
+  // New row value: the oldest readable revision and the first revision with known changes, as in
+  // `History.forget`.
   const start = new RowKey().number(revision).number(revision);
   for (let at = rows.first; at < rows.end; at = rows.after(at)) {
     if (rows.view.getInt32(at, true) !== tables.kept) continue;

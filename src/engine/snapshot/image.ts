@@ -13,31 +13,36 @@ import { TreeWalk } from "../structures/collections/load.ts";
 import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
 
 /**
- * A point-in-time copy of the state, produced in chunks while writes continue. A cursor moves
- * through each keyspace in the order of hashes. A write that is about to change a record ahead of the cursor saves the
- * record first:
+ * An image is a point-in-time snapshot of the state, produced in chunks while writes continue. A cursor
+ * (`from`) moves through each keyspace in hash order. A write that is about to change a record ahead of the
+ * cursor saves the record first:
  *
  *     hash   0 ─────────────────── from ───────────────────────── 2^31
- *              in the image       │ saved when the cursor gets there, or before that
+ *              already saved      │ saved when the cursor gets there, or earlier
  *                                 │ by Saver.save, just before the first change
  *
- * The cursor skips records with a revision later than the image's: they were saved before their change, or are new. This
- * needs no mark on a record, and works while tables grow and records move, since hash and revision stay.
+ * The cursor skips records with a revision later than the image's: they are new, or were saved before their
+ * change. This needs no flag in the record, and works while hash tables grow and records move, since neither
+ * changes a hash or a revision.
  *
  * Sessions are few, so the image keeps a set of those that are still to be saved.
  *
- * A large record is not copied: the chunk reads from the record's buffer. A write that changes the record meanwhile puts
- * the new version elsewhere.
+ * A large record is not copied: the chunk references the record's buffer. A concurrent write to that record
+ * stores the new version elsewhere.
  *
- * An image keeps the keyspaces of its start. SWAPDB only changes their numbers. A keyspace that is flushed meanwhile
- * leaves the engine (Databases.clear), and the image frees it when the cursor has gone through it.
+ * An image holds on to the keyspaces that existed when it started. SWAPDB only renumbers them. A keyspace
+ * that is flushed meanwhile is detached from the engine (Databases.clear), and the image frees it once the
+ * cursor has passed through it.
  */
 export class Image {
-  /** The revision of the engine when the image was made. */
+  /** The store revision that this snapshot represents. */
   readonly revision: number;
-  /** Cluster time when the image was made, in ms since 1970; 0: no entry was applied yet. */
+  /** Cluster time at the start of the snapshot, as Unix time in ms, or 0 if no entry had been applied. */
   readonly now: number;
-  /** The image serves the state check: any other image closes it, and its memory does not count toward maxmemory. */
+  /**
+   * Whether the image is for the background state check. If so, starting another image closes it, and its
+   * memory does not count toward maxmemory.
+   */
   readonly isBackground: boolean;
 
   readonly #state: State;
@@ -46,14 +51,17 @@ export class Image {
   readonly #rows: RowsPart;
   readonly #chunks = new ChunkQueue();
   readonly #longArguments: readonly LongArgument[];
-  /** The parts of long arguments, which are taken one by one. */
+  /** Yields the chunks of long arguments (large values replicated in parts), one per call of `next`. */
   readonly #longParts: Iterator<Chunk>;
-  /** The number of parts that the cursor has finished. */
+  /** Number of keyspaces (`#parts`) that the cursor has finished. */
   #done = 0;
-  /** Finished parts with a large record whose buffer a chunk may still read. */
+  /**
+   * Finished keyspaces that cannot be released yet, because a chunk may still reference one of their large
+   * records.
+   */
   readonly #lingering: Part[] = [];
 
-  /** Begins an image, between two commands. An engine has at most one at a time. */
+  /** Starts a snapshot. Must be called between commands. An engine has at most one image at a time. */
   constructor(state: State, { isBackground = false }: { readonly isBackground?: boolean } = {}) {
     if (state.image?.isBackground) state.image.close();
     this.isBackground = isBackground;
@@ -69,14 +77,14 @@ export class Image {
     state.image = this;
   }
 
-  /** Whether the image reads the memory of a long argument, which then must not change. */
+  /** Whether the snapshot references the buffer of `argument`, which then must not be modified. */
   reads(argument: LongArgument): boolean {
     return this.#longArguments.includes(argument);
   }
 
   /**
-   * Moves the cursor over about `recordsMax` records; each KiB of a record counts as one more. Returns false when the image
-   * is complete: then `take` gives the remaining chunks.
+   * Advances the cursor by about `recordsMax` records; each KiB of a record counts as one more. Returns false
+   * when the image is complete, after which `take` returns the remaining chunks.
    */
   next(recordsMax: number): boolean {
     let left = recordsMax;
@@ -100,8 +108,8 @@ export class Image {
   }
 
   /**
-   * Takes the next finished chunk; undefined: none is finished yet, or all were taken. The caller may read the chunk until
-   * it takes another one.
+   * Dequeues the next finished chunk, or returns undefined if none is ready. The chunk stays valid until the
+   * next call.
    */
   take(): Chunk | undefined {
     const chunk = this.#chunks.take();
@@ -109,7 +117,10 @@ export class Image {
     return chunk;
   }
 
-  /** Bytes of chunks that wait to be taken. Writes add to them, so the caller holds writes back when there are too many. */
+  /**
+   * Total bytes of the queued chunks. Writes add to them, so the caller delays writes when this gets too
+   * high.
+   */
   get pendingBytes(): number {
     return this.#chunks.bytes;
   }
@@ -150,7 +161,7 @@ export class Image {
   }
 }
 
-/** The parts of long arguments that have arrived so far. More may arrive while the image is taken. */
+/** Returns chunks for the bytes of long arguments received so far. Bytes that arrive later are excluded. */
 function partsOf(all: readonly LongArgument[]): Iterator<Chunk> {
   const chunks = all.map((argument) => partChunks(partKind, argument, argument.length, argument.deadline));
   return (function* () {
@@ -167,9 +178,9 @@ class Part implements Saver {
 
   readonly #db: number;
   readonly #chunks: ChunkQueue;
-  /** Records that are still to be saved. */
+  /** Number of records that are still to be saved. */
   #left: number;
-  /** Large collections whose records are saved, and whose elements are not yet. */
+  /** Iterators over large collections whose record has been saved but whose elements have not. */
   readonly #walks: TreeWalk[] = [];
 
   constructor(keyspace: Keyspace, db: number, revision: number, chunks: ChunkQueue) {
@@ -181,7 +192,10 @@ class Part implements Saver {
     keyspace.saver = this;
   }
 
-  /** Adds records to the image until they cost `costMax` or the part is done. Returns their cost. */
+  /**
+   * Saves records until their cost (1 each, plus 1 per KiB) reaches `costMax` or none are left. Returns the
+   * cost.
+   */
   advance(costMax: number): number {
     let cost = 0;
     while (cost < costMax && !this.isDone)
@@ -200,7 +214,7 @@ class Part implements Saver {
 
   /** Adds the next few records, and stops once they cost `costMax`. Returns their cost. */
   #addRecords(costMax: number): number {
-    // Most databases are empty. After the last old record, all records are newer than the image.
+    // Stop once every record that existed at the start is saved. Most databases are empty anyway.
     if (this.#left === 0) {
       this.#end();
       return 0;
@@ -209,7 +223,7 @@ class Part implements Saver {
     const { arena } = keyspace;
     const batch: number[] = [];
     const next = keyspace.walk(this.from, recordsPerBatch, (handle) => batch.push(handle));
-    // Read all their headers first. They are far apart in memory, and the CPU can fetch several at once.
+    // Read all record headers first: they are far apart in memory, and the CPU can fetch them in parallel.
     const old = batch.filter((handle) => modifiedOf(arena, handle) <= revision);
     let cost = batch.length - old.length;
     for (let i = 0; i < old.length; i++) {
@@ -266,7 +280,10 @@ class SessionPart implements SessionSaver {
     sessions.saver = this;
   }
 
-  /** Saves sessions until they cost `costMax`; each KiB of replies counts as one more. Returns false if some are left. */
+  /**
+   * Saves sessions until their cost (1 each, plus 1 per KiB of replies) reaches `costMax`. Returns false if
+   * some are left.
+   */
   advance(costMax: number): boolean {
     let cost = 0;
     for (const session of this.#left) {
@@ -303,7 +320,7 @@ class RowsPart {
     tables.beginImage();
   }
 
-  /** Adds rows until they cost `costMax`; a KiB of them counts as one. Returns false if some are left. */
+  /** Saves up to `costMax` leaves of rows, about 1 KiB each. Returns false if some are left. */
   advance(costMax: number): boolean {
     for (let cost = 0; this.#leaf !== undefined; cost++) {
       if (cost >= costMax) return false;
@@ -320,5 +337,5 @@ class RowsPart {
   }
 }
 
-/** Records whose headers are read together. */
+/** Number of records whose headers are read in one batch. */
 const recordsPerBatch = 16;

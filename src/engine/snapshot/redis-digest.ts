@@ -44,7 +44,7 @@ export function datasetDigest({ keyspaces }: State): string {
   return all.text;
 }
 
-/** The digest of one value, as DEBUG DIGEST-VALUE gives it; `handle` 0: the key is absent. */
+/** Returns the digest of one value, as DEBUG DIGEST-VALUE does. `handle` is 0 if the key does not exist. */
 export function valueDigest(keyspace: Keyspace, handle: number): string {
   const digest = new Digest();
   if (handle !== 0) mixValue(digest, keyspace, handle);
@@ -99,7 +99,9 @@ function mixValue(digest: Digest, keyspace: Keyspace, handle: number): void {
   if (deadlineOf(arena, handle) !== 0) digest.addText("!!expire!!");
 }
 
-/** A 20-byte accumulator of texts, which can be order-dependent or not. */
+/**
+ * A running 20-byte SHA-1 digest. The `mix` methods depend on the order of inputs; the `add` methods do not.
+ */
 class Digest {
   readonly #bytes: Buffer = Buffer.alloc(sha1Bytes);
 
@@ -111,7 +113,7 @@ class Digest {
     this.#bytes.fill(0);
   }
 
-  /** Mixes in a text, so that the result depends on the order. */
+  /** Mixes in a byte range, so that the result depends on the order of inputs. */
   mix(bytes: Buffer, from: number, to: number): void {
     this.#xor(bytes, from, to);
     sha1.digest(this.#bytes, 0, sha1Bytes, this.#bytes);
@@ -132,7 +134,7 @@ class Digest {
     this.mix(bytes, 0, bytes.length);
   }
 
-  /** Adds a text, so that the result does not depend on the order. */
+  /** XORs in the hash of a byte range, so that the result does not depend on the order of inputs. */
   addSpan({ bytes, from, to }: Span): void {
     this.#xor(bytes, from, to);
   }
@@ -151,7 +153,7 @@ class Digest {
   }
 }
 
-/** Redis' numbers for strings, lists, sets, hashes, sorted sets and streams. */
+/** Redis' object type codes for string, list, set, hash, sorted set and stream, in that order. */
 const typeNumbers: readonly number[] = [0, 1, 2, 4, 3, 6];
 const sha1 = new Sha1();
 const hashed: Buffer = Buffer.alloc(sha1Bytes);

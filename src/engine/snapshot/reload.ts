@@ -5,7 +5,7 @@ import { stateHash } from "./state-hash.ts";
 
 /**
  * Serializes the state as for a snapshot, loads it into another State and compares the two, for DEBUG RELOAD.
- * Returns an error message, or "" on success. Needs as much memory again, and blocks until it is done.
+ * Returns an error message, or "" on success. Doubles memory usage, and blocks until it is done.
  */
 export function reloadFault(state: State): string {
   if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";

@@ -22,11 +22,13 @@ import type { Pack } from "../storage/trees/pack.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
 
 /**
- * Hashes everything that must be the same on all members after the same entry: keys with their databases, values,
- * deadlines, revisions and versions; sessions with their replies; parts of long arguments; the engine's revision, times and version. Returns 64
- * bits in hex. The hashes of the records are added up, so that their order and their addresses do not matter.
+ * Returns a 64-bit hex hash of everything that must be equal on all members after the same log entry: keys
+ * with their databases, values, expiry times, revisions and versions; sessions with their replies; system
+ * tables; partly received large values; and the engine's revision, times and version. Record hashes are
+ * summed, so their order and addresses do not matter.
  *
- * The hash finds faults. It does not stop an attacker, since its keys are in the source.
+ * The hash detects accidental divergence. It is not secure against an attacker, since its keys are in the
+ * source.
  */
 export function stateHash(state: State): string {
   const sums = new Uint32Array(lanes.length);
@@ -59,7 +61,7 @@ function addElements(sums: Uint32Array, walk: TreeWalk): void {
   } while (walk.next());
 }
 
-/** Adds the items of a leaf, of which the first one has this rank. Returns the rank after them. */
+/** Hashes the items of a leaf, starting at rank `first`. Returns the rank after the last item. */
 function addItems(sums: Uint32Array, pack: Pack, first: number): number {
   let rank = first;
   for (pack.toSlot(0); pack.slot < pack.count; rank++) {
@@ -81,7 +83,7 @@ function addRows(sums: Uint32Array, tables: Tables): void {
 function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number): void {
   const start = keyStart(arena, handle);
   const keyBytes = keyLength(arena, handle);
-  // The roots of a large collection are memory addresses, which differ between members.
+  // Exclude the root pointers of a tree: they are memory addresses, which differ between members.
   const valueBytes = isTree(arena, handle)
     ? savedTreeBytes(kindOf(arena, handle))
     : valueLength(arena, handle);
@@ -100,7 +102,7 @@ function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number):
   addFacts(sums);
 }
 
-/** Adds a session, and each of its replies separately, since the order of replies is not state. */
+/** Hashes a session. Each reply is hashed separately, since their order may differ between members. */
 function addSession(sums: Uint32Array, session: Session): void {
   facts.fill(0);
   facts[0] = -1;
@@ -144,8 +146,8 @@ function addFacts(sums: Uint32Array): void {
   }
 }
 
-/** Keys of the two 32-bit hashes that make the 64 bits. */
+/** HalfSipHash keys of the two 32-bit hashes that form the 64-bit result. */
 const lanes: readonly number[] = [0x243f6a88, 0x13198a2e];
-/** Numbers of the record or session that is hashed, followed by the hashes of its bytes. */
+/** Scratch array: the numeric fields of the record or session being hashed, then the hashes of its bytes. */
 const facts = new Float64Array(8 + lanes.length);
 const factsView: DataView = new DataView(facts.buffer);

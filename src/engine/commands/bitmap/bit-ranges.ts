@@ -79,8 +79,8 @@ function bitpos(x: Execution): void {
 }
 
 /**
- * Reads the unit of a range and returns its bits: 8 for BYTE (the default), 1 for BIT. Otherwise replies with
- * an error and returns 0.
+ * Parses the unit of a range and returns its size in bits: 8 for BYTE (the default), 1 for BIT. Replies with
+ * an error and returns 0 on invalid input.
  */
 function readUnit(x: Execution, index: number): number {
   const { args } = x;

@@ -193,7 +193,10 @@ function readOperation(
 const LETTER_I = 105;
 const LETTER_U = 117;
 
-/** Reads the type of a number: 8 for u8, -8 for i8. Replies with an error and returns 0 on invalid input. */
+/**
+ * Parses a field type and returns its width, negative if signed: 8 for u8, -8 for i8. Replies with an error
+ * and returns 0 on invalid input.
+ */
 function readWidth(x: Execution, index: number): number {
   const { bytes, start, end } = x.args;
   const first = start[index]!;

@@ -20,9 +20,9 @@ const firstSource = 3;
 interface Operation {
   /** The initial value of every byte of the result. */
   readonly before: number;
-  /** All ones if combining 1 with 0 gives 1, otherwise 0. */
+  /** Mask for the result of combining a 1 bit with a 0 bit: -1 (all ones) if it is 1, otherwise 0. */
   readonly differing: number;
-  /** All ones if combining 1 with 1 gives 1, otherwise 0. */
+  /** Mask for the result of combining two 1 bits: -1 (all ones) if it is 1, otherwise 0. */
   readonly common: number;
 }
 

@@ -66,7 +66,7 @@ function revoke(x: Execution): void {
 
 /**
  * LEASE SET lease key value [NX]: sets a key that expires with the lease. Replies with the key's create
- * revision, which is higher for each later owner of the key. With NX, replies with null if the key exists.
+ * revision, which increases each time the key is created again. With NX, replies with null if the key exists.
  */
 function set(x: Execution): void {
   const { args, out, state, db } = x;

@@ -39,7 +39,8 @@ export const dumpCommands: EngineCommands = {
 const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
 /**
- * DUMP writes streams in the format of Redis 7.0, the first that records how many entries a group has read.
+ * The RDB version that DUMP writes for streams: that of Redis 7.0, the first to record how many entries a
+ * group has read.
  */
 const versionOfStreams = 10;
 
@@ -186,7 +187,7 @@ const options = {
   replaces: false,
   /** ABSTTL: the TTL argument is a Unix time. */
   isAbsolute: false,
-  /** IDLETIME and FREQ are -1 if they are not given. */
+  /** The values of IDLETIME and FREQ, or -1 if not given. */
   idleSeconds: -1,
   frequency: -1,
 };
@@ -224,8 +225,8 @@ function refuse(x: Execution, text: string): false {
 }
 
 /**
- * Reads the time to live as a deadline, or 0 for none. Replies with an error and returns undefined on invalid
- * input.
+ * Parses the TTL argument and returns the expiry time, or 0 for none. Replies with an error and returns
+ * undefined on invalid input.
  */
 function readDeadline(x: Execution): number | undefined {
   const time = readInteger(x, 2);

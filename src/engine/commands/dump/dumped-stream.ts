@@ -133,8 +133,8 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
 }
 
 /**
- * Appends the decoded stream `from` to the stream at the first key, and writes the reply. It is an error if
- * the IDs of `from` do not come after that stream's last ID.
+ * Appends the decoded stream `from` to the stream at the first key, and writes the reply. Replies with an
+ * error unless the IDs of `from` come after that stream's last ID.
  */
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);

@@ -20,7 +20,7 @@ import { DumpSize } from "./dumped-value.ts";
 export class ValueCheck implements ValueSink {
   /** The number of elements of the value. */
   elements = 0;
-  /** The total size of the elements, or 0 for a string. */
+  /** Total bytes of the elements, or 0 for a string. */
   bytes = 0;
   /** Whether the value is a hash with field TTLs. */
   hasDeadlines = false;
@@ -36,7 +36,7 @@ export class ValueCheck implements ValueSink {
     this.#size.begins(x);
   }
 
-  /** Releases the memory that a large value needed. */
+  /** Releases the memory of the duplicate check. */
   forget(): void {
     this.#names.clear();
   }
@@ -102,7 +102,7 @@ export class RestoredValue implements ValueSink {
   readonly #value = new Span();
   #x!: Execution;
   #kind: ValueKind = "string";
-  /** The deadline of the key, or 0 for none. */
+  /** The key's expiry time, or 0 for none. */
   #deadline = 0;
 
   /** Prepares to store a value at the first key of the command `x`, with the expiry time `deadline`. */

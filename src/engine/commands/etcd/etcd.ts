@@ -50,7 +50,7 @@ type Service = (x: Execution, request: ProtobufReader, response: ProtobufWriter)
 
 const reader = new ProtobufReader();
 const writer = new ProtobufWriter();
-/** A response buffer that has grown beyond this size is not reused. */
+/** Maximum size in bytes of a response buffer that is retained for reuse. */
 const writerBytesKept = 1 << 20;
 
 function replying(serve: Service): (x: Execution) => void {
@@ -125,7 +125,7 @@ function transaction(x: Execution, request: ProtobufReader, response: ProtobufWr
   finish(x, writes);
 }
 
-/** A transaction without puts, which is accepted even when the store is full. */
+/** Executes a transaction that has no puts. Unlike others, it is accepted even when the store is full. */
 function deletingTransaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const { bytes, start, end } = x.args;
   if (putsKeys(new ProtobufReader().open(bytes, start[2]!, end[2]!)))

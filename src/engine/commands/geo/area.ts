@@ -13,7 +13,7 @@ import {
 /** A circle or a box around a point, with sizes in meters. */
 export interface Area {
   readonly center: Point;
-  /** Undefined for a box. */
+  /** Radius of a circle, or undefined for a box. */
   readonly radius: number | undefined;
   readonly width: number;
   readonly height: number;
@@ -88,7 +88,7 @@ export function scoresWithin(area: Area): Scores[] {
   return found;
 }
 
-/** Offsets to the east and north, in the order in which Redis searches the cells. */
+/** The eight neighbouring cells as [east, north] offsets, in the order in which Redis searches them. */
 const directions: readonly (readonly [east: number, north: number])[] = [
   [0, 1],
   [0, -1],
@@ -104,7 +104,7 @@ function scoresOf(cell: Cell): Scores {
   return { first: firstScore(cell), end: firstScore(cell, 1) };
 }
 
-/** A neighbouring cell. Both coordinates wrap around. */
+/** Returns the cell at the given east and north offsets. Both coordinates wrap around. */
 function neighbour({ west, south, steps }: Cell, east: number, north: number): Cell {
   const mask = 2 ** steps - 1;
   return {
@@ -121,7 +121,10 @@ interface Bounds {
   readonly north: number;
 }
 
-/** The bounding box of an area in degrees. The side nearer to a pole spans more longitude. */
+/**
+ * Returns the bounding box of an area in degrees. Its width is taken at the edge nearer to a pole, which
+ * spans more longitude.
+ */
 function boundsOf({ center: { longitude, latitude }, radius, width, height }: Area): Bounds {
   const byLatitude = (radius ?? height / 2) / earthRadius / radians;
   const widest = latitude < 0 ? latitude - byLatitude : latitude + byLatitude;

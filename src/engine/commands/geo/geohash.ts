@@ -41,7 +41,7 @@ export function scoreOf(place: Point): number {
   return firstScore(cellAt(place, stepsMax));
 }
 
-/** The lowest score in a cell or, with `more` = 1, the first score after it. */
+/** Returns the lowest score in a cell or, if `more` is 1, the first score after the cell. */
 export function firstScore({ west, south, steps }: Cell, more: 0 | 1 = 0): number {
   return (upperBits(west, south) * 2 ** 32 + lowerBits(west, south) + more) * 4 ** (stepsMax - steps);
 }
@@ -102,7 +102,10 @@ function middle(cell: number, limit: number): number {
   return Math.max(-limit, Math.min(degree, limit));
 }
 
-/** The lower edge of a cell, in degrees. */
+/**
+ * Returns the lower edge in degrees of row or column `cell`, on an axis of 2^`steps` cells from -`limit` to
+ * `limit`.
+ */
 export function edge(cell: number, steps: number, limit: number): number {
   return -limit + (cell / 2 ** steps) * (2 * limit);
 }

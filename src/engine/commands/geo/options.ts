@@ -10,8 +10,8 @@ import { type Point, pointOf } from "./geohash.ts";
 import { readPoint, readUnit } from "./text.ts";
 
 /**
- * How a command specifies its area: GEOSEARCH and GEOSEARCHSTORE by options, GEORADIUS by leading
- * coordinates, and GEORADIUSBYMEMBER by a leading member.
+ * How a command specifies its area: "search" by options (GEOSEARCH, GEOSEARCHSTORE), "place" by leading
+ * coordinates (GEORADIUS), and "member" by a leading member (GEORADIUSBYMEMBER).
  */
 export type SearchForm = "search" | "place" | "member";
 

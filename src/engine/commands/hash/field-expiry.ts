@@ -40,7 +40,7 @@ const hash = new Hash();
 const field = new Span();
 const value = new Span();
 
-/** The reply codes of Redis for a field: absent, no TTL, condition not met, changed, deleted. */
+/** Redis' per-field reply codes for the commands in this file. */
 const absent = -2;
 const noTtl = -1;
 const conditionNotMet = 0;
@@ -95,7 +95,7 @@ function setDeadline(x: Execution, deadline: number): void {
   hash.expire(field, deadline);
 }
 
-/** Replies with the TTL or the expiry time of each field, by wall time. Seconds are rounded up. */
+/** Replies with the TTL or the Unix expiry time of each field. Seconds are rounded up. */
 function replyTimes(x: Execution, { ms, isAbsolute }: TimeUnit): void {
   if (!openToRead(x, hash)) return;
   const first = readFields(x, 2);

@@ -8,7 +8,7 @@ import { readFieldDeadline, unitAt } from "./field-arguments.ts";
  * in Redis 8.6.
  */
 export interface FieldOptions {
-  /** Index of the first field, and the index after the last field or value. */
+  /** The fields, and their values if any, are the arguments [first, end). */
   first: number;
   end: number;
   /** The flag of NX, XX, GT or LT as returned by `conditionAt`, or 0 for none. */
@@ -21,7 +21,7 @@ export interface FieldOptions {
   hasDeadlineWord: boolean;
 }
 
-/** The parts of the syntax that differ between these commands. */
+/** The syntax details that differ between HEXPIRE, HGETEX and HSETEX. */
 export interface FieldSyntax {
   readonly firstOption: number;
   readonly wordsPerField: number;

@@ -127,7 +127,7 @@ function hmget(x: Execution): void {
   }
 }
 
-/** Replies with the value of the field that an argument names, or null. */
+/** Replies with the value of the field in argument `index`, or null if it does not exist. */
 function replyValueOf(x: Execution, index: number): void {
   if (!hash.find(readArgument(x, index, field))) {
     x.out.null();

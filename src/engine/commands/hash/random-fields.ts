@@ -13,7 +13,7 @@ import { openToRead } from "../shared/lookup.ts";
 import { drawBelow, drawDistinct, readDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 
-/** The command that chooses fields of a hash at random. */
+/** HRANDFIELD, which returns random fields of a hash. */
 export const hashDrawCommands: EngineCommands = {
   hrandfield: { run: hrandfield, since: 4, allocates: "none", event: "none" },
 };
@@ -104,7 +104,7 @@ function goTo(elements: Elements, rank: number, isOver: IsOver): boolean {
 function goToAny(x: Execution, elements: Elements, isOver: IsOver): void {
   const { count, pack } = elements;
   for (let tries = 0; tries < triesMax; tries++) if (goTo(elements, drawBelow(x, count), isOver)) return;
-  // Nearly all fields have expired and are about to be removed: take the next one that has not.
+  // Nearly all fields have expired and await removal, so scan forward to the next live one.
   for (let left = count; left > 0 && isOver(pack.deadlineAt(pack.at)); left--) {
     elements.forward();
     if (!elements.isAtElement) elements.seekRank(0);

@@ -30,7 +30,7 @@ export const hyperloglogCommands: EngineCommands = {
   pfmerge: { run: pfmerge, since: 4, allocates: "value", event: ["string", "pfadd"] },
 };
 
-/** The HyperLogLog that the running command changes. */
+/** Scratch copy of the HyperLogLog that the running command modifies. */
 const sketch = new Sketch();
 
 /**
@@ -116,7 +116,7 @@ function addToSparse(x: Execution, handle: number): void {
   x.out.integer(isChanged ? 1 : 0);
 }
 
-/** With more arguments than this, PFADD is faster if it reads all registers first. */
+/** Argument count above which PFADD is faster if it decodes all registers first. */
 const manyElements = 32;
 
 export function refuseCorrupted({ out }: Execution): void {

@@ -87,7 +87,7 @@ function ltrim(x: Execution): void {
   x.out.ok();
 }
 
-/** Removes all elements but [from, to). */
+/** Trims the list to the positions [from, to). */
 function* keep(x: Execution, opened: List, from: number, to: number): Steps {
   x.work += (opened.count - to + from) * stepsPerElement;
   // Redis reports a change, and WATCH sees one, even if no element is removed.

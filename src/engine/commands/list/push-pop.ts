@@ -33,7 +33,7 @@ export const listEndCommands: EngineCommands = {
 export type End = "left" | "right";
 
 const list = new List();
-/** The list that LMOVE adds to. */
+/** The destination list of LMOVE. */
 const target = new List();
 const element = new Span();
 
@@ -146,7 +146,8 @@ export function readListPop(x: Execution, at: number): ListPop | undefined {
 }
 
 /**
- * Reads COUNT of LMPOP, which may be left out. Replies with an error and returns undefined on invalid input.
+ * Parses the optional COUNT of LMPOP (default 1). Replies with an error and returns undefined on invalid
+ * input.
  */
 function readCountOption(x: Execution, at: number): number | undefined {
   const { args } = x;
@@ -157,8 +158,8 @@ function readCountOption(x: Execution, at: number): number | undefined {
 }
 
 /**
- * Pops elements from the first of several lists that has any, and replies with the key and the elements.
- * Returns false, and writes no reply, if no list has any.
+ * Pops elements from the first non-empty list, and replies with its key and the elements. Returns false, and
+ * writes no reply, if all lists are empty.
  */
 export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop): boolean {
   for (let key = firstKey; key < endKey; key++) {

@@ -77,7 +77,7 @@ function call(x: Execution, mayWrite: boolean): void {
   });
 }
 
-// ---- loading
+// ---- Loading libraries
 
 /** A library that has been compiled and has registered its functions, but is not stored yet. */
 interface Loaded {
@@ -189,7 +189,7 @@ function flush({ args, state, out }: Execution): void {
   out.ok();
 }
 
-// ---- listing, copying
+// ---- Listing, dumping and restoring libraries
 
 function list(x: Execution): void {
   const { args, state, out } = x;
@@ -265,7 +265,7 @@ function dump(x: Execution): void {
   out.bulk(payload, 0, payload.length);
 }
 
-/** Adds all libraries of a payload, or none. */
+/** FUNCTION RESTORE: atomically loads all libraries of a FUNCTION DUMP payload. */
 function restore(x: Execution): void {
   const { args, out } = x;
   const policy = args.count > 3 ? args.text(3).toLowerCase() : "append";

@@ -13,7 +13,7 @@ import { replySpan } from "./reply.ts";
  * all members must reach the same result.
  */
 export class ElementReply {
-  /** The advice that ends the error message. */
+  /** Hint appended to the "reply too long" error, such as "use HSCAN". */
   readonly #advice: string;
   #x!: Execution;
   #start = 0;
@@ -65,8 +65,8 @@ export class ElementReply {
   /**
    * Fast path that copies `count` short elements straight from a pack (a compact collection or a tree leaf).
    * Returns false, and writes nothing, if they are not short or would exceed a limit. The slow path then
-   * finds the exact element: leaf boundaries differ between cluster members, which must all stop at the same
-   * one.
+   * finds the exact element that exceeds it: all members must stop at the same one, but their leaf boundaries
+   * differ.
    */
   #writeAtOnce(pack: Pack, count: number): boolean {
     const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;

@@ -10,13 +10,13 @@ import type { Pack } from "../../storage/trees/pack.ts";
 import { Elements } from "../../structures/collections/elements.ts";
 import { tooLong } from "./element-reply.ts";
 
-/** The part of a large collection that a command returns, and how it is written. */
+/** Describes which range of a large collection a command returns, and how to write the reply. */
 export interface Listing {
   /** The reply holds the elements with ranks in [from, to). */
   readonly from: number;
   readonly to: number;
   readonly isReversed?: boolean;
-  /** The advice that ends the error message if the reply would be too long. */
+  /** Hint appended to the "reply too long" error, such as "use HSCAN". */
   readonly advice: string;
   /** Writes the header of the reply. */
   readonly begin: (out: ReplyWriter) => void;

@@ -68,7 +68,7 @@ function* drawMany(x: Execution, budget: Budget, count: number, end: number): St
 }
 
 /**
- * Reads `count [option]` of HRANDFIELD and ZRANDMEMBER, from argument 2 on. Returns the count, which is
+ * Parses `count [option]` of HRANDFIELD and ZRANDMEMBER, starting at argument 2. Returns the count, which is
  * negative if elements may repeat. Replies with an error and returns undefined if the arguments are invalid.
  */
 export function readDraws(x: Execution, option: "withvalues" | "withscores"): number | undefined {
@@ -88,7 +88,7 @@ export function readDraws(x: Execution, option: "withvalues" | "withscores"): nu
   return undefined;
 }
 
-/** The last step of MurmurHash3 (Appleby): every bit of the result depends on every bit of the seed. */
+/** The MurmurHash3 finalizer (Appleby): every bit of the result depends on every bit of the seed. */
 export function mix(seed: number): number {
   let hash = seed;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

@@ -17,8 +17,8 @@ export interface ScanOptions {
 }
 
 /**
- * Reads a cursor as `strtoul` of C does: a sign is allowed, and an empty argument is 0. Replies with an error
- * on invalid input.
+ * Parses a SCAN cursor like C's `strtoul`: a sign is allowed, and an empty argument is 0. Replies with an
+ * error and returns undefined on invalid input.
  */
 export function readCursor(x: Execution, index: number): number | undefined {
   const cursor = parseCursor(x.args.text(index));

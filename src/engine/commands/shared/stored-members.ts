@@ -164,7 +164,7 @@ function openNewOrDelete(
 const compactElementsMax = 512;
 /** The maximum length in bytes of an element that Redis keeps in a compact encoding. */
 const compactElementBytesMax = 64;
-/** The encodings (head.ts) that OBJECT ENCODING reports for large collections. */
+/** The encoding IDs (storage/trees/head.ts) of large collections, which OBJECT ENCODING reports by name. */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
 // Reusable scratch objects. They hold no state across a yield, when another command may use them.

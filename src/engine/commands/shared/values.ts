@@ -39,8 +39,9 @@ export function putBytes(
 }
 
 /**
- * Makes the value of the first key at least `size` bytes long, padded with zeros, for a command that then
- * changes its bytes. `handle` is the key's record, 0 if it is absent. Returns the record with the value.
+ * Zero-pads the first key's value to at least `size` bytes, for a command that then edits it in place.
+ * `handle` is the key's record, or 0 if it does not exist. Returns the record's handle, which may have
+ * changed.
  */
 export function growValue(x: Execution, handle: number, size: number): number {
   const { args, keyspace } = x;

@@ -49,7 +49,7 @@ function delex(x: Execution): void {
   else x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
 }
 
-/** DELIFEQ of Valkey 9.0. */
+/** DELIFEQ key value (from Valkey 9.0): deletes the key if it has that value. */
 function delifeq(x: Execution): void {
   const handle = findString(x, 1);
   if (handle !== undefined) removeIf(x, handle, valueIs, 2);

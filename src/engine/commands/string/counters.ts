@@ -136,7 +136,7 @@ export function readLongDouble(
 
 const placesMax = 16_384;
 /**
- * The size of a number (its binary exponent plus 4 bits per character) up to which parsing is covered by the
+ * Maximum size of a number (its binary exponent plus 4 per character) whose parsing is covered by the
  * command's base cost.
  */
 const ordinarySize = 256;

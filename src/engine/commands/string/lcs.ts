@@ -103,7 +103,7 @@ function fillTable(a: Buffer, b: Buffer): Uint16Array {
   return lengths;
 }
 
-/** Bytes `start` to `end` (inclusive) of the first value, which match the second value from `other` on. */
+/** A match: bytes `start` to `end` (inclusive) of the first value, found at offset `other` in the second. */
 interface Range {
   start: number;
   end: number;
@@ -112,7 +112,7 @@ interface Range {
 
 interface Walk {
   readonly common: Buffer;
-  /** Common ranges, the last one first. */
+  /** The matching ranges, from last to first. */
   readonly ranges: readonly Range[];
 }
 

@@ -31,7 +31,7 @@ export const options = {
   flags: 0,
   /** The index of the argument after EX, PX, EXAT or PXAT, or 0 if none of them was given. */
   time: 0,
-  /** Index of the argument after IFEQ, or the revision after IFREV. */
+  /** The argument index of IFEQ's value, or the parsed revision of IFREV. */
   comparison: 0,
 };
 

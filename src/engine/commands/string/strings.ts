@@ -51,7 +51,7 @@ function mget(x: Execution): void {
 const bulkHeaderBytes = 32;
 
 /**
- * The record handles that the running MGET has found. It keeps them to check the total size before writing
+ * Scratch array for the record handles that MGET finds, so that it can check the total size before writing
  * any value.
  */
 let found = new Int32Array(64);

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerShortElement } from "../../costs.ts";
 
-/** The part of an Execution that a Budget counts on. */
+/** The step counter of an Execution, which a Budget reads and updates. */
 interface Counter {
   work: number;
 }
@@ -10,22 +10,23 @@ interface Counter {
 export type Steps<Result = void> = Generator<void, Result>;
 
 /**
- * The work of one slice, in steps (costs.ts). Because bytes are counted too, a slice covers fewer elements when they are long.
- * Each method returns true when the caller should yield, and starts the next slice at that moment.
+ * Limits the work of one slice, in steps (costs.ts). Bytes count too, so a slice covers fewer elements when
+ * they are long. Each method returns true when the caller should yield, and then resets the budget for the
+ * next slice.
  */
 export class Budget {
   readonly #counter: Counter;
   readonly #stepsPerSlice: number;
   #yieldAt: number;
 
-  /** A slice has the work of `elements` short elements. */
+  /** Creates a budget that allows the work of `elements` short elements per slice. */
   constructor(counter: Counter, elements: number = limits.elementsPerSlice) {
     this.#counter = counter;
     this.#stepsPerSlice = elements * stepsPerShortElement;
     this.#yieldAt = counter.work + this.#stepsPerSlice;
   }
 
-  /** Checks the steps that the caller has added to `Execution.work` itself. */
+  /** Whether the slice's budget is used up. For callers that add to `Execution.work` directly. */
   isSpent(): boolean {
     const { work } = this.#counter;
     if (work < this.#yieldAt) return false;
@@ -48,14 +49,17 @@ export class Budget {
     return this.spendUncounted(stepsPerShortElement - stepsPerElement);
   }
 
-  /** Shortens the slice by `steps` without adding them to the work of the command, which only a new engine version may change. */
+  /**
+   * Charges `steps` to the slice only, not to the command's step count, which must not change without a new
+   * engine version.
+   */
   spendUncounted(steps: number): boolean {
     this.#yieldAt -= steps;
     return this.isSpent();
   }
 }
 
-/** Calls `visit` for each index below `count`. `visit` returns the steps that it has not counted itself. */
+/** Calls `visit` for each index below `count`, yielding as needed. `visit` returns the steps to charge. */
 export function* forEachIndex(count: number, budget: Budget, visit: (index: number) => number): Steps {
   for (let i = 0; i < count; i++) if (budget.spend(visit(i))) yield;
 }

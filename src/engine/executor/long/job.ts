@@ -4,14 +4,14 @@ import type { Execution, Handler } from "../execution.ts";
 import type { Budget, Steps } from "./budget.ts";
 
 /**
- * What a command that runs in slices sees of other commands, and what they see of it.
+ * How a command that runs in slices is isolated from concurrent commands:
  *
- *     snapshot  a read of trees as they were when it began. Writes copy the nodes that it may still need
- *     retry     a read that starts over, with longer slices, if one of its keys changes
- *     none      a read that sees the changes between its slices: KEYS
- *     write     one transaction. Only reads run between its slices, and they see the keys as they were before
+ *     snapshot  a read that sees the trees as of its start. Writes copy the nodes that it may still need
+ *     retry     a read that restarts, with longer slices, if one of its keys changes
+ *     none      a read that sees changes made between its slices, such as KEYS
+ *     write     one transaction. Only reads run between its slices, and they see the old values
  *
- * A write command always has the isolation "write", so SUNION and SUNIONSTORE can share one job.
+ * A write command always gets the isolation "write", so SUNION and SUNIONSTORE can share one job.
  */
 type Isolation = "snapshot" | "retry" | "none" | "write";
 
@@ -25,33 +25,42 @@ export type Job<Opened extends Collection | undefined = undefined> = PlainJob<Op
 
 interface BaseJob<Opened> {
   readonly isolation: Isolation;
-  /** How many elements the job visits at most. Infinity if that is unknown or known to be too many for one slice. */
+  /**
+   * Maximum number of elements that the job visits. Infinity if unknown, or known to be too many for one
+   * slice.
+   */
   readonly elements: number;
-  /** The total size of these elements. With `collection`, the runner measures it. */
+  /** Total bytes of the visited elements. Not needed with `collection`, which the runner measures. */
   readonly bytes?: number;
-  /** How many members the job looks up. The runner refuses more than limits.setMembersMax. */
+  /** Number of member lookups that the job performs. The runner rejects more than limits.setMembersMax. */
   readonly lookups?: number;
   /**
-   * The open collection that the job reads or changes. In slices, `steps` gets a cursor of its own on it: a write then changes
-   * copies of the nodes, which replace the originals in the last slice.
+   * The open collection that the job reads or modifies. When run in slices, `steps` receives its own cursor
+   * on it. A write then modifies copies of the nodes, which replace the originals in the last slice.
    */
   readonly collection?: Opened;
-  /** The rank of the first element of `collection`, if the job visits consecutive ones. Otherwise their average size is used. */
+  /**
+   * Rank of the first visited element, if the job visits a contiguous range of `collection`. Without it, the
+   * runner estimates the bytes from the average element size.
+   */
   readonly from?: number;
   /** The keyspace event of the job's changes, if it is not the one that the command is registered with. */
   readonly event?: string;
-  /** When the job runs at once, it is refused with `error` as soon as the command has taken more than `steps`. */
+  /**
+   * Work limit for a job that runs without slicing: it fails with `error` once the command exceeds `steps`.
+   */
   readonly atOnceMax?: { readonly steps: number; readonly error: string } | undefined;
   /**
-   * Whether an error may replace a reply that is partly written. The client then gets the reply with the last slice. Always so
-   * with `collection`.
+   * Whether to buffer the reply until the last slice, so that an error can still replace it. Implied by
+   * `collection`.
    */
   readonly buffersReply?: boolean;
-  /** Writes what precedes a buffered reply and is only known at its end. */
+  /** Writes the header of a buffered reply, for headers that are known only when the job ends. */
   writeHeader?(out: ReplyWriter): void;
   /**
-   * Returns the generator that does the work and writes the reply. It is called before any other command executes. Other commands
-   * may execute at each yield, so the generator uses only the parameters and objects of its own, never those that handlers share.
+   * Returns the generator that does the work and writes the reply. Called before any other command executes.
+   * Other commands may execute at each yield, so the generator must use only its parameters and its own
+   * objects, never those shared between handlers.
    */
   steps(x: Execution, budget: Budget, collection: Opened): Steps;
 }
@@ -63,12 +72,12 @@ interface PlainJob<Opened> extends BaseJob<Opened> {
 /** A job that copies what it needs out of several keys, and then computes its result from the copy. */
 export interface RetryJob<Opened = undefined> extends BaseJob<Opened> {
   readonly isolation: "retry";
-  /** The arguments [firstKey, endKey) name the keys that the job reads. */
+  /** Argument indexes [firstKey, endKey) of the keys that the job reads. */
   readonly firstKey: number;
   readonly endKey: number;
-  /** The job sets this to false once it has copied all it needs. Changes of its keys no longer restart it then. */
+  /** Whether the job is still copying its input. Once false, changes to its keys no longer restart it. */
   readonly isReading: boolean;
-  /** Starts the command over. */
+  /** The command's handler, which is called again to restart the job. */
   readonly handler: Handler;
   /** Opens the keys again, since their records may have moved between two slices. */
   reopen(x: Execution): void;

@@ -10,40 +10,49 @@ import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 import { runInSlices } from "./slices.ts";
 
-/** Runs a job at once, in slices, or not at all. This is the only place that decides between the three. */
+/**
+ * Runs a job to completion, runs it in slices, or rejects it. This is the only place that makes that
+ * decision.
+ */
 export function runJob<Opened extends Collection | undefined = undefined>(
   x: Execution,
   job: Job<Opened>,
 ): void {
   if (job.isolation === "retry" && refusesRepeatedKeys(x, job)) return;
   const isSliced = canSlice(x) && isLargeJob(job);
-  // A read in slices delays nobody, however many lookups it does.
+  // A sliced read does not block other commands, so the lookup limit does not apply to it.
   if (job.lookups !== undefined && (!isSliced || x.command.isWrite) && refusesLookups(x, job.lookups)) return;
   if (isSliced) runInSlices(x, job);
   else runAtOnce(x, job);
 }
 
-/** Whether `runJob` would slice a job of this size. For handlers that have a faster way to do the work at once. */
+/** Whether `runJob` would slice a job of this size. For handlers that have a faster, unsliced path. */
 export function runsInSlices(x: Execution, elements: number, bytes: number): boolean {
   return canSlice(x) && isLarge(elements, bytes);
 }
 
-/** Like `runsInSlices`, for `count` elements from the rank `from` on. Moves the cursor of `elements`. */
+/** Like `runsInSlices`, for `count` elements starting at rank `from`. Moves the cursor of `elements`. */
 export function runsRangeInSlices(x: Execution, elements: Elements, from: number, count: number): boolean {
   return elements.isTree && canSlice(x) && isLargeRange(elements, from, count);
 }
 
-/** How many elements a handler that does not know its size may visit before it passes the rest to `runJob`. */
+/**
+ * Returns how many elements a handler may visit inline before it must pass the rest to `runJob`. For handlers
+ * that cannot predict their work.
+ */
 export function elementsBeforeSlices(x: Execution): number {
   return canSlice(x) ? limits.elementsAtOnce : Number.POSITIVE_INFINITY;
 }
 
-/** Limits the count of BLMPOP and BZMPOP, which always run at once. */
+/** Caps the COUNT of BLMPOP and BZMPOP, which never run in slices. */
 export function mostToPop({ command }: Execution, wanted: number): number {
   return wanted > limits.waitingPopMax && command.flags.includes("blocking") ? limits.waitingPopMax : wanted;
 }
 
-/** Counts `lookups` that a handler is about to do at once. Returns false, and replies with an error, if they are too many. */
+/**
+ * Charges the steps for `lookups` unsliced lookups. If they exceed a limit, replies with an error and returns
+ * false.
+ */
 export function admitLookups(x: Execution, lookups: number): boolean {
   if (refusesLookups(x, lookups)) return false;
   x.work += lookups * stepsPerLookup;
@@ -55,12 +64,15 @@ export function isLarge(elements: number, bytes: number): boolean {
   return elements > limits.elementsAtOnce || bytes > limits.elementBytesAtOnce;
 }
 
-/** Like `isLarge`, for `count` elements from the rank `from` on. Moves the cursor of `elements`. */
+/** Like `isLarge`, for `count` elements starting at rank `from`. Moves the cursor of `elements`. */
 export function isLargeRange(elements: Elements, from: number, count: number): boolean {
   return isLarge(count, 0) || elements.countWithin(from, count, limits.elementBytesAtOnce) < count;
 }
 
-/** Transactions and scripts are not sliced. Neither is KVORUM WAIT, which wraps the blocking commands. */
+/**
+ * Whether the command may run in slices: not inside a transaction, a script or KVORUM WAIT (a blocking
+ * command).
+ */
 function canSlice(x: Execution): boolean {
   return x.maySlice && x.state.waiters.caller === undefined;
 }
@@ -73,7 +85,7 @@ function isLargeJob({ elements, bytes = 0, collection, from }: Job<Collection | 
   return isLarge(elements, (elements * opened.bytes) / opened.count);
 }
 
-/** Nothing else executes at a yield here: it is only where the limits are checked. */
+/** Runs a job to completion. No other command executes at a yield; only the work limits are checked there. */
 function runAtOnce<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
   const { event, atOnceMax } = job;
   if (event !== undefined) setEvent(x, event);
@@ -96,7 +108,10 @@ function refusesLookups({ command, out }: Execution, lookups: number): boolean {
   return true;
 }
 
-/** Replies with an error, and returns true, if a job names large collections so often that its work is out of proportion to the data. */
+/**
+ * Replies with an error and returns true if the command repeats keys of large collections so often that its
+ * work is out of proportion to the data.
+ */
 function refusesRepeatedKeys(x: Execution, { firstKey, endKey }: RetryJob<unknown>): boolean {
   if (endKey - firstKey <= fewKeys || !isContained(x)) return false;
   const { args, keyspace } = x;

@@ -9,7 +9,7 @@ import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts"
 import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 
-/** Does one slice of a job. Returns true after the last one. */
+/** Runs one slice of a job. Returns true after the last one. */
 type Advance = () => boolean;
 
 /** Sets `x.slice` to run a job with its isolation (job.ts). */
@@ -26,7 +26,7 @@ function sliceWrite<Opened extends Collection | undefined>(x: Execution, job: Jo
   cursor?.elements.openPrivateCopy(own, job.collection!.elements);
   const advance = own.start(job, cursor);
   return x.executor.sliceOfWrite(own, () => {
-    // Reads between two slices reset the event.
+    // Set the keyspace event again, since reads between slices reset it.
     if (job.event !== undefined) setEvent(own, job.event);
     if (!advance()) return false;
     cursor?.elements.publish();
@@ -81,7 +81,10 @@ function sliceRetry<Opened extends Collection | undefined>(x: Execution, job: Re
   return (isGone = false) => isGone || own.slice!();
 }
 
-/** Runs the handler again, which replaces `own.slice`. Slices grow, so that a read ends even if its keys change all the time. */
+/**
+ * Restarts a read by calling its handler again, which replaces `own.slice`. Slices get longer each time, so
+ * that the read finishes even if its keys change constantly.
+ */
 function restart(own: SlicedExecution, handler: Handler): boolean {
   const { out } = own;
   const { hits, misses } = out;
@@ -99,7 +102,7 @@ function newCursor<Opened extends Collection | undefined>({ collection }: Job<Op
   return (collection && new (collection.constructor as new () => Opened)()) as Opened;
 }
 
-/** The Execution of a job in slices. The executor reuses its own for the commands in between. */
+/** The private Execution of a sliced job. It is needed because the executor reuses its own between slices. */
 class SlicedExecution implements Execution {
   readonly state: State;
   readonly executor: NestedExecutor;
