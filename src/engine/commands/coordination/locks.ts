@@ -20,7 +20,7 @@ export const lockCommands: EngineCommands = {
   "lock|holder": { run: holder, since: 7, allocates: "none", event: "none" },
 };
 
-/** The state of the lease and the lock that a command names. */
+/** The state of the lease and the lock given in a command's arguments. */
 interface Claim {
   readonly id: LeaseId;
   readonly isAlive: boolean;
@@ -31,8 +31,8 @@ interface Claim {
 }
 
 /**
- * LOCK TRY name lease: replies with the fencing token, also if the lease already held the lock, or with null
- * if another lease holds it.
+ * LOCK TRY name lease: acquires the lock without waiting. Replies with the fencing token, even if the lease
+ * already held the lock, or with null if another lease holds it.
  */
 function tryLock(x: Execution, claim: Claim): void {
   if (!claim.isAlive) x.out.error(noLease);

@@ -39,7 +39,9 @@ interface RangeOptions {
   revision: number;
   limit: number;
   answer: "values" | "keys" | "count" | "full";
-  /** TOTAL: the FULL reply also includes the number of keys in the whole range. */
+  /**
+   * Whether TOTAL was given, which adds the number of keys in the whole range to a reply in the FULL format.
+   */
   withTotal: boolean;
 }
 

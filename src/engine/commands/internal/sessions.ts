@@ -129,7 +129,7 @@ function applyOnce(x: Execution, session: Session, sequence: number): void {
 
 /**
  * Sends the stored reply of a write that ran in time slices. A long reply contains only collection elements,
- * which are stored as plain RESP3, so a RESP3 client can get it without conversion.
+ * which are stored as standard RESP3, so a RESP3 client can receive it without conversion.
  */
 function writeLong(out: ReplyWriter, bytes: Buffer, length: number): void {
   if (length > limits.sessionReplyBytesMax && (out.muted || out.protocol === 3))

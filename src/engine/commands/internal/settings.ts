@@ -6,8 +6,8 @@ export const settingCommands: EngineCommands = {
 };
 
 /**
- * Limits on the number and size of the arguments, which keep the command fast. Cluster members send far less
- * than this.
+ * Maximum number of arguments, and maximum bytes per argument, which keep the command fast. Cluster members
+ * send far less than this.
  */
 const argumentsMax = 256;
 const argumentBytesMax = 256;

@@ -71,7 +71,7 @@ function present({ state, args, out }: Execution): void {
 
 /**
  * Blocks a command that has found no data. Where blocking is not allowed, as in a transaction, replies with
- * null at once.
+ * null immediately.
  */
 export function waitFor(x: Execution, wanted: Wanted): void {
   if (!x.state.waiters.begin(x, wanted)) x.out.nullArray();

@@ -57,5 +57,5 @@ function forget({ args, state: { history, revision }, db, out }: Execution): voi
   out.ok();
 }
 
-/** The maximum number of history changes that one KVORUM FORGET frees, which takes about 3 ms. */
+/** Maximum number of history entries that one KVORUM FORGET frees, which takes about 3 ms. */
 const changesFreedAtOnce = 1_500;

@@ -49,8 +49,8 @@ export function conditionAt({ args }: Execution, index: number): number {
 }
 
 /**
- * Whether NX, XX, GT and LT allow the new deadline. `old` is 0 without a TTL, which GT and LT treat as
- * infinite.
+ * Whether the NX, XX, GT and LT flags allow the new expiry time. `old` is 0 if there is no TTL, which GT and
+ * LT treat as infinite.
  */
 export function isAllowed(x: Execution, conditions: number, old: number, deadline: number): boolean {
   if (conditions === 0) return true;
@@ -62,7 +62,8 @@ export function isAllowed(x: Execution, conditions: number, old: number, deadlin
 }
 
 /**
- * Reads NX, XX, GT and LT from the third argument on. Replies with an error and returns -1 on invalid input.
+ * Parses NX, XX, GT and LT, starting at argument 3, and returns their flags. Replies with an error and
+ * returns -1 on invalid input.
  */
 function parseConditions(x: Execution): number {
   const { args } = x;
@@ -87,8 +88,8 @@ function refuse(x: Execution, text: string): number {
 }
 
 /**
- * Reads the time of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT as a deadline, which may be long past. Replies
- * with an error and returns undefined on invalid input.
+ * Parses the time argument of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT and returns the expiry time, which may
+ * be in the past. Replies with an error and returns undefined on invalid input.
  */
 function readExpiryTime(x: Execution, unitMs: number, isAbsolute: boolean): number | undefined {
   const time = readInteger(x, 2);

@@ -43,7 +43,7 @@ export const introspectCommands: EngineCommands = {
 const embeddedBytesMax = 44;
 /** Redis shares one object for each integer below this. */
 const sharedIntegers = 10_000;
-/** The reference count that Redis replies with for a shared number. */
+/** The reference count that Redis reports for a shared integer. */
 const sharedCount = 2 ** 31 - 1;
 
 function encoding(x: Execution): void {
@@ -59,8 +59,8 @@ function encoding(x: Execution): void {
 }
 
 /**
- * The maximum number of list elements examined to determine the encoding. Only the first 8 KiB in listpack
- * format matter, and they hold at most this many.
+ * Maximum number of list elements examined to determine the encoding. Only the first 8 KiB of a listpack
+ * matter, and no more elements than this fit in them.
  */
 const measuredElementsMax = 4_096;
 

@@ -60,8 +60,8 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
 
 const headerBytes = 32;
 /**
- * The bytes copied into the reply per time slice. This takes about 2 ms, and is more than the scan collects
- * in one slice.
+ * Maximum bytes copied into the reply per time slice. This takes about 2 ms, and is more than the scan
+ * collects in one slice.
  */
 const writtenBytesMax = 4 * limits.outputHighWaterBytes;
 const tooLarge = `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;

@@ -28,7 +28,10 @@ export class KeyWalk {
   readonly #chunks: Buffer[] = [];
   #keysPassed = 0;
 
-  /** Without `glob` every key matches. The walk collects in `writer`, which nothing else may use until the walk ends. */
+  /**
+   * If `glob` is undefined, every key matches. Keys are buffered in `writer`, which nothing else may use
+   * until the iteration ends.
+   */
   constructor(keyspace: Keyspace, cursor: number, glob: Glob | undefined, writer: ReplyWriter) {
     this.#keyspace = keyspace;
     this.cursor = cursor;
@@ -38,8 +41,8 @@ export class KeyWalk {
   }
 
   /**
-   * Visits about `keys` keys. Stops earlier after limits.globStepsMax steps on the pattern, or once it has
-   * collected limits.outputHighWaterBytes. Returns true when the walk is complete.
+   * Visits about `keys` keys. Stops early after limits.globStepsMax pattern matching steps, or after
+   * collecting limits.outputHighWaterBytes bytes. Returns true when the iteration is complete.
    */
   advance(keys: number): boolean {
     const stepsMax = this.#steps + limits.globStepsMax;
@@ -102,8 +105,8 @@ export class KeyWalk {
 }
 
 /**
- * Reads an argument as a pattern, with a copy of its bytes. If it is too long, replies with an error and
- * returns undefined.
+ * Parses argument `index` as a glob pattern, copying its bytes. Replies with an error and returns undefined
+ * if it is too long.
  */
 export function readPattern(x: Execution, index: number): Glob | undefined {
   if (x.args.lengthOf(index) <= limits.patternBytesMax) return new Glob(x.args.copyOf(index));

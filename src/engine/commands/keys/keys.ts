@@ -50,7 +50,7 @@ function touch(x: Execution): void {
   accesses.isMuted = isMuted;
 }
 
-/** Replies with how many of the keys exist. A key that is named twice counts twice. */
+/** Replies with the number of keys that exist. A key that is given twice counts twice. */
 function countKeys(x: Execution, find: typeof readKey): void {
   const { count } = x.args;
   let found = 0;

@@ -2,7 +2,8 @@ import { stepsPerRadixBucket, stepsPerRadixMove, stepsPerRadixWord } from "../..
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 
 /**
- * Items, identified by index, whose sort keys are sequences of 32-bit words that compare lexicographically.
+ * Provides the sort key of each item, by index. A key is a sequence of 32-bit words, compared
+ * lexicographically.
  */
 export interface SortKeys {
   /** The minimum number of words in a sort key. After these, a word of 0 marks the end of the key. */
@@ -132,5 +133,8 @@ function compare(items: SortKeys, one: number, other: number, from: number): num
   }
 }
 
-/** Runs of up to this many items use insertion sort, since the radix sort has a higher fixed cost. */
+/**
+ * Maximum number of items that are sorted by insertion sort, which has a lower fixed cost than the radix
+ * sort.
+ */
 const insertionSortMax = 16;

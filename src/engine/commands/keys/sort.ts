@@ -30,7 +30,7 @@ export const sortCommands: EngineCommands = {
 interface SortOptions {
   isDescending: boolean;
   isAlpha: boolean;
-  /** LIMIT: the first element of the result, and the number of elements. A negative count means all. */
+  /** The offset and count of LIMIT. A negative count means no limit. */
   offset: number;
   count: number;
   by: Pattern | undefined;
@@ -89,7 +89,7 @@ class SortTask implements RetryJob {
   readonly #collection: Elements;
   readonly #options: SortOptions;
   readonly #found = new GatheredMembers();
-  /** The sort key of each element: a string with ALPHA, otherwise a number in `#scores`. */
+  /** The sort key of each element with ALPHA. Without ALPHA, the numeric sort keys are in `#scores`. */
   readonly #weights = new GatheredMembers();
   readonly #scores: Float64Array;
   /** Bytes of the values that BY has read. */
@@ -203,7 +203,7 @@ class SortTask implements RetryJob {
     if (isUnsorted) return unordered;
     const weights = this.#weights;
     const found = this.#found;
-    // Elements for which BY names an absent key come first.
+    // With ALPHA, elements whose BY key does not exist come first.
     if (isAlpha)
       return {
         minWords: 1,

@@ -78,7 +78,7 @@ function storing(operation: Operation): Handler {
 type Ending = (task: SetTask, budget: Budget) => Steps | [];
 
 /**
- * Opens the `keys` input sets from argument `firstKey` on, and runs the operation. If a key holds another
+ * Opens `keys` input sets, starting at argument `firstKey`, and runs the operation. If a key holds another
  * type, replies with an error.
  */
 function begin(
@@ -314,7 +314,7 @@ function eachCommon(task: SetTask, budget: Budget, take: (hash: number) => boole
   });
 }
 
-/** Gathers the members of the first set that no other one has. */
+/** Collects the members of the first set that are in none of the others. */
 function subtract(task: SetTask, budget: Budget): Gathering {
   const { sets, counts } = task;
   const [first, ...others] = sets;

@@ -140,6 +140,6 @@ class ByHash implements SortKeys {
 
 const firstChunkBytes = 16_384;
 const chunkBytes = 1_048_576;
-/** The largest chunk, in bytes, that `clear` keeps for reuse by the next command. */
+/** Maximum size in bytes of a chunk that `clear` retains for reuse by the next command. */
 const keptBytes = 65_536;
 const membersKept = 4_096;

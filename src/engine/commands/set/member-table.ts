@@ -31,7 +31,7 @@ export class MemberTable extends GatheredMembers {
     return this.count > 0 && this.#slots[this.#slotOf(member, hash)] !== 0;
   }
 
-  /** The slot of a member, or the free one where it belongs. */
+  /** Returns the slot that holds a member, or the free slot where it would be inserted. */
   #slotOf(member: Span, hash: number): number {
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
@@ -53,5 +53,5 @@ export class MemberTable extends GatheredMembers {
   }
 }
 
-/** The largest hash table, in slots, that `clear` keeps for reuse by the next command. */
+/** Maximum number of slots in a hash table that `clear` retains for reuse by the next command. */
 const slotsKept = 16_384;

@@ -106,7 +106,7 @@ const member: Span = new Span();
 /** How many members a merge visits in the time of one lookup in a large set. */
 export const mergedPerLookup = 8;
 /**
- * Up to this many members in total, lookups are always used: sorting small sets by hash for a merge would
- * cost more.
+ * Maximum total number of members for which lookups are always used, since sorting small sets by hash for a
+ * merge would cost more.
  */
 export const fewMembers = 1_000;

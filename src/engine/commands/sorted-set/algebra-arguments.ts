@@ -5,9 +5,11 @@ import { readKey } from "../shared/lookup.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
 
-/** An input set: its key, its record (0 if the key is absent), its size, and the weight of its scores. */
+/**
+ * An input set: its key, its record handle (0 if the key does not exist), its size, and its WEIGHTS factor.
+ */
 export interface Source {
-  /** The argument that names the key. */
+  /** The argument index of the key. */
   readonly key: number;
   handle: number;
   readonly count: number;

@@ -47,11 +47,10 @@ const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true
 const intersection: Operation = { elements: workOfIntersection, gather: intersect, isWeighed: true };
 const difference: Operation = { elements: workOfDifference, gather: subtract, isWeighed: false };
 
-/**
- * Commands that combine or compare several sorted sets. A set counts as a sorted set whose scores are all 1.
- */
+/** Registration fields shared by the read-only commands below. */
 const reads = { since: 4, allocates: "none", event: "none" } as const;
 
+/** Commands that combine several sorted sets. A set counts as a sorted set whose scores are all 1. */
 export const sortedSetUnionCommands: EngineCommands = {
   zunion: { run: combining(union), ...reads, isLong: workOfMerge },
   zinter: { run: combining(intersection), ...reads, isLong: workOfIntersection },

@@ -15,8 +15,8 @@ export interface Part {
 export type Bounds = (zset: SortedSet) => Part;
 
 /**
- * Reads two ranks. Negative ones count from the end. Replies with an error and returns undefined on invalid
- * input. With `isReversed` the first element is the one with the highest score.
+ * Parses the start and stop ranks at argument `first`. Negative ranks count from the end, and with
+ * `isReversed`, rank 0 has the highest score. Replies with an error and returns undefined on invalid input.
  */
 export function readRanks(x: Execution, first: number, isReversed: boolean): Bounds | undefined {
   const start = readInteger(x, first);

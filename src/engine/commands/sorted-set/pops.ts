@@ -91,7 +91,7 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
   return false;
 }
 
-/** What is popped from one sorted set, and the shape of the reply. */
+/** Specifies which members to pop from one sorted set, and the format of the reply. */
 interface PopRequest extends Pick<MemberPop, "most" | "isMax"> {
   /** Whether each member is written as a [member, score] pair. */
   readonly isNested: boolean;

@@ -79,5 +79,5 @@ export function orderedHalf(high: number, low: number, place: number): number {
 
 const signBit = 0x80000000;
 
-/** The largest `scores` array that `clear` keeps for reuse by the next command. */
+/** Maximum length of a `scores` array that `clear` retains for reuse by the next command. */
 const scoresKept = 16_384;

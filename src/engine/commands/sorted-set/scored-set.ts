@@ -24,7 +24,7 @@ export class ScoredSet {
     return (this.#isSorted ? this.#zset : this.#set).elements.openRecord(keyspace, handle);
   }
 
-  /** Visits the members between two ranks until `visit` returns false, and returns false in that case. */
+  /** Visits the members with ranks in [from, to). Stops and returns false if `visit` returns false. */
   forEach(from: number, to: number, visit: (member: Span, score: number) => boolean): boolean {
     if (this.#isSorted) return this.#zset.forEach(from, to, false, visit);
     const { elements } = this.#set;

@@ -56,7 +56,7 @@ function zincrby(x: Execution): void {
   addPairs(x, 2, incr);
 }
 
-/** Adds the score and member pairs from argument `first` on. */
+/** Validates the ZADD options and adds the score-member pairs that start at argument `first`. */
 function addPairs(x: Execution, first: number, options: number): void {
   const { args, out } = x;
   const count = args.count - first;
@@ -79,7 +79,7 @@ function addPairs(x: Execution, first: number, options: number): void {
   }
 }
 
-/** Holds the scores of the running command. */
+/** Scratch array for the parsed scores of the running command. */
 let kept = new Float64Array(64);
 
 /** Returns an array for `count` scores, which is valid until the next command. */
@@ -115,7 +115,7 @@ export function addMembers(
   if (args.count - first > step) zset.expect(x, first, step);
   let added = 0;
   let updated = 0;
-  /** The reply of ZINCRBY. */
+  /** The member's new score, which is the reply of ZINCRBY and ZADD INCR. */
   let result: number | undefined;
   for (let i = 0, at = first; at < args.count; i++, at += step) {
     readArgument(x, at, member);
@@ -170,7 +170,7 @@ function zmscore(x: Execution): void {
   for (let i = 2; i < args.count; i++) replyScoreOf(x, i);
 }
 
-/** Writes the score of the member that an argument names, or null. */
+/** Writes the score of the member in argument `index`, or null if it does not exist. */
 function replyScoreOf(x: Execution, index: number): void {
   if (zset.find(readArgument(x, index, member))) replyScore(x, zset.score);
   else x.out.null();

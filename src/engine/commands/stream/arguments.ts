@@ -16,7 +16,9 @@ export function readId(x: Execution, index: number, into: StreamId, missing: 0 |
   return false;
 }
 
-/** Reads several ids. Replies with an error and returns undefined on invalid input. */
+/**
+ * Parses the arguments [from, to) as entry IDs. Replies with an error and returns undefined on invalid input.
+ */
 export function readIds(x: Execution, from: number, to: number = x.args.count): StreamId[] | undefined {
   const ids: StreamId[] = [];
   for (let i = from; i < to; i++) {
@@ -58,7 +60,7 @@ export interface AddOptions {
   readonly id: StreamId;
   /** Which part of the id the server generates: all of it, the sequence, or nothing. */
   open: "id" | "sequence" | "nothing";
-  /** NOMKSTREAM: an absent stream is not created. */
+  /** Whether NOMKSTREAM was given, so that a missing stream is not created. */
   mustExist: boolean;
 }
 
@@ -117,7 +119,7 @@ function readOptions(x: Execution, trim: Trim, addition: AddOptions | undefined)
 }
 
 /**
- * Reads MAXLEN or MINID with what follows. Returns the index of its last argument, or 0 after replying with
+ * Parses `<MAXLEN | MINID> [= | ~] threshold`. Returns the index of the threshold, or 0 after replying with
  * an error.
  */
 function readBound(x: Execution, index: number, trim: Trim): number {

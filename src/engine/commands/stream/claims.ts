@@ -35,9 +35,9 @@ const consumerName = new Span();
 const key = new Span();
 const idKey = new IdKey();
 
-/** How XCLAIM and XAUTOCLAIM treat an entry that they claim. */
+/** The parsed options of XCLAIM and XAUTOCLAIM. */
 interface Claim {
-  /** Entries that have been idle for fewer ms than this are not claimed. */
+  /** Minimum idle time in ms for an entry to be claimed. */
   minIdle: number;
   /** The cluster time that is recorded as the delivery time. */
   deliveredAt: number;
@@ -196,8 +196,8 @@ function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
 }
 
 /**
- * The value of `bulkBytes` above which a reply certainly exceeds `limits.outputBytesMax`. `bulkBytes`
- * overestimates by at most 8/6: it counts 8 bytes for an empty bulk string, which takes 6.
+ * The `ReplyWriter.bulkBytes` count above which a reply certainly exceeds `limits.outputBytesMax`. That count
+ * overestimates by a factor of at most 8/6: it adds 8 bytes for an empty bulk string, which takes 6.
  */
 const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
 
@@ -255,7 +255,10 @@ function seekPending(): boolean {
   return true;
 }
 
-/** Reads COUNT and JUSTID of XAUTOCLAIM. Replies with an error and returns undefined on invalid input. */
+/**
+ * Parses COUNT and JUSTID of XAUTOCLAIM, and returns the count. Replies with an error and returns undefined
+ * on invalid input.
+ */
 function readAutoclaimOptions(x: Execution): number | undefined {
   const { args, out } = x;
   let most = 100;

@@ -293,7 +293,7 @@ function redeliver(x: Execution, from: StreamId, most: number): void {
   }
 }
 
-/** Collects in `ids` up to `most` pending ids of the consumer after `from`. Returns how many. */
+/** Collects up to `most` of the consumer's pending IDs after `from` in `ids`. Returns their number. */
 function collectPendingIds(from: StreamId, most: number): number {
   let count = 0;
   id.assign(from).forward();

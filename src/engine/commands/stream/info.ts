@@ -206,7 +206,10 @@ function replyEnds(x: Execution): void {
   else out.null();
 }
 
-/** Writes the FULL form: up to `most` entries, and all groups with up to `most` pending entries each. */
+/**
+ * Writes the rest of XINFO STREAM FULL: up to `most` entries, and all groups with up to `most` pending
+ * entries each.
+ */
 function replyAll(x: Execution, most: number): void {
   const { out } = x;
   out.bulkText("entries");
@@ -272,7 +275,10 @@ function replyPending(x: Execution, owner: number, most: number): void {
   out.enclose(start, count);
 }
 
-/** Finds the next pending entry of a group or a consumer, and reads its id. */
+/**
+ * Reads into `id` the first pending ID at or after `from` of the group or consumer `owner`. Returns false if
+ * there is none.
+ */
 function seekPending(owner: number, from: StreamId): boolean {
   lookupCursor.seek(owner, idKey.of(from));
   if (!lookupCursor.isAt(owner)) return false;

@@ -75,7 +75,8 @@ function readRange(x: Execution): boolean {
 }
 
 /**
- * Replies with how many entries are pending, the first and the last of them, and how many each consumer has.
+ * Replies with the summary form of XPENDING: the number of pending entries, their lowest and highest IDs, and
+ * the count per consumer.
  */
 function replySummary(x: Execution): void {
   const { out } = x;

@@ -36,7 +36,10 @@ function range(x: Execution, isReversed: boolean): void {
   else replyRange(x, isReversed, most);
 }
 
-/** Reads COUNT, which may be left out. Replies with an error and returns undefined on invalid input. */
+/**
+ * Parses the optional COUNT (default: no limit). Replies with an error and returns undefined on invalid
+ * input.
+ */
 function readCountOption(x: Execution): number | undefined {
   const { args } = x;
   let most = Number.POSITIVE_INFINITY;

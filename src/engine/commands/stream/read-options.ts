@@ -17,7 +17,7 @@ export interface ReadOptions {
   keys: number;
   /** The argument index of the group name, or 0 without GROUP. The consumer name follows it. */
   group: number;
-  /** NOACK: entries need no acknowledgement. */
+  /** Whether NOACK was given, so that delivered entries count as acknowledged immediately. */
   isAcknowledged: boolean;
 }
 

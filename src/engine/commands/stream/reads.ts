@@ -60,8 +60,8 @@ function withIds({ args }: Execution, firstId: number, after: readonly StreamId[
 }
 
 /**
- * Replies with the entries after the given ids, in the streams from `firstKey` on. Returns false, and writes
- * nothing, if there are none.
+ * Replies with the entries after the given IDs, for the streams that start at argument `firstKey`. Returns
+ * false, and writes nothing, if there are none.
  */
 function replyStreams(
   x: Execution,
@@ -88,8 +88,8 @@ function replyStreams(
 }
 
 /**
- * Writes up to `most` entries from the current one on. If the reply gets too long, replies with an error and
- * returns false.
+ * Writes up to `most` entries, starting at the current one. If the reply gets too long, replaces it with an
+ * error and returns false.
  */
 function replyEntries(x: Execution, most: number, start: number): boolean {
   const { out } = x;
