@@ -2,15 +2,15 @@
  * Log entry kinds. The numbers are stored on disk and sent to peers, so they must never be changed or reused.
  */
 export const entryKinds = {
-  /** A batch of commands: engine/executor/batch.ts. */
+  /** A batch of commands, encoded as in engine/executor/batch.ts. */
   commands: 1,
-  /** The first entry of a leader's term. */
+  /** The no-op entry that a new leader appends at the start of its term. */
   noop: 2,
-  /** The members of the cluster. */
+  /** A cluster membership configuration. */
   configuration: 3,
-  /** Advances cluster time when there are no commands, so that expired keys are removed. */
+  /** Advances the replicated clock while no commands arrive, so that expired keys are removed. */
   time: 4,
-  /** Never written: sessions are opened by commands and expire by time. */
+  /** Reserved and never written: client sessions are opened by commands and expire on a timeout. */
   session: 5,
   /** Raises the engine version, which determines how later entries are applied. */
   engineVersion: 6,

@@ -23,7 +23,9 @@ export class LogDamage extends Error {
   }
 }
 
-/** The common prefix of all errors about data written by a newer release. `what` is a path or "it". */
+/**
+ * Returns the common wording of all errors about data written by a newer release. `what` is a path or "it".
+ */
 export function newerKvorumWrote(what: string): string {
   return `a newer kvorum wrote ${what}`;
 }
@@ -33,7 +35,7 @@ export function isNewer(reason: string): boolean {
   return reason.includes(newerKvorumWrote(""));
 }
 
-/** One line: file, offset, record, index and reason. */
+/** Formats a fault as one line: file, offset, record sequence number, log index and reason. */
 export function describeFault({ file, offset, sequence, index, reason }: LogFault): string {
   const place = [`offset ${offset}`];
   if (sequence !== undefined) place.push(`record ${sequence}`);

@@ -5,7 +5,7 @@ import { lostRecords, type ScannedLog, scanLog, type TornTail } from "../wal/sca
 import type { Segment } from "../wal/segment.ts";
 import type { FileReport } from "./check.ts";
 
-/** The segments of a log and their state. */
+/** Result of checking the WAL, with one report per segment file. */
 export interface LogReport {
   readonly files: readonly FileReport[];
   /** Indexes of the first and last entry; 0 if the log is empty. */

@@ -14,12 +14,12 @@ import { checkSnapshots, type SnapshotsReport } from "./check-snapshots.ts";
 
 /** Check result for one file, which may be missing. */
 export interface FileReport {
-  /** Path within the data directory: "wal/0000000000000001.log". */
+  /** Path relative to the data directory, such as "wal/0000000000000001.log". */
   readonly file: string;
   readonly state: FileState;
-  /** A summary of the file's contents, or what is wrong with it. */
+  /** A summary of the file's contents, or a description of the problem. */
   readonly text: string;
-  /** Where the file is torn or corrupt, and the index of the entry there, if known. */
+  /** Byte offset of the torn write or corruption, and the log index there, if known. */
   readonly offset?: number;
   readonly index?: number;
 }

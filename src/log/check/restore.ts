@@ -24,7 +24,7 @@ export interface RestoreOptions {
   readonly file: string;
   /** Where to read the backup file from. Defaults to `disk`. */
   readonly source?: FileSource;
-  /** The new data directory: missing or empty. */
+  /** The data directory to create. It must not exist or be empty. */
   readonly directory: string;
   readonly nodeId: string;
   /** Called with the progress of the restore, 0 to 1. */
@@ -33,10 +33,10 @@ export interface RestoreOptions {
 
 /**
  * Creates a data directory from a backup, for the first node of a new cluster. Verifies the whole backup
- * before writing anything. Resolves with the header of the new snapshot once everything is durable.
+ * before writing anything. Resolves with the header of the new snapshot once everything is durable. Files are
+ * written in this order, and no node can start until the last step:
  *
- *     identity, "restoring" ──► snapshot ──► empty log after it ──► term ──► identity
- *     └──────────────── no node can start from this ─────────────────────┘
+ *     identity with `isRestoring` ──► snapshot ──► empty log ──► hard state ──► final identity
  *
  * Rejects with KvorumError if the backup is corrupt or the directory is not empty. After a crash the restore
  * can be run again.
@@ -82,9 +82,10 @@ export async function replaceWithBackup(
 }
 
 /**
- * How far a restore raises the revision. Clients hold revisions as fencing tokens and to resume watches, so new revisions must exceed
- * all that were issued after the backup. The bump grows with every millisecond, so a second restore of the same backup also exceeds
- * the revisions of the first. It never takes more than half of the remaining revisions.
+ * Returns the amount by which a restore increases the revision. Clients use revisions as fencing tokens and
+ * to resume watches, so new revisions must exceed all that were issued after the backup. The amount grows
+ * with the backup's age in ms, so a second restore of the same backup also exceeds the revisions of the
+ * first. It is capped at half of the remaining revision range.
  */
 function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number): number {
   const issued = Math.max(0, Math.floor(nowMs - createdWallMs)) * limits.restoreRevisionsPerMs;
@@ -92,8 +93,8 @@ function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number):
 }
 
 /**
- * Rejects if the directory contains other files. Files of an unfinished restore may be overwritten. Empty folders for log and
- * snapshots are allowed, since volumes may be mounted there.
+ * Rejects unless the directory is empty or holds an unfinished restore. Empty WAL and snapshot subdirectories
+ * are allowed, since they may be mount points.
  */
 async function requireEmptyDirectory(disk: Disk, directory: string): Promise<void> {
   const names: string[] = [];
@@ -122,8 +123,8 @@ function snapshotDirectory(directory: string): string {
 }
 
 /**
- * Copies the chunks of the backup into a new snapshot with the header `meta`, and compacts the history at its revision: the changes
- * after the backup are lost, so no watch may resume across the restore.
+ * Copies the backup's chunks into a new snapshot with the header `meta`, and compacts the history at the new
+ * revision. Changes made after the backup are lost, so no watch may resume across the restore.
  */
 async function copySnapshot(
   { disk, clock, directory, file, source = disk }: RestoreOptions,

@@ -42,7 +42,7 @@ export type LogOptions = Pick<
 /** The data directory of a node, locked by this process. */
 export class DataDirectory {
   readonly snapshots: SnapshotStore;
-  /** Logged commands that an operator has excluded with `kvorum skip`. */
+  /** Commands in the log that must not be executed, as set by an operator with `kvorum skip`. */
   readonly skipped: readonly SkippedCommand[];
   /**
    * The log index at which this member's state hash differed from the majority's; undefined if it never did
@@ -78,7 +78,7 @@ export class DataDirectory {
     return this.#identity;
   }
 
-  /** The last entry with a skipped command; 0 if there is none. */
+  /** Highest log index that contains a command excluded with `kvorum skip`; 0 if there is none. */
   get lastSkippedIndex(): number {
     return Math.max(0, ...this.skipped.map(({ index }) => index));
   }
@@ -141,7 +141,7 @@ export class DataDirectory {
     this.#identity = identity;
   }
 
-  /** Sets `corruptAt`; durable when this resolves. */
+  /** Persists and sets `corruptAt`; undefined clears it. Durable when this resolves. */
   async markCorrupt(index: number | undefined): Promise<void> {
     await saveCorruptionMark(this.#parts.disk, this.#parts.directory, index);
     this.corruptAt = index;
@@ -167,7 +167,7 @@ export class DataDirectory {
     );
   }
 
-  /** Creates an empty log that continues after this entry. The directory must have no segment. */
+  /** Creates an empty log that continues after entry `base`. No WAL segment may exist yet. */
   beginLog(base: EntryId): Promise<void> {
     return beginLog(this.#parts, this.identity.clusterId, base);
   }
@@ -181,7 +181,7 @@ export class DataDirectory {
     await saveIdentity(this.#parts.disk, this.#parts.directory, this.#identity);
   }
 
-  /** The term and the vote that were saved last. */
+  /** Reads the saved Raft term, vote and commit index. Defaults to term 0 and no vote. */
   async hardState(): Promise<StoredHardState> {
     return (await readHardState(this.#logDisk, this.#parts.directory)) ?? { term: 0, vote: "", commit: 0 };
   }

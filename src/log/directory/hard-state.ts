@@ -6,12 +6,12 @@ import type { LostEntries } from "../../raft/types.ts";
 import { corruptionHelp } from "../fault.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
-/** Term and vote of a member. If it forgot them, it could vote twice in a term. */
+/** The persistent Raft state of a member. Without it, a restarted member could vote twice in one term. */
 export interface StoredHardState {
   readonly term: number;
   /** ID of the member voted for in this term; "" if none. */
   readonly vote: string;
-  /** An index that is known to be committed. It may lag behind. */
+  /** A log index known to be committed. It may lag behind the actual commit index. */
   readonly commit: number;
   /** The term of the entry at `commit`. Releases before 0.2.0 neither write nor read it. */
   readonly commitTerm?: number;
@@ -22,7 +22,10 @@ export interface StoredHardState {
 const fileName = "hard-state";
 const format = 1;
 
-/** Reads term and vote; undefined if they were never saved. Throws KvorumError if the file is damaged or of a newer release. */
+/**
+ * Reads the saved term and vote; undefined if never saved. Throws KvorumError if the file is corrupt or was
+ * written by a newer release.
+ */
 export async function readHardState(disk: Disk, directory: string): Promise<StoredHardState | undefined> {
   const value = await readSmallFile(disk, directory, fileName, format);
   if (value === undefined) return undefined;

@@ -8,20 +8,25 @@ import { readSmallFile, replaceSmallFile, type SmallFile } from "./small-file.ts
 
 /** Identifies the node and the cluster to which a data directory belongs. */
 export interface Identity {
-  /** 32 hexadecimal digits. */
+  /** The cluster ID, as 32 hexadecimal digits. */
   readonly clusterId: string;
   readonly nodeId: string;
-  /** 16 hexadecimal digits, generated whenever the node starts with an empty directory. */
+  /** Random ID (16 hexadecimal digits), generated whenever the node starts with an empty directory. */
   readonly incarnation: string;
   /** Boot counter: 1 on the first start, incremented on every restart. */
   readonly boot: number;
   /** Key of the engine's hash function: two 32-bit integers, the same on all members of the cluster. */
   readonly hashKey: readonly [number, number];
-  /** A backup is being restored into the directory, which is not complete yet. */
+  /** Set while `kvorum restore` is writing a backup into the directory. No node can start from it. */
   readonly isRestoring?: true;
-  /** The node's own state is being rewritten as the first node of a new cluster. The directory is not complete yet. */
+  /**
+   * Set while `kvorum recover` is converting this node into the first node of a new cluster. No node can
+   * start from the directory.
+   */
   readonly isRecovering?: true;
-  /** The node will join a cluster that it does not know yet: clusterId and hashKey are not final. */
+  /**
+   * Set while the node is waiting to join a cluster. `clusterId` and `hashKey` are placeholders until then.
+   */
   readonly isUnbound?: true;
   /**
    * The initial cluster members. If absent, this node is the only one. If empty, the node learns the
@@ -36,8 +41,8 @@ export interface Identity {
    */
   readonly isVoid?: true;
   /**
-   * Another member has seen a newer start of this node, so the directory is an older copy. Without this mark, each restart would
-   * raise `boot` until the members accepted the copy.
+   * Set if a peer has seen a later boot of this node, so this directory is an outdated copy. Without this
+   * flag, each restart would increment `boot` until the peers accepted the copy.
    */
   readonly isOutdatedCopy?: true;
 }
@@ -51,7 +56,7 @@ export interface Founder {
 /** The part of the identity that all members of a cluster share. */
 export type ClusterIdentity = Pick<Identity, "clusterId" | "hashKey">;
 
-/** The cluster that an unbound node joins. */
+/** The identity fields that a node receives when it joins a cluster. */
 export type Binding = ClusterIdentity & { readonly founders: readonly Founder[]; readonly joinedAt?: number };
 
 const fileName = "identity.json";
@@ -168,7 +173,7 @@ async function filesOfNode(disk: Disk, directory: string): Promise<string[]> {
   return files;
 }
 
-/** A new identity, for a directory in which no node has started. */
+/** Generates a new node and cluster identity for an unused data directory. */
 export function newIdentity(
   nodeId: string,
   random: Random,

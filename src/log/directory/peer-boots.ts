@@ -7,7 +7,7 @@ export interface BootRecord {
   readonly id: string;
   readonly incarnation: string;
   readonly boot: number;
-  /** Unique ID of the process. */
+  /** Unique ID of the process, which distinguishes two processes with the same boot number. */
   readonly run: string;
 }
 
@@ -47,7 +47,7 @@ export class PeerBoots {
     this.#starts = starts;
   }
 
-  /** Reads the file. Rejects with KvorumError if it is damaged or of a newer release. */
+  /** Loads peers.json. Rejects with KvorumError if it is corrupt or was written by a newer release. */
   static async open(disk: Disk, directory: string): Promise<PeerBoots> {
     return new PeerBoots(disk, directory, (await readPeerBoots(disk, directory)) ?? new Map());
   }

@@ -6,7 +6,7 @@ import type { EntryId } from "../../raft/types.ts";
 import { listIfExists } from "../file-helpers.ts";
 import { Wal, type WalOptions } from "../wal/wal.ts";
 
-/** The folders of log and snapshots in a data directory. */
+/** Subdirectories of a data directory that hold the WAL and the snapshots. */
 export const stateFolders: readonly string[] = ["wal", "snapshots"];
 
 /**

@@ -3,9 +3,9 @@ import type { Disk } from "../../platform/disk/disk.ts";
 import type { EntryId } from "../../raft/types.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
-/** A command in a log entry that must not be executed. An entry with the same index and another term is not affected. */
+/** Identifies a logged command that must not be executed. It applies only if both index and term match. */
 export interface SkippedCommand extends EntryId {
-  /** Position of the command in its entry, from 1. A transaction counts as one command. */
+  /** 1-based position of the command in its log entry. A transaction counts as one command. */
   readonly position: number;
 }
 
@@ -20,7 +20,7 @@ export async function readSkipped(disk: Disk, directory: string): Promise<readon
   throw new KvorumError("ERR", `${directory}/${skippedFile} is invalid: copy it from another member`);
 }
 
-/** Records a command, atomically and durably. */
+/** Adds a command to skipped.json, atomically and durably. */
 export async function addSkipped(disk: Disk, directory: string, added: SkippedCommand): Promise<void> {
   const commands = await readSkipped(disk, directory);
   await replaceSmallFile(disk, directory, skippedFile, { format, commands: [...commands, added] });

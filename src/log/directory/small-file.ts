@@ -16,12 +16,13 @@ export interface SmallFile {
   readonly [field: string]: unknown;
 }
 
-/** Matches the text before the checksum, and the checksum, which is the last field. */
+/** Captures the JSON text before the checksum field, and the checksum, which is the last field. */
 const layout = /^(\{\n.*),\n {2}"crc32": "([0-9a-f]{8})"\n\}\n$/s;
 
 /**
- * Reads a file that `replaceSmallFile` wrote; undefined if there is none. Throws KvorumError if it is damaged, or newer than
- * `format`. Syncs the directory first: an earlier process may have died before its sync.
+ * Reads a file written by `replaceSmallFile`; undefined if it does not exist. Throws KvorumError if it is
+ * corrupt or its format is newer than `format`. Syncs the directory first, because a previous process may
+ * have crashed before doing so.
  */
 export async function readSmallFile(
   disk: Disk,

@@ -5,7 +5,7 @@ import type { SnapshotMeta } from "./snapshot-file.ts";
 /** A snapshot file that is kept open for a reader. It can be read to its end even if the snapshot is replaced meanwhile. */
 export class HeldSnapshot {
   readonly meta: SnapshotMeta;
-  /** Length of the file. */
+  /** File size in bytes. */
   readonly bytes: number;
   readonly #file: DiskFile;
   readonly #unpin: () => Promise<void>;
@@ -35,7 +35,7 @@ export class HeldSnapshot {
     return reading.then((count) => buffer.subarray(0, count));
   }
 
-  /** The last entry that the snapshot contains. */
+  /** Index of the last log entry that the snapshot includes. */
   get index(): number {
     return this.meta.index;
   }

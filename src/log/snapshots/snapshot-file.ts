@@ -19,7 +19,7 @@ import {
   snapshotCorruptError,
 } from "./snapshot-frame.ts";
 
-/** The header of a snapshot: describes the state in it. */
+/** Snapshot metadata, stored as JSON in the file's header frame. */
 export interface SnapshotMeta {
   readonly format: number;
   readonly clusterId: string;
@@ -28,12 +28,12 @@ export interface SnapshotMeta {
   readonly term: number;
   /** Revision of the last write that changed data. */
   readonly revision: number;
-  /** Cluster time of the state, in ms since 1970. */
+  /** The replicated clock (cluster time) at the snapshot, in ms since the Unix epoch. */
   readonly timeMs: number;
   /** Wall-clock time minus cluster time, in ms. Absent before format 3, which means 0. */
   readonly wallAheadMs?: number;
   readonly hashKey: readonly [number, number];
-  /** Keys in each database. */
+  /** Number of keys in each database, indexed by database number. */
   readonly keys: readonly number[];
   /** The cluster membership at that entry; absent for a single node that never had a configuration entry. */
   readonly configuration?: Configuration;
@@ -42,7 +42,7 @@ export interface SnapshotMeta {
   readonly sessions: number;
   /** The engine version to use for applying subsequent entries. */
   readonly engineVersion: number;
-  /** When the snapshot was taken, by this machine's clock. */
+  /** Creation time by the local wall clock, in ms since the Unix epoch. */
   readonly createdWallMs: number;
 }
 
@@ -61,8 +61,9 @@ export interface SnapshotMeta {
 export const snapshotFormat = 8;
 
 /**
- * The format for a state of this engine version, which all members that support the version can read. Releases support versions 1, 7
- * and 8, and a cluster runs at the lowest version of its members, so formats 3 to 6 are only read.
+ * Returns the snapshot format to write for an engine version. Every member that supports the version can read
+ * it. Formats 3 to 6 are read but never written, because a cluster runs at its members' lowest version, and
+ * released versions are 1, 7 and 8.
  */
 export function snapshotFormatOf(engineVersion: number): number {
   if (engineVersion < broughtBy.calendarDeadlines) return 2;
@@ -96,7 +97,7 @@ export class SnapshotFileWriter {
     this.#salt = await this.#frame(frameKinds.header, [Buffer.from(JSON.stringify(meta))]);
   }
 
-  /** Adds a chunk. The caller may reuse its parts when this resolves. */
+  /** Writes `parts` as one data frame. The caller may reuse the buffers once this resolves. */
   async write(parts: readonly Buffer[]): Promise<void> {
     await this.#frame(frameKinds.data, parts);
   }
@@ -109,7 +110,7 @@ export class SnapshotFileWriter {
     await syncFile(this.#file);
   }
 
-  /** Writes a frame and returns its checksum. A long frame is written in pieces, with its header last. */
+  /** Writes a frame and returns its checksum. A large frame is written in chunks, with its header last. */
   async #frame(kind: FrameKind, parts: readonly Buffer[]): Promise<number> {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     const start = this.#position;
@@ -136,7 +137,7 @@ export class SnapshotFileWriter {
     await this.#throttle();
   }
 
-  /** Waits if more was written than the rate allows. */
+  /** Sleeps if writing is ahead of the rate limit. */
   async #throttle(): Promise<void> {
     const dueMs = this.#startMs + (this.#position * 1000) / limits.snapshotBytesPerSecond;
     const aheadMs = dueMs - this.#clock.monotonicMs();
@@ -208,12 +209,12 @@ function refuseNewer(path: string, what: string, found: number, known: number): 
   throw new KvorumError("ERR", `${newerKvorumWrote(path)} (${versions}): start that one`);
 }
 
-/** Reads frames one after the other, through a window of bounded size. */
+/** Reads snapshot frames sequentially through a sliding buffer (window) of limited size. */
 class SnapshotFrames {
   readonly #file: ReadableFile;
   readonly #size: number;
   #window: Buffer = Buffer.alloc(0);
-  /** Offset of the window in the file, bytes that are filled, and offset of the next frame in the window. */
+  /** File offset of the window, number of valid bytes in it, and offset of the next frame within it. */
   #base = 0;
   #filled = 0;
   #at = 0;
@@ -277,12 +278,12 @@ class SnapshotFrames {
       throw this.refusal("there is data after the end frame");
   }
 
-  /** Bytes in the window from the next frame on. */
+  /** Number of buffered bytes from the start of the next frame. */
   get #inWindow(): number {
     return this.#filled - this.#at;
   }
 
-  /** Reads one more piece of the next frame, which has at least `length` bytes. */
+  /** Reads one more chunk of the next frame, which is at least `length` bytes long. */
   async #load(length: number): Promise<void> {
     if (this.#at + length > this.#window.length) this.#ensureCapacity(length);
     const bytes = Math.min(this.#window.length - this.#filled, limits.snapshotReadBytes);
@@ -291,7 +292,7 @@ class SnapshotFrames {
     this.#filled += read;
   }
 
-  /** Moves the next frame to the beginning of the window, and makes the window long enough for it. */
+  /** Moves the next frame to the start of the buffer, and grows the buffer if it is smaller than `length`. */
   #ensureCapacity(length: number): void {
     const room = Math.max(limits.snapshotReadBytes, length);
     const window = this.#window.length >= room ? this.#window : Buffer.allocUnsafeSlow(room);

@@ -3,19 +3,21 @@ import { readU32, writeU32 } from "../../base/numbers.ts";
 import { crc32 } from "../../platform/crc32.ts";
 
 /**
- * A snapshot file is a plain sequence of frames:
+ * Size of a frame header in bytes. A snapshot file is a sequence of frames:
  *
- *     header   describes the state, as JSON
+ *     header   snapshot metadata, as JSON
  *     data …   chunks of engine data
  *     end      number of bytes before this frame
  *
- *     frame    0  u32  CRC-32 of the rest of the frame
- *              4  u32  payload length
- *              8  u32  frame number, counting from 0 for the header
- *             12  u32  salt: 0 in the header frame, else that frame's CRC, to detect frames of another file
- *             16  u8   kind
- *             17  zeros
- *             20  payload
+ * Layout of a frame (byte offset, type, content):
+ *
+ *      0  u32  CRC-32 of the rest of the frame
+ *      4  u32  payload length
+ *      8  u32  frame number, counting from 0 for the header
+ *     12  u32  salt: 0 in the header frame, else that frame's CRC, to detect frames of another file
+ *     16  u8   kind
+ *     17  zeros
+ *     20  payload
  */
 export const frameHeadBytes = 20;
 
@@ -47,7 +49,7 @@ export function payloadLengthOf(head: Uint8Array): number {
 }
 
 /**
- * Describes what is wrong with a frame, or returns "" if it is valid. `crc` is the checksum computed from its
+ * Returns the reason why a frame is invalid, or "" if it is valid. `crc` is the checksum computed from its
  * bytes.
  */
 export function frameProblem(head: Buffer, crc: number, number: number, salt: number): string {

@@ -21,7 +21,7 @@ import { verifySnapshot } from "./verify-snapshot.ts";
 
 export const manifest = "manifest.json";
 const format = 1;
-/** Keep the newest snapshot, and one to fall back to. */
+/** Maximum number of snapshots to retain: the newest, and one to fall back to. */
 const keptMax = 2;
 
 /** A snapshot listed in the manifest. */
@@ -41,9 +41,9 @@ export class SnapshotStore {
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
   #kept: readonly Kept[];
-  /** Files that must not be removed yet, with the number of their readers. */
+  /** Reference counts of the files that are being read or written, which cleanup must not remove. */
   readonly #pins = new Map<string, number>();
-  /** Snapshots whose files were found damaged. They are dropped as soon as another one is written. */
+  /** Snapshots found to be corrupt. They are removed as soon as a new snapshot is committed. */
   readonly #damaged = new WeakSet<SnapshotMeta>();
   /** Set after a failed rename or sync, when the directory's on-disk contents are unknown. */
   #hasFailed = false;
@@ -85,7 +85,7 @@ export class SnapshotStore {
     return this.#kept[0]?.meta;
   }
 
-  /** The headers of all snapshots, the newest first. */
+  /** The headers of all retained snapshots, newest first. */
   get all(): readonly SnapshotMeta[] {
     return this.#kept.map(({ meta }) => meta);
   }
@@ -107,7 +107,7 @@ export class SnapshotStore {
         `${this.directory} could not be synced, so no snapshot is safe: ${advice}`,
       );
     }
-    // The folder may have been deleted with its snapshots.
+    // The snapshot may count as damaged because the whole directory was deleted, so recreate it.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
     const ending = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
@@ -116,7 +116,9 @@ export class SnapshotStore {
     return writer;
   }
 
-  /** Begins to receive a snapshot from another member. One at a time: a second call overwrites the first one's file. */
+  /**
+   * Starts receiving a snapshot from another member. A second call overwrites the first one's temporary file.
+   */
   async receive(): Promise<ReceivedSnapshot> {
     const file = await this.#beginFile(received);
     const ending = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
@@ -138,12 +140,12 @@ export class SnapshotStore {
     };
   }
 
-  /** Reads a whole snapshot: see readSnapshotFile. Rejects with KvorumError if it is damaged. */
+  /** Reads a whole snapshot and passes each chunk to `onChunk`. Rejects with KvorumError if it is corrupt. */
   async read(meta: SnapshotMeta, onChunk: ChunkVisitor, onProgress: (part: number) => void): Promise<void> {
     await readSnapshotFile(this.#disk, this.pathOf(meta), onChunk, onProgress);
   }
 
-  /** Reads a snapshot to its end. Rejects if its file is damaged, unreadable, or holds another state. */
+  /** Verifies a whole snapshot file. Rejects if it is corrupt, unreadable, or does not match `meta`. */
   async verify(meta: SnapshotMeta): Promise<void> {
     const unpin = this.pin(meta);
     const path = this.pathOf(meta);
@@ -167,7 +169,7 @@ export class SnapshotStore {
     return join(this.directory, fileOf(meta));
   }
 
-  /** Removes the snapshots newer than this entry, which the caller has found to be corrupt. */
+  /** Removes all snapshots after the given log entry. Used when the caller has found them to be corrupt. */
   async fallBackTo({ index }: EntryId): Promise<void> {
     await this.#serialize(async () => {
       if (this.#kept.every(({ meta }) => meta.index <= index)) return;
@@ -176,8 +178,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Verifies the newest snapshot, because startup will have no fallback, and then removes all others.
-   * Resolves with its last index, or 0 if there is no snapshot. Rejects with KvorumError if it is corrupt.
+   * Removes all snapshots but the newest. Verifies it first, because startup will have no fallback. Resolves
+   * with its last index, or 0 if there is no snapshot. Rejects with KvorumError if it is corrupt.
    */
   async keepNewest(): Promise<number> {
     const newest = this.#kept[0];
@@ -203,7 +205,7 @@ export class SnapshotStore {
       this.#pins.set(file, this.#pins.get(file)! - 1);
       if (this.#pins.get(file)! > 0) return;
       this.#pins.delete(file);
-      // Only this file is removed: the files of a snapshot being written are not in the manifest yet.
+      // Remove just this file, unless it is still in the manifest or has been pinned again.
       await this.#serialize(async () => {
         if (this.#kept.some((kept) => kept.file === file) || this.#pins.has(file)) return;
         await removeIfExists(this.#disk, join(this.directory, file));
@@ -211,7 +213,7 @@ export class SnapshotStore {
     };
   }
 
-  /** Opens the file of a snapshot for a reader, and keeps it until the reader releases it. */
+  /** Opens a snapshot file for reading, and protects it from removal until the reader releases it. */
   async hold(meta: SnapshotMeta): Promise<HeldSnapshot> {
     const unpin = this.pin(meta);
     try {
@@ -271,8 +273,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Creates the file for a new snapshot. This is serialized with other changes, or an earlier cleanup still
-   * in progress could remove it.
+   * Creates and pins the temporary file for a new snapshot. This is serialized with other changes, or an
+   * earlier cleanup still in progress could remove it.
    */
   async #beginFile(name: string): Promise<DiskFile> {
     const path = join(this.directory, name);

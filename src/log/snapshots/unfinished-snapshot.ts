@@ -23,7 +23,7 @@ class UnfinishedSnapshot {
     this.ending = ending;
   }
 
-  /** Removes the file. If that fails, the next start removes it. */
+  /** Discards the temporary file. If removal fails, the next startup removes it. */
   async drop(): Promise<void> {
     await this.close().catch(() => {});
     await this.ending.drop().catch(() => {});
@@ -89,14 +89,17 @@ export class ReceivedSnapshot extends UnfinishedSnapshot {
     for (const part of parts) this.bytes += part.length;
   }
 
-  /** Checks the complete file. Resolves with its header; rejects with KvorumError if it is damaged. */
+  /**
+   * Syncs and verifies the received file. Resolves with its header; rejects with KvorumError if it is
+   * corrupt.
+   */
   async finish(): Promise<SnapshotMeta> {
     await syncFile(this.file);
     await this.close();
     return verifySnapshot(this.#disk, this.file.path);
   }
 
-  /** Makes this the only snapshot of the directory; durable when this resolves. To be called after `finish`. */
+  /** Commits this snapshot and removes all others; durable when this resolves. Call `finish` first. */
   adopt(meta: SnapshotMeta): Promise<void> {
     return this.ending.keep(meta);
   }

@@ -5,8 +5,8 @@ import type { FileSource } from "../../platform/disk/disk.ts";
 import { readSnapshotFile, type SnapshotMeta } from "./snapshot-file.ts";
 
 /**
- * Reads a snapshot or a backup (the same format) from end to end. Checks checksums, records, sessions, and their counts.
- * Rejects with KvorumError at the first damage. Resolves with the header.
+ * Verifies a whole snapshot or backup (same format): checksums, records, sessions, and the counts in the
+ * header. Resolves with the header. Rejects with KvorumError at the first corruption.
  */
 export async function verifySnapshot(
   disk: FileSource,

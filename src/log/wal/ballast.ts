@@ -18,7 +18,7 @@ export class Ballast {
   readonly #fileBytes: number;
   /** Tail of the promise chain that serializes changes to the file. */
   #changing: Promise<unknown> = Promise.resolve();
-  /** True while released space is reserved for a snapshot, so the file must not be refilled. */
+  /** True while space has been released for a snapshot. The file is not refilled meanwhile. */
   isLent = false;
 
   /** `fileBytes` is the full size of the file; 0 disables the reservation. */
@@ -47,8 +47,8 @@ export class Ballast {
   }
 
   /**
-   * Frees at least `bytes` bytes. Resolves with false if nothing is left. With `forLog`, the share reserved
-   * for snapshots is not released.
+   * Frees at least `bytes` bytes. Resolves with false if nothing is left. If the space is for the WAL
+   * (`forLog`), the fifth of the file that is reserved for snapshots is not released.
    */
   release(bytes: number, forLog: boolean): Promise<boolean> {
     const keptBytes = forLog ? Math.floor(this.#fileBytes / 5) : 0;
@@ -75,7 +75,7 @@ export class Ballast {
    * Extends the file with pseudo-random bytes, because zeros would reserve no space on a compressing volume.
    */
   async #grow(file: DiskFile): Promise<void> {
-    // A write that ran out of space may have left a partial step.
+    // The file grows in fixed-size blocks. Discard a partial block left by a write that ran out of space.
     const size = await file.size();
     const whole = size > this.#fileBytes ? 0 : size - (size % limits.logBallastStepBytes);
     if (whole < size) await file.truncate(whole);
@@ -86,8 +86,8 @@ export class Ballast {
   }
 
   /**
-   * Queues a change. No record depends on the ballast, so a disk error just means that no space is available
-   * from it.
+   * Runs `change` after all pending ones. A DiskError resolves with false, because no WAL record depends on
+   * the ballast file.
    */
   #change(change: () => Promise<boolean>): Promise<boolean> {
     const changed = this.#changing.then(change).catch((error: unknown) => {
@@ -121,7 +121,7 @@ export async function releaseSpace(disk: Disk, path: string, bytes: number, kept
   }
 }
 
-/** Pseudo-random bytes, by Marsaglia's xorshift. */
+/** Returns pseudo-random bytes, generated with Marsaglia's xorshift. */
 function noise(bytes: number): Buffer {
   const words = new Uint32Array(Math.ceil(bytes / 4));
   let word = 1;

@@ -22,7 +22,10 @@ export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
   return !hasMoreThan(blankBytesMax, bytes, from, to, 0);
 }
 
-/** Whether any inner sector of a payload is blank. `position` is the file offset of the payload. */
+/**
+ * Whether any sector that holds only payload bytes looks unwritten. `position` is the file offset of the
+ * payload.
+ */
 export function hasBlankSector(bytes: Uint8Array, from: number, length: number, position: number): boolean {
   const end = innerEnd(length, position);
   for (let at = innerStart(position); at < end; at += sectorBytes)
@@ -31,9 +34,9 @@ export function hasBlankSector(bytes: Uint8Array, from: number, length: number, 
 }
 
 /**
- * Chooses the 32-bit mask to XOR a payload with on disk, so that no inner sector looks blank. It is almost
- * always 0 (no masking). Each sector rules out at most one mask, the word that it repeats, so any n + 1
- * candidates include one that works for n sectors.
+ * Chooses the 32-bit mask to XOR a payload with on disk, so that no sector inside it looks unwritten (all
+ * zeros). It is almost always 0 (no masking). A sector only becomes zeros if it consists of repetitions of
+ * the mask, so each sector rules out at most one mask, and n + 1 candidates suffice for n sectors.
  */
 export function maskFor(payload: Uint8Array, position: number): number {
   const end = innerEnd(payload.length, position);
@@ -76,7 +79,7 @@ export function masked(payload: Uint8Array, mask: number): Buffer {
  */
 const maskStep = 0x9e3779b1;
 
-/** Whether a sector would look unwritten when xored with this word. */
+/** Whether the sector at `at` repeats `word`, so that it would look unwritten if XORed with it. */
 function repeats(bytes: Uint8Array, at: number, word: number): boolean {
   return !hasMoreThan(writtenBytesMin - 1, bytes, at, at + sectorBytes, word);
 }
@@ -94,7 +97,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }
 
-/** Whether more than `count` bytes differ from a repeated word. */
+/** Whether more than `count` bytes of the range differ from the repeating 32-bit pattern `word`. */
 function hasMoreThan(count: number, bytes: Uint8Array, from: number, to: number, word: number): boolean {
   let differing = 0;
   for (let at = from; at < to; at++)

@@ -10,7 +10,7 @@ import { recordBytes } from "./record.ts";
  *                     ^head, firstIndex
  */
 export class EntryCache {
-  /** Index of the first entry in memory; one more than the log's last index if there is none. */
+  /** Log index of the first cached entry, or the log's last index + 1 if the cache is empty. */
   firstIndex: number;
   #bytes = 0;
   #entries: (Entry | undefined)[] = [];
@@ -20,7 +20,7 @@ export class EntryCache {
     this.firstIndex = firstIndex;
   }
 
-  /** Adds an entry, and drops those with the same or a higher index. */
+  /** Adds an entry, replacing any cached entries with the same or a higher index. */
   push(entry: Entry): void {
     if (entry.index < this.firstIndex) this.clear(entry.index);
     const keep = this.#head + entry.index - this.firstIndex;
@@ -53,8 +53,8 @@ export class EntryCache {
   }
 
   /**
-   * Returns entries starting at index `from`, which must be cached: at least one, and otherwise up to
-   * `bytesMax` of on-disk size.
+   * Returns entries from index `from`, which must be cached, up to a total on-disk size of `bytesMax`. Always
+   * returns at least one.
    */
   read(from: number, bytesMax: number): Entry[] {
     const found: Entry[] = [];

@@ -15,7 +15,7 @@ export class RecordGroup {
 
   #parts: Buffer[] = [];
   readonly #staging = Buffer.allocUnsafeSlow(limits.logStagingBytes);
-  /** Beginning and end of the part of the staging buffer that is being filled. */
+  /** Start and end offsets of the range of the staging buffer that is being filled. */
   #partStart = 0;
   #partEnd = 0;
   #position = 0;

@@ -10,8 +10,8 @@ import type { Segment } from "./segment.ts";
 import { Window } from "./window.ts";
 
 /**
- * Reads the records with sequence numbers `from` to `to` from a segment: at least one, and otherwise up to
- * `bytesMax` of on-disk size. Validates them as startup recovery does, and throws KvorumError if one is
+ * Reads the records with sequence numbers `from` to `to` from a segment, up to a total on-disk size of
+ * `bytesMax` but at least one. Validates them as startup recovery does, and throws KvorumError if one is
  * corrupt.
  */
 export function readEntries(

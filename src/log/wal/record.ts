@@ -15,7 +15,7 @@ export const recordHeaderBytes = 64;
  */
 const recordMark = 0xa7;
 
-/** Length on disk of a record with a payload of this length, padding included. */
+/** Returns the on-disk size of a record with this payload length, including header and padding. */
 export function recordBytes(payloadLength: number): number {
   return (recordHeaderBytes + payloadLength + recordAlignment) & -recordAlignment;
 }
@@ -70,13 +70,13 @@ export function isHeader(bytes: Uint8Array, at: number, salt: number): boolean {
 
 /** Record status: complete and valid. */
 export const VALID = 0;
-/** Record status: a torn write (README.md has the exact criteria). */
+/** Record status: a torn write, left incomplete by a crash (README.md has the exact criteria). */
 export const TORN = 1;
 /** Record status: corrupt. */
 export const CORRUPT = 2;
 export type RecordStatus = typeof VALID | typeof TORN | typeof CORRUPT;
 
-/** The fields of a record. One object is used for many records, so that a scan creates no garbage. */
+/** The decoded header of a WAL record. One instance is reused for many records to avoid allocation. */
 export class RecordView {
   length = 0;
   sequence = 0;
@@ -89,7 +89,7 @@ export class RecordView {
   reason = "";
   #payloadCrc = 0;
 
-  /** Bytes on disk. */
+  /** On-disk size of the record in bytes. */
   get bytes(): number {
     return recordBytes(this.length);
   }
@@ -135,7 +135,7 @@ export class RecordView {
     return this.#corrupt("its payload has a wrong checksum");
   }
 
-  /** The payload of the entry: a view of the bytes, or a copy if it is masked. */
+  /** Returns the entry's payload: a view of `bytes`, or an unmasked copy if it was stored XOR-masked. */
   payload(bytes: Buffer, at: number): Buffer {
     const from = at + recordHeaderBytes;
     const stored = bytes.subarray(from, from + this.length);

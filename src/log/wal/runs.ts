@@ -3,12 +3,14 @@ import type { EntryId } from "../../raft/types.ts";
 
 /**
  * Maps each log index to its term and the sequence number of its WAL record. A run is a range of entries of
- * the same term that were written consecutively, so every new term or truncation adds one run.
+ * the same term that were written consecutively, so every new term or truncation adds one run. In this
+ * example, term 2 overwrites entries 3 to 5, which leaves runs a and b:
  *
+ *     WAL records                              resulting log
  *     sequence   1 2 3 4 5 6 7 8 9 …           index   1 2 3 4 5 6
  *     index      1 2 3 4 5 3 4 5 6             run     a a b b b b
  *     term       1 1 1 1 1 2 2 2 2
- *                └─a─┘ dead  └──b──┘           index and sequence grow together
+ *                └a┘ dead  └──b──┘
  */
 export class Runs {
   /** The first and the last index of the log; first = last + 1 if it is empty. */
@@ -18,7 +20,7 @@ export class Runs {
   readonly #indexes: number[] = [];
   readonly #terms: number[] = [];
   readonly #sequences: number[] = [];
-  /** The entry before the first one; undefined if it is not known after old segments were dropped. */
+  /** Term and index of the entry before `firstIndex`; undefined if unknown after compaction. */
   #before: EntryId | undefined;
   /**
    * Sequence number of the base record (snapshot marker) that the log starts with; 0 if it starts with an
@@ -62,7 +64,7 @@ export class Runs {
     return index > this.firstIndex ? this.sequenceOf(index - 1) : this.#baseSequence;
   }
 
-  /** The last index of the run that contains this entry. */
+  /** Returns the last index of the run (consecutively written entries of one term) that contains `index`. */
   endOfRun(index: number): number {
     const next = this.#indexes[this.#runOf(index) + 1];
     return next === undefined ? this.lastIndex : next - 1;
@@ -122,7 +124,7 @@ export class Runs {
     this.#before = { term: id.term, index: id.index };
   }
 
-  /** Drops entries whose records have a lower sequence. */
+  /** Drops the entries whose records have a sequence number below `sequence`. */
   dropBefore(sequence: number): void {
     const first = this.indexAt(sequence - 1) + 1;
     if (first === this.firstIndex) return;
@@ -138,7 +140,7 @@ export class Runs {
     while (keep > 0 && this.#indexes[keep - 1]! >= index) keep--;
     this.#dropRunsFrom(keep);
     if (!this.#isNew && index > this.firstIndex) return;
-    // All old entries are gone, or there were none.
+    // The log is now empty, so it restarts at `index`.
     if (index !== this.firstIndex || this.#isNew) {
       this.#before = undefined;
       this.#baseSequence = 0;
@@ -151,7 +153,7 @@ export class Runs {
     for (const column of [this.#indexes, this.#terms, this.#sequences]) column.length = keep;
   }
 
-  /** The last run that begins at or before this index. */
+  /** Returns the array position of the last run that starts at or before `index`. */
   #runOf(index: number): number {
     let low = 0;
     let high = this.#indexes.length - 1;

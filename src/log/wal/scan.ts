@@ -44,7 +44,7 @@ export interface RecordLocation {
   readonly offset: number;
 }
 
-/** The result of a scan, which ends at the first fault. */
+/** The result of scanning the WAL. The scan stops at the first corruption. */
 export interface ScannedLog {
   readonly state: "whole" | "torn" | "corrupt";
   readonly segments: readonly Segment[];
@@ -114,7 +114,7 @@ class Scan implements ScannedLog {
   readonly #options: ScanOptions;
   /** True if a segment is missing or corrupt, so the last readable segment is not the real end of the log. */
   #isIncomplete = false;
-  /** Total size of all segments, and size of those scanned so far. */
+  /** Total size of all segments and of those scanned so far, in bytes, for progress reports. */
   #totalBytes = 0;
   #doneBytes = 0;
 
@@ -181,7 +181,8 @@ class Scan implements ScannedLog {
   }
 
   /**
-   * Collects configuration entries, and drops those that were overwritten or are superseded by a base record.
+   * Collects configuration entries, and drops those that were overwritten or are superseded by a base record
+   * (snapshot marker).
    */
   #trackConfiguration({ view, window, at }: RecordCursor): void {
     const known = this.configurations;

@@ -9,12 +9,12 @@ import { encodeSegmentHeader, segmentHeaderBytes, segmentName } from "./segment-
 export interface SegmentChainOptions {
   readonly disk: Disk;
   readonly random: Random;
-  /** The directory of the segments. */
+  /** Directory that contains the segment files. */
   readonly directory: string;
   readonly clusterId: Buffer;
   /** Maximum segment size, unless a single record needs more. */
   readonly segmentBytesMax: number;
-  /** Whether writes are synchronous, so that each is durable when it is done. */
+  /** Whether to open segments for synchronous writes, which are durable on completion. */
   readonly isSynchronous: boolean;
   /** Called when a directory sync fails. The on-disk state is then unknown, so all writing must stop. */
   readonly onSyncFailed: (error: DiskError) => void;
@@ -27,7 +27,7 @@ export interface SegmentChainOptions {
 
 /** The segment files of a log. The last one is open for writing. All methods reject with DiskError. */
 export class SegmentChain {
-  /** All segments, the oldest first. */
+  /** All segments, oldest first. */
   readonly segments: Segment[];
   readonly #options: SegmentChainOptions;
   #file: DiskFile | undefined;
@@ -43,7 +43,7 @@ export class SegmentChain {
     return this.segments.length === 0;
   }
 
-  /** The segment that is written to, and its file. */
+  /** The active segment, to which records are appended. */
   get last(): Segment {
     return this.segments.at(-1)!;
   }
@@ -52,7 +52,7 @@ export class SegmentChain {
     return this.#file!;
   }
 
-  /** Bytes of all records. */
+  /** Total size of all records in bytes. */
   get recordBytes(): number {
     return this.segments.reduce((bytes, segment) => bytes + segment.recordBytes, 0);
   }
@@ -66,7 +66,10 @@ export class SegmentChain {
     return Math.min(segmentBytesMax, Math.max(limits.logSegmentBytesMin, current * 2));
   }
 
-  /** Opens the last segment, and rewrites and syncs its records starting at `sequence`. */
+  /**
+   * Opens the last segment. Rewrites and syncs its records from `sequence` on, since they may not be durable
+   * yet.
+   */
   async openLast(sequence: number): Promise<void> {
     const before = this.segments.at(-2);
     if (before !== undefined) await ensureLink(this.#options.disk, before, this.last);
@@ -99,7 +102,7 @@ export class SegmentChain {
     this.segments.push(segment);
   }
 
-  /** Bytes on the disk that `dropBefore` would free. */
+  /** Returns the number of disk bytes that `dropBefore` would free. */
   bytesBefore(sequence: number): number {
     const dropped = this.segments.slice(0, -1).filter(({ lastSequence }) => lastSequence < sequence);
     return dropped.reduce((bytes, { header }) => bytes + header.fileBytes, 0);
@@ -161,7 +164,7 @@ export class SegmentChain {
     const previous = this.file;
     this.#file = await this.#open(this.last, isSynchronous);
     this.#isSynchronous = isSynchronous;
-    // Everything that was written through the previous handle is durable, so an error in closing it loses nothing.
+    // All writes through the previous handle are durable, so a close error can be ignored.
     await previous.close().catch(() => {});
   }
 

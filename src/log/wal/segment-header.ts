@@ -3,9 +3,9 @@ import { crc32 } from "../../platform/crc32.ts";
 import { newerKvorumWrote } from "../fault.ts";
 import { sectorBytes } from "./blank.ts";
 
-/** Offset of the first record, which follows the header sector and the successor sector. */
+/** Offset of the first record. It follows the header sector and the sector that links to the next segment. */
 export const segmentHeaderBytes: number = 2 * sectorBytes;
-/** Offset of the second sector, which names the next segment. */
+/** Offset of the second sector, which stores the first sequence number of the next segment. */
 export const successorOffset: number = sectorBytes;
 
 const formatVersion = 1;
@@ -16,12 +16,15 @@ const successorBytes = 18;
 
 export interface SegmentHeader {
   readonly firstSequence: number;
-  /** Length of the file, which never changes. */
+  /** Size of the preallocated segment file in bytes. It never changes. */
   readonly fileBytes: number;
   readonly clusterId: Buffer;
   /** Random seed for the checksums of the record headers in this segment. */
   readonly salt: number;
-  /** The salt of the previous segment, or 0 for the first one. Links the segments into a chain. */
+  /**
+   * The previous segment's checksum seed (`salt`), or 0 for the first segment. Links the segments into a
+   * chain.
+   */
   readonly previousSalt: number;
 }
 
@@ -30,7 +33,7 @@ export function segmentName(firstSequence: number): string {
   return `${firstSequence.toString(16).padStart(16, "0")}.log`;
 }
 
-/** The sequence in a segment's name, undefined for any other name. */
+/** Parses the first sequence number from a segment file name; undefined for any other file name. */
 export function sequenceInName(name: string): number | undefined {
   const digits = /^0{4}([0-9a-f]{12})\.log$/.exec(name)?.[1];
   return digits === undefined ? undefined : Number.parseInt(digits, 16);
@@ -75,7 +78,7 @@ export function decodeSegmentHeader(sector: Buffer): SegmentHeader {
   };
 }
 
-/** Encodes the second sector, which names the next segment. */
+/** Encodes a segment's link to its successor, whose first sequence number is `firstSequence`. */
 export function encodeSuccessor(firstSequence: number, salt: number): Buffer {
   const bytes = Buffer.alloc(successorBytes);
   bytes.set(successorMagic, 0);

@@ -17,18 +17,21 @@ import {
 
 /**
  * Reads the headers of all segments, oldest first, and verifies that they form a chain. Stops at the first
- * broken link.
+ * broken link. Example with three segments, whose random checksum seeds (salts) are a, b and c:
  *
  *     name       …01.log      …09.log      …11.log
- *     header     first 1      first 9      first 17       must match the file name
+ *     header     first 1      first 9      first 17       must match the (hexadecimal) file name
  *     salts      0 ◄─ a ◄───── a ◄─ b ◄──── b ◄─ c        must refer to the salt of the previous segment
  *     successor  9            17           none           must be absent in the last segment
  */
 export class SegmentList {
   readonly segments: Segment[] = [];
-  /** Length of all these files together. */
+  /** Total size of the segment files in bytes. */
   totalBytes = 0;
-  /** The fault of the first segment that is missing or damaged. Its index is not known before the records are read. */
+  /**
+   * The error for the first missing or corrupt segment. Its `index` is unset, because no records have been
+   * read yet.
+   */
   broken: LogFault | undefined;
 
   readonly #disk: Disk;

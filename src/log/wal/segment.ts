@@ -23,7 +23,7 @@ export class Segment {
   readonly header: SegmentHeader;
   /** Offset just past the last record, where the next one is written. */
   end: number = segmentHeaderBytes;
-  /** Sequence of the last record; firstSequence - 1 while there is none. */
+  /** Sequence number of the last record; `firstSequence - 1` if the segment is empty. */
   lastSequence: number;
   /** True after a read from this segment has failed. No more records are appended to it. */
   isDamaged = false;
@@ -42,7 +42,7 @@ export class Segment {
     return this.header.firstSequence;
   }
 
-  /** Bytes of all records in the segment. */
+  /** Total size of the segment's records in bytes. */
   get recordBytes(): number {
     return this.end - segmentHeaderBytes;
   }
@@ -58,7 +58,7 @@ export class Segment {
     this.end += bytes;
   }
 
-  /** The last mark at or before this record. */
+  /** Returns the last sparse index entry at or before the record with this sequence number. */
   markBefore(sequence: number): Mark {
     let low = 0;
     let high = this.#markSequences.length - 1;
@@ -77,13 +77,13 @@ export interface Mark {
   readonly offset: number;
 }
 
-/** Records the next segment in this one, so that recovery notices when that file is missing. */
+/** Writes a link to `next` into `segment`, so that recovery can detect when the next file is missing. */
 export async function link(file: DiskFile, segment: Segment, next: Segment): Promise<void> {
   await writeTo(file, [encodeSuccessor(next.firstSequence, segment.header.salt)], successorOffset);
   await syncFile(file);
 }
 
-/** Records the next segment if a crash came before `link` was done. */
+/** Writes the link from `segment` to `next` if a crash prevented `link` from completing. */
 export async function ensureLink(disk: Disk, segment: Segment, next: Segment): Promise<void> {
   await withFile(disk, segment.path, { mode: "write" }, async (file) => {
     const sector = Buffer.alloc(sectorBytes);

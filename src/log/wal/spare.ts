@@ -6,11 +6,11 @@ import { Ballast, releaseSpace } from "./ballast.ts";
 
 export interface SpareOptions {
   readonly disk: Disk;
-  /** The directory of the segments. */
+  /** Directory that contains the segment files. */
   readonly directory: string;
   /** Size of the ballast file, which reserves disk space; 0 disables it. */
   readonly ballastBytes: number;
-  /** Whether the log needs a next segment now, or may soon. */
+  /** Whether the WAL needs a new segment now or soon. */
   readonly isNeeded: () => boolean;
   /** Called with false whenever disk space runs short, and with true when there is enough again. */
   readonly onSpace: (isEnough: boolean) => void;
@@ -21,7 +21,7 @@ export interface SpareOptions {
 /**
  * The preallocated file that becomes the next segment, zero-filled and synced ahead of time. Later writes
  * change neither its size nor its block allocation, which makes fsync cheaper. On most volumes a full disk is
- * detected here, before any record is affected.
+ * detected here, before any record is affected. State transitions ("lacking" means out of disk space):
  *
  *     none ──prepare──► making ──► ready ──take──► none
  *                        │  ▲        │
@@ -29,7 +29,8 @@ export interface SpareOptions {
  *                       lacking ◄────┘
  *
  * On a copy-on-write volume (btrfs, ZFS) the file reserves nothing, because overwriting it allocates new
- * blocks. There, space for a record is freed by truncating first the ballast file, then this file.
+ * blocks. There, space for a record is freed by truncating first the ballast (a file that only reserves disk
+ * space), then this file.
  *
  * A space shortage starts when this file or a record does not fit. It ends when this file and the ballast are
  * back at full size.
@@ -44,7 +45,7 @@ export class Spare {
   #fileBytes = 0;
   #leastBytes = 0;
   #making: Promise<void> = Promise.resolve();
-  /** The ballast is being filled. */
+  /** True while the ballast file is being refilled. */
   #isFilling = false;
   #spaceChecks = 0;
   /** Wakes up a pending `take` so that it rechecks the state. */
@@ -63,7 +64,7 @@ export class Spare {
     return this.#state === "lacking";
   }
 
-  /** Length of the file if it is ready; else 0. */
+  /** Size of the preallocated file in bytes, or 0 if it is not ready. */
   get readyBytes(): number {
     return this.#state === "ready" ? this.#fileBytes : 0;
   }
@@ -79,7 +80,10 @@ export class Spare {
     this.#making = this.#make();
   }
 
-  /** Retries after a space shortage. Refills the ballast first, because even a partial ballast is useful. */
+  /**
+   * Retries preallocation after a disk space shortage. Refills the ballast file first, because it is useful
+   * even when incomplete.
+   */
   async retry(): Promise<void> {
     if (!this.#isShort || this.#isFilling || this.#isClosed || !(await this.#fill())) return;
     if (this.#state !== "lacking") {
@@ -93,8 +97,8 @@ export class Spare {
   }
 
   /**
-   * Waits for a file of at least `neededBytes` and hands it over, to one caller at a time. Resolves with its length, or with 0
-   * after a failure or `close`.
+   * Waits for a preallocated file of at least `neededBytes` and transfers it to the caller. Calls must not
+   * overlap. Resolves with the file size, or with 0 after a failure or `close`.
    */
   async take(neededBytes: number, preferredBytes: number): Promise<number> {
     const wantedBytes = Math.max(neededBytes, preferredBytes);
@@ -132,7 +136,9 @@ export class Spare {
     return release;
   }
 
-  /** Frees `bytes` bytes of the ballast for a snapshot. The space is not reserved again until `endLoan`. */
+  /**
+   * Releases `bytes` bytes of reserved disk space for a snapshot. It is not reserved again until `endLoan`.
+   */
   async lendSpace(bytes: number): Promise<void> {
     this.#ballast.isLent = true;
     await this.#making;
@@ -169,7 +175,7 @@ export class Spare {
   async #failed(error: DiskError): Promise<void> {
     if (this.#isClosed) return;
     if (error.isPassing && !this.#options.isNeeded()) {
-      // The last segment still has free space, and the next write to it triggers a retry.
+      // The error is transient and the last segment still has free space. Its next write triggers a retry.
       this.#state = "none";
     } else if (isOutOfSpace(error)) {
       if (this.#fileBytes > this.#leastBytes) {

@@ -16,7 +16,10 @@ export interface Tail {
   readonly witness: Witness | undefined;
 }
 
-/** Scans from a torn record to the end of its segment file. */
+/**
+ * Scans from a torn record to the end of its segment file, to find where the data ends and whether a later
+ * record proves that the torn one had been synced.
+ */
 export async function readTail(walk: RecordCursor, header: SegmentHeader, onLoad: () => void): Promise<Tail> {
   const { window } = walk;
   let endOffset = walk.position;

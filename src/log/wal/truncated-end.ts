@@ -13,15 +13,18 @@ import {
   successorOffset,
 } from "./segment-header.ts";
 
-/** The last segment of a log is truncated or missing. */
+/** Describes a WAL whose last segment is truncated or missing. */
 export interface TruncatedEnd {
-  /** Names the file and what is wrong with it. */
+  /** Error text with the file name and the problem. */
   readonly description: string;
   /** Repairs one file; durable when this resolves. Absent if no segment is left, so that a new log must be created. */
   readonly repair?: () => Promise<void>;
 }
 
-/** Checks the last segment of a data directory. Changes nothing. Any other damage is left to the scan. */
+/**
+ * Detects a truncated or missing last segment without modifying any file. Other corruption is detected by
+ * `scanLog`.
+ */
 export async function findTruncatedEnd(disk: Disk, directory: string): Promise<TruncatedEnd | undefined> {
   const folder = walDirectory(directory);
   const names = (await listIfExists(disk, folder))

@@ -53,8 +53,8 @@ export interface WalOptions {
   /** Called once if a write or fsync fails. Nothing is written after that. */
   readonly onFailed: (error: DiskError) => void;
   /**
-   * Called with false when there is no disk space for the next segment or for a write; `availableBytes` can
-   * still be written. Called with true when `retrySpare` finds space again.
+   * Called with false when there is no disk space for the next segment or for a write; up to
+   * `Wal.availableBytes` can still be written. Called with true when `retrySpare` finds space again.
    */
   readonly onSpace?: (isEnough: boolean) => void;
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void;
@@ -62,10 +62,10 @@ export interface WalOptions {
 
 /**
  * The write-ahead log: entries with consecutive indexes, stored in segment files. README.md describes the
- * format and the recovery rules.
+ * format and the recovery rules. Where the entries are held:
  *
  *     firstIndex … … stableIndex … … lastIndex
- *     └── on disk ─────────┘└── waiting ──┘
+ *     └── on disk ─────────┘└── queued ───┘
  *          └───────────── in memory ──────┘
  */
 export class Wal {
@@ -75,9 +75,9 @@ export class Wal {
   readonly #runs: Runs;
   readonly #writer: Writer;
   readonly #cache: EntryCache;
-  /** Bytes of all payloads that were appended since the log was opened. */
+  /** Total payload bytes appended since the log was opened. */
   appendedBytes = 0;
-  /** The highest index at which a failed read began; 0 if none has failed. */
+  /** Highest start index of any failed read; 0 if no read has failed. */
   unreadableIndex = 0;
   #stableIndex: number;
   #isClosed = false;
@@ -142,8 +142,7 @@ export class Wal {
   }
 
   /**
-   * Sequence of the last record that was appended. Records are counted from the log's beginning, including those of replaced
-   * entries.
+   * Sequence number of the last appended record. Unlike the log index, it also counts overwritten entries.
    */
   get appendedSequence(): number {
     return this.#writer.lastSequence;
@@ -159,7 +158,7 @@ export class Wal {
     return this.#writer.writtenSequence;
   }
 
-  /** Bytes of all records, including replaced ones and those that wait to be written. */
+  /** On-disk size of all records in bytes, including overwritten and queued ones. */
   get bytes(): number {
     return this.#writer.bytes;
   }
@@ -172,13 +171,15 @@ export class Wal {
     return this.#writer.waitingBytes > limits.logUnstableBytesMax;
   }
 
-  /** The last entry of the newest segment that could not be read; 0 if there is none, or it has been dropped. */
+  /**
+   * Last log index in the newest segment that had a read error; 0 if there is none or it has been compacted.
+   */
   get damagedIndex(): number {
     const segment = this.#hasDamage ? this.#writer.damagedSegment : undefined;
     return segment === undefined ? 0 : this.#runs.indexAt(segment.lastSequence);
   }
 
-  /** The term of an entry of the log, or of the one before the first if that is known. */
+  /** Returns the term of the entry at `index`, or undefined if unknown. `index` may be `firstIndex - 1`. */
   termOf(index: number): number | undefined {
     return this.#runs.termOf(index);
   }
@@ -203,9 +204,9 @@ export class Wal {
   }
 
   /**
-   * Reads entries starting at index `from`: at least one, and otherwise up to `bytesMax` of on-disk size.
-   * Returns none if that index is not in the log. Rejects with KvorumError if an entry is corrupt, or
-   * DiskError if the disk fails.
+   * Reads entries from index `from`, up to a total on-disk size of `bytesMax` but at least one. Returns none
+   * if that index is not in the log. Rejects with KvorumError if an entry is corrupt, or DiskError if the
+   * disk fails.
    */
   async read(from: number, bytesMax: number): Promise<Entry[]> {
     while (from >= this.firstIndex && from <= this.lastIndex) {
@@ -216,7 +217,7 @@ export class Wal {
     return [];
   }
 
-  /** Returns the entries that `read` would, if they are in memory; else undefined. */
+  /** Synchronous version of `read`. Returns undefined unless the entry at `from` is cached. */
   cached(from: number, bytesMax: number): readonly Entry[] | undefined {
     if (from < this.#cache.firstIndex || from > this.lastIndex) return undefined;
     return this.#cache.read(from, bytesMax);
@@ -224,7 +225,7 @@ export class Wal {
 
   /**
    * Evicts stable entries up to `index` from the cache. Used when this node has applied them and has no peers
-   * to send them to. Short-lived objects are cheap for the garbage collector.
+   * to send them to. Releasing them early makes garbage collection cheaper.
    */
   evict(index: number): void {
     this.#cache.shrink(Math.min(index, this.#stableIndex), 0);
@@ -240,7 +241,7 @@ export class Wal {
     return compacting;
   }
 
-  /** Bytes on the disk that `compact` would free. */
+  /** Returns the number of disk bytes that `compact` would free. */
   bytesFreedBy(upTo: number): number {
     return this.#writer.bytesBefore(this.#neededFrom(upTo));
   }
@@ -287,12 +288,12 @@ export class Wal {
     return this.#writer.availableBytes;
   }
 
-  /** Resolves when all appended entries are on the disk, or never will be. */
+  /** Resolves when all appended entries are durable, or can no longer be written. */
   sync(): Promise<void> {
     return this.#writer.flush();
   }
 
-  /** Changes the option `fsync`. Rejects with DiskError if it stays unchanged. */
+  /** Changes the `fsync` policy. Rejects with DiskError if the change fails; the old policy then remains. */
   setFsync(fsync: WalOptions["fsync"]): Promise<void> {
     return this.#writer.setFsync(fsync);
   }
@@ -339,10 +340,10 @@ export class Wal {
     const end = Math.min(sequence + last - from, segment.lastSequence);
     try {
       const entries = await readEntries(this.#options.disk, segment, sequence, end, bytesMax);
-      // Entries that were replaced or dropped during the read are left out.
+      // Omit entries that were overwritten or compacted during the read.
       return entries.filter(({ index }, i) => this.#isLive(index, sequence + i));
     } catch (error) {
-      // The segment was dropped meanwhile.
+      // Compaction removed the segment during the read.
       if (isCode(error, "ENOENT") && from < this.firstIndex) return [];
       if (!segment.isDamaged)
         this.#options.logger.error(
@@ -368,8 +369,8 @@ export class Wal {
 
   /**
    * Returns the sequence number of the first record that recovery needs once a snapshot covers all entries up
-   * to `upTo`. Until the next entry is durable, the record before it is needed too. Without it, records that
-   * the next entry has replaced would become valid again.
+   * to `upTo`. Until the record of entry `upTo + 1` is durable, its predecessor is needed too. Otherwise
+   * recovery would restore old entries that entry `upTo + 1` has overwritten.
    */
   #neededFrom(upTo: number): number {
     const next = Math.min(Math.max(upTo + 1, this.firstIndex), this.lastIndex + 1);

@@ -12,7 +12,7 @@ export class Window {
   bytes: Buffer = nothing;
   /** File offset of the first buffered byte. */
   position = 0;
-  /** Number of bytes that are loaded. */
+  /** Number of valid bytes in the buffer. */
   length = 0;
   readonly #file: DiskFile;
   readonly #chunkBytes: number;

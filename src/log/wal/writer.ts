@@ -18,7 +18,7 @@ export interface WriterOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;
-  /** The directory of the segments. */
+  /** Directory that contains the segment files. */
   readonly directory: string;
   readonly clusterId: Buffer;
   readonly fsync: "always" | "interval";
@@ -26,7 +26,7 @@ export interface WriterOptions {
   readonly segmentBytesMax: number;
   /** Disk space to reserve for when the volume is full; 0 for none. */
   readonly ballastBytes: number;
-  /** Called when records were written, up to `writtenSequence`. */
+  /** Called after each completed write, once `writtenSequence` has advanced. */
   readonly onWritten: () => void;
   /** Called once if the disk fails. Nothing is written after that. */
   readonly onFailed: (error: DiskError) => void;
@@ -46,7 +46,7 @@ export interface WriterOptions {
  * bytes are then rewritten at the same offset once space is available. README.md explains why that is safe.
  */
 export class Writer {
-  /** Bytes on disk of the records that wait to be written. */
+  /** On-disk size in bytes of the records that are queued or being written. */
   waitingBytes = 0;
   /** Sequence numbers of the last queued, the last written and the last synced record. */
   lastSequence: number;
@@ -66,12 +66,12 @@ export class Writer {
   #sinceMs = 0;
   #isRolling = false;
   #isSyncing = false;
-  /** `setFsync` is in progress, so no write starts. */
+  /** True while `setFsync` reopens the segment. No write starts meanwhile. */
   #isReopening = false;
   #isSyncTimed = false;
   #isClosing = false;
   #isClosed = false;
-  /** Offset of the write in flight. */
+  /** File offset of the write in flight. */
   #position = 0;
   /** How many times the write in flight has run out of disk space. */
   #noSpaceCount = 0;
@@ -82,7 +82,9 @@ export class Writer {
   #hasSpace = true;
   #waiters: Waiter[] = [];
 
-  /** `segments` are those found on the disk, `durableSequence` the last record that is certainly synced. */
+  /**
+   * `segments` are the recovered segments. `durableSequence` identifies the last record known to be synced.
+   */
   constructor(options: WriterOptions, segments: readonly Segment[], durableSequence: number) {
     this.#options = options;
     this.#isSynchronous = options.fsync === "always";
@@ -125,12 +127,12 @@ export class Writer {
     return Math.max(0, header.fileBytes - end - this.waitingBytes + this.#spare.readyBytes);
   }
 
-  /** The segment that contains a record. */
+  /** Returns the segment that contains the record with this sequence number. */
   segmentOf(sequence: number): Segment {
     return this.#chain.segments.findLast(({ firstSequence }) => firstSequence <= sequence)!;
   }
 
-  /** The newest segment that is damaged. */
+  /** The newest segment that had a read error, if any. */
   get damagedSegment(): Segment | undefined {
     return this.#chain.segments.findLast(({ isDamaged }) => isDamaged);
   }
@@ -156,7 +158,7 @@ export class Writer {
     await this.#chain.begin(this.#spare.path, nextBytes, this.lastSequence + 1);
   }
 
-  /** Adds an entry to the next write. */
+  /** Queues an entry for the next write. */
   push(entry: Entry): void {
     this.lastSequence++;
     this.waitingBytes += recordBytes(entry.payload.length);
@@ -195,7 +197,7 @@ export class Writer {
     return this.#untilDurable(this.writtenSequence);
   }
 
-  /** Changes the sync mode between two writes. Rejects with DiskError if the mode stays unchanged. */
+  /** Changes the fsync policy between two writes. Rejects with DiskError if the change fails. */
   async setFsync(fsync: WriterOptions["fsync"]): Promise<void> {
     while (this.#isReopening) await this.#until(() => !this.#isReopening);
     this.#isReopening = true;
@@ -269,7 +271,7 @@ export class Writer {
     this.#spare.prepare(this.#chain.nextBytes);
   }
 
-  /** Fills the group with as many records as fit into it and into the segment. */
+  /** Moves as many queued records into the next write as its limits and the segment's free space allow. */
   #gather(segment: Segment): void {
     for (;;) {
       const entry = this.#queue.peek();
@@ -313,8 +315,8 @@ export class Writer {
   /**
    * Waits until a write that ran out of space should be retried: immediately if reserved space could be
    * released, otherwise until the disk has space again. Resolves with false if the writer has closed or
-   * failed. If several releases in a row have not helped, the volume is short of something else, so the
-   * remaining reserve is kept.
+   * failed. If several consecutive releases have not helped, releasing more is unlikely to, so the remaining
+   * reserve is kept.
    */
   async #waitForSpace(bytes: number, times: number): Promise<boolean> {
     reached("log-write-without-room");
@@ -360,7 +362,7 @@ export class Writer {
       if (error !== undefined) this.#fail(error);
       if (this.#error === undefined) this.durableSequence = target;
       this.#wake();
-      // More was written during a sync that took longer than the interval.
+      // Schedule another sync for the records that were written during this one.
       if (this.#error === undefined && this.writtenSequence > target) this.#syncSoon();
     });
   }
