@@ -1,10 +1,10 @@
 import { currentRules, type Rules } from "./rules.ts";
 
 /**
- * The resources that the running script has left. Only one script runs at a time, so there is only one budget.
+ * The remaining resources of the running script. Only one script runs at a time, so there is only one budget.
  *
- * Every counter follows from what the script does, never from a clock, the JavaScript heap or the real stack. A script therefore
- * reaches each limit at the same step on every member.
+ * All counters are deterministic: none depends on a clock, the JavaScript heap or the real stack. A script
+ * therefore reaches each limit at the same step on every member.
  */
 interface Budget {
   rules: Rules;
@@ -13,11 +13,16 @@ interface Budget {
    * commands.
    */
   steps: number;
-  /** The value of `steps` below which `checkSteps` stops the script. It is 0 except under the legacy rules. */
+  /**
+   * `checkSteps` stops the script once `steps` is below this. It is 0 except when replaying log entries of
+   * release 0.1.0.
+   */
   floor: number;
-  /** Remaining size for call frames, in machine words, whether they are on the native stack or the heap. */
+  /**
+   * Remaining call depth, measured as frame size in machine words, for both native and heap-allocated frames.
+   */
   depth: number;
-  /** Words of the native stack that the script may still use. The count is an upper bound of the real use. */
+  /** Remaining native stack, in machine words. Usage is estimated conservatively, never measured. */
   stack: number;
   /**
    * A Lua function called while `stack` is below this value runs with heap-allocated frames instead (see
@@ -34,7 +39,10 @@ interface Budget {
  */
 export const idleSteps = 1_000_000_000;
 
-/** Words of the native stack that Lua functions use before further calls move to the heap: some 200 calls. */
+/**
+ * Native stack, in machine words, that Lua calls may use before their frames move to the heap (about 200
+ * calls).
+ */
 const nativeCallWords = 12_000;
 
 export const budget: Budget = {
@@ -59,7 +67,10 @@ export function resetBudget(rules: Rules = currentRules, steps: number = idleSte
   budget.stringBytes = rules.stringBytes;
 }
 
-/** Runs `task` with a budget of its own. Needed for work that fills a cache, because other members may not have to do that work. */
+/**
+ * Runs `task` without charging the running script. Used to fill caches, because a cache miss on one member
+ * must not change the script's step count.
+ */
 export function outsideBudget<T>(task: () => T): T {
   const saved = { ...budget };
   resetBudget(budget.rules);
@@ -70,10 +81,10 @@ export function outsideBudget<T>(task: () => T): T {
   }
 }
 
-/** The script has used up its steps. Scripts cannot catch this error with pcall. */
+/** Thrown when a script exceeds its step budget. Scripts cannot catch it with pcall. */
 export class Exhausted extends Error {}
 
-/** The script has allocated more memory than it may. The message says what the memory was for. */
+/** Thrown when a script exceeds a memory limit. The message says which one. */
 export class OutOfMemory extends Exhausted {}
 
 /** Charges steps for upcoming work. Throws Exhausted if not enough are left, or if `steps` is NaN. */
@@ -92,12 +103,15 @@ export function spendExtra(steps: number): void {
   checkSteps();
 }
 
-/** Stops a script that has overdrawn its steps. Call this after subtracting from `budget.steps` an amount that the script controls. */
+/**
+ * Throws Exhausted if the step budget is exceeded. Call it after subtracting a script-controlled amount from
+ * `budget.steps`.
+ */
 export function checkSteps(): void {
   if (budget.steps < budget.floor) throw new Exhausted();
 }
 
-/** Bytes that are copied, compared or searched in one step. */
+/** Number of bytes that can be copied, compared or searched per step. */
 const bytesPerStep = 2;
 
 export function spendBytes(bytes: number): void {

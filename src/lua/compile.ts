@@ -42,8 +42,8 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
   const code = writer.writeFunction(main);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
-  // Only the heap (generator) versions of functions can be suspended by a coroutine, and only they check for
-  // enough stack to be compiled.
+  // Force the heap (generator) versions if needed: only they can be suspended by a coroutine, and only they
+  // check that enough stack remains for V8 to compile them.
   const isAlwaysOnHeap = heapCode.hasCoroutines || heapCode.compileWords > 0;
   return evaluate(isAlwaysOnHeap ? writeStub(main) : code, writer.constants, heapCode);
 }
@@ -80,7 +80,10 @@ class LazyHeapCode implements HeapCode {
   }
 }
 
-/** Evaluates a generated expression. It sees the runtime, the constants `k0`, `k1` …, the source name `S` and the heap code `H`. */
+/**
+ * Evaluates generated JavaScript. In scope are the runtime's exports, the constants `k0`, `k1` …, the script
+ * name `S`, and `heapCode` as `H`.
+ */
 function evaluate<T>(expression: string, constants: readonly Value[], heapCode: HeapCode): T {
   const names = constants.map((_, i) => `,k${i}=K[${i}]`).join("");
   const code = `"use strict";const {${Object.keys(runtime)}}=R${names};return ${expression}`;

@@ -42,8 +42,9 @@ export function badArgument(position: number, name: string, reason: string): nev
 }
 
 /**
- * Called by each Lua function that an error propagates through, with its current line. A negative line means
- * that it was calling a method, so `self` is not counted in argument positions.
+ * Adds position information to a propagating error and returns it. Each Lua function on the way calls this
+ * with its current line. A negative line marks a method call, where `self` is not counted in argument
+ * positions.
  */
 export function passed(error: unknown, line: number, source: string, steps: number = stepsToPass): unknown {
   if (!(error instanceof LuaError)) return error;
@@ -66,7 +67,7 @@ function ofMethod({ position, name, reason }: RejectedArgument): string {
   return `bad argument #${position - 1} to '${name}' (${reason})`;
 }
 
-/** Longer script names are truncated in messages, as in Lua. */
+/** Maximum length of a script name in messages. Longer names are truncated, as in Lua. */
 const nameLengthMax = 59;
 
 /**

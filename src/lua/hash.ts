@@ -15,8 +15,8 @@ const double = new Float64Array(1);
 const halves = new Uint32Array(double.buffer);
 
 /**
- * The key's main position (preferred slot) in a Lua 5.1 hash table with `size` slots, which is a power of
- * two.
+ * Returns the key's main position (preferred slot) in a Lua 5.1 hash table. `size` is the number of slots, a
+ * power of two.
  */
 export function mainPosition(key: Value, size: number): number {
   if (typeof key === "string") return hashText(key) & (size - 1);

@@ -1,7 +1,7 @@
 import { Table } from "./table.ts";
 import { Coroutine, Userdata, type Value, type Values } from "./value.ts";
 
-/** The name of a value's type, as Lua's type() gives it. */
+/** Returns a value's type name, like Lua's `type()`. */
 export function typeOf(value: Value): string {
   if (value === undefined) return "nil";
   if (value instanceof Table) return "table";

@@ -54,7 +54,7 @@ function nameOfGlobal(key: Value): string {
   return fail("Second argument to luaProtectedTableError must be a string or number", 0);
 }
 
-/** A table that no script can change. */
+/** Creates a table that is read-only for scripts. */
 export function library(entries: Readonly<Record<string, Value>>): Table {
   const table = new Table();
   fill(table, entries);

@@ -1,6 +1,9 @@
 import { limits } from "../base/limits.ts";
 
-/** The limits under which a script is compiled and executed. A log entry must always be applied under the same rules. */
+/**
+ * The limits for compiling and running a script. A log entry must always be replayed with its original
+ * limits.
+ */
 export interface Rules {
   /**
    * True for the rules of release 0.1.0, which old log entries need in order to replay with their original
@@ -9,13 +12,19 @@ export interface Rules {
   readonly isLegacy: boolean;
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
-  /** While `budget.depth` is above this, `return f(…)` is an ordinary call, which is faster than a tail call. */
+  /**
+   * While `budget.depth` is above this, `return f(…)` skips tail-call elimination, because an ordinary call
+   * is faster.
+   */
   readonly tailDepth: number;
   /** Maximum native stack use, in machine words. */
   readonly stackWords: number;
   readonly objectBytes: number;
   readonly stringBytes: number;
-  /** Steps that a script may take beyond its budget, for work that release 0.1.0 did not count or did not check. */
+  /**
+   * Extra steps allowed beyond the budget when replaying old entries, for work that release 0.1.0 did not
+   * count or check.
+   */
   readonly overdraft: number;
 }
 
@@ -29,7 +38,10 @@ export const currentRules: Rules = {
   overdraft: 0,
 };
 
-/** Release 0.1.0 limited only the steps and the depth. The other values here only stop scripts that crashed it or hung it. */
+/**
+ * Limits for replaying log entries of release 0.1.0, which limited only steps and call depth. The other
+ * limits are so high that they only stop scripts that would have crashed or hung that release.
+ */
 export const legacyRules: Rules = {
   isLegacy: true,
   depthWords: 60_000,

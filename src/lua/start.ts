@@ -19,7 +19,7 @@ export interface Start {
   readonly seed: number;
 }
 
-/** Prepares the run of a script. Call `finish` after the run, however it ends. */
+/** Initializes the per-script state. Always call `finish` afterward, even if the script fails. */
 export function start({ rules, keys, argv, steps, seed }: Start): void {
   resetBudget();
   run.KEYS = new Table(keys);

@@ -2,8 +2,8 @@ import { limits } from "../base/limits.ts";
 import { chargeForString, fail } from "./error.ts";
 
 /**
- * Builds a string from pieces. Beyond the maximum string length it only counts them, so a result that will be
- * rejected uses no memory.
+ * Builds a string from parts. Beyond the maximum string length it only tracks the length, so a result that
+ * will be rejected uses no more memory.
  */
 export class StringBuilder {
   length = 0;
@@ -30,8 +30,9 @@ export class StringBuilder {
   }
 
   /**
-   * Adds `text`, with each match of a global pattern replaced. `String.replace` would collect all matches before the first call of
-   * `replace`, which could then not stop the script in time. The pattern must not match the empty string.
+   * Appends `text`, replacing each match of a global regex that must not match the empty string.
+   * `String.replace` is avoided because it collects all matches before the first callback, which delays the
+   * step budget check.
    */
   addReplaced(text: string, pattern: RegExp, replace: (match: RegExpExecArray) => string): void {
     let at = 0;

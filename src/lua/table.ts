@@ -22,7 +22,7 @@ export class Table {
   /** The array part: the values for the keys 1 to `list.length`, some of which may be nil. */
   readonly list: Value[];
   meta: Table | undefined = undefined;
-  /** Scripts cannot change the table: it belongs to a library. */
+  /** Whether scripts are prevented from modifying the table. True for library tables. */
   isReadonly = false;
   /** The hash part, indexed by slot. Its length is a power of two, or 0. */
   #nodes: (Node | undefined)[];
@@ -48,7 +48,7 @@ export class Table {
     return this.#find(key)?.value;
   }
 
-  /** `get` for a string whose hash is known. */
+  /** Fast path of `get` for a string key with a precomputed hash. */
   getText(key: string, hash: number): Value {
     const nodes = this.#nodes;
     let node = nodes.length === 0 ? undefined : nodes[hash & (nodes.length - 1)];
@@ -78,7 +78,7 @@ export class Table {
     while (this.get(to) !== undefined) {
       from = to;
       to *= 2;
-      // A binary search among doubles above 2^53 would never end. Lua falls back to a linear search, too.
+      // A binary search above 2^53 would not terminate, so fall back to a linear search, as Lua does.
       if (to > 2 ** 53) return this.#firstEnd();
     }
     return this.#endBetween(from, to);
@@ -102,7 +102,7 @@ export class Table {
 
   // Iteration by slot index: first the array part, then the hash part
 
-  /** Returns the index of the first occupied slot at or after the given one; -1 if there is none. */
+  /** Returns the index of the first occupied slot at or after `place`; -1 if there is none. */
   entryFrom(place: number): number {
     const { list } = this;
     const nodes = this.#nodes;
@@ -250,7 +250,7 @@ function emptyNodes(hashSize: number): undefined[] {
   return nodes;
 }
 
-/** Element i counts the integer keys in (2^(i-1), 2^i]. */
+/** Scratch histogram for rehashing: element i counts the integer keys in (2^(i-1), 2^i]. */
 const countsByPower = new Uint32Array(27);
 
 function countNumber(key: Value): number {

@@ -12,7 +12,7 @@ export type Value = undefined | boolean | number | string | Table | LuaFunction 
 export type Values = Value | Value[];
 export type LuaFunction = (...args: Value[]) => Values;
 
-/** A value that scripts can only pass on and compare: `cjson.null`. */
+/** An opaque value that scripts can only pass around and compare. Used for `cjson.null`. */
 export class Userdata {
   readonly text: string;
 
@@ -27,7 +27,7 @@ export class Coroutine {
   readonly start: LuaFunction;
   /** The frame that has called coroutine.yield. Undefined unless the coroutine has started and is suspended. */
   top: Frame | undefined = undefined;
-  /** Current and peak size of the coroutine's suspended frames, in words of `budget.depth`. */
+  /** Current and peak size of the coroutine's suspended frames, in machine words. */
   words = 0;
   mostWords = 0;
 

@@ -12,13 +12,16 @@ export const costs = {
   closure: 60,
 } as const;
 
-/** Bytes of memory for a closure, and for a variable that a closure keeps. */
+/** Memory charged per closure and per captured variable, in bytes. */
 export const sizes = { closure: 64, capturedVariable: 32 } as const;
 
-/** What one pass through a function, or through one iteration of a loop, costs. Inner loops and functions pay for themselves. */
+/** The cost of one function call or loop iteration. Nested loops and functions are charged separately. */
 export class Cost {
   steps = 0;
-  /** Operands, operators and variables. Long lists of them take more time than `steps` covers. */
+  /**
+   * Number of operands, operators and variables. If it far exceeds `steps`, the excess is charged
+   * additionally.
+   */
   items = 0;
   bytes = 0;
 }

@@ -6,18 +6,24 @@ import { costs, sizes } from "./costs.ts";
 import { boolean, type Code, type FunctionWriter, isOpen, nameArgument, quoted } from "./function-writer.ts";
 import { writeBinary, writeUnary } from "./operators.ts";
 
-/** An operation that first evaluates the expression on its left. */
+/**
+ * One step of a left-associative chain: a binary operation, call or index applied to the expression on its
+ * left.
+ */
 type Link = Binary | Call | Extract<Expression, { kind: "index" }>;
 
 /**
- * Length of nested code after which a chain is flattened by storing its intermediate result in the variable
- * `c`. V8's parser recurses for each level of nesting.
+ * Code length above which a chain such as `a.b.c` is flattened by storing its intermediate result in the
+ * variable `c`. This limits nesting, since V8's parser is recursive.
  */
 const nestedLengthMax = 1_000;
-/** Words of the native frame for the call of a runtime function, such as `index` or `concat`. */
+/** Native frame size, in machine words, added by a call to a runtime function such as `index` or `concat`. */
 const wordsPerOperation = 6;
 
-/** Writes an expression. A chain such as `a or b or c` or `a.b.c` is written in a loop, so it may have any length. */
+/**
+ * Generates code for an expression. Chains such as `a or b or c` and `a.b.c` are handled iteratively, so they
+ * may have any length.
+ */
 export function writeExpression(writer: FunctionWriter, expression: Expression): Code {
   const links: Link[] = [];
   let first = expression;
@@ -38,7 +44,7 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
       code = mapTexts(code, () => "c", "(c!==undefined&&c!==false)");
       mostWords = Math.max(mostWords, writer.expressionWords);
       writer.expressionWords = 0;
-      // The number of temporaries is part of a call's depth, which old log entries must see unchanged.
+      // Reuse temporaries, except for old log entries: their number affects the call depth limit on replay.
       mostHeld = Math.max(mostHeld, writer.held);
       if (!writer.script.rules.isLegacy) writer.held = held;
     }
@@ -187,9 +193,9 @@ function writeCall(writer: FunctionWriter, call: Call, object: Code): Code {
 
 export interface Callee {
   readonly text: string;
-  /** The object, if the function is a method. */
+  /** For a method call, the code for the receiver (`self`). */
   readonly self: string | undefined;
-  /** The function belongs to a library. */
+  /** Whether the callee is a library function that was resolved at compile time. */
   readonly isKnown: boolean;
 }
 
@@ -217,21 +223,29 @@ export function lineOf({ method, line }: Call): number {
   return method === undefined ? line : -line;
 }
 
-/** The arguments of a call: the code of each value, and of a last expression that may have any number of values. */
+/**
+ * Generated code for a call's arguments: the single-valued ones (`fixed`), and a trailing call or `...` that
+ * may yield any number of values (`open`).
+ */
 export interface Arguments {
   readonly fixed: readonly string[];
   readonly open: string | undefined;
 }
 
-/** Arguments that a call passes one by one. Each takes a register, so a longer list is built as an array. */
+/**
+ * Maximum number of arguments passed individually. Each needs a register, so a longer list is built as an
+ * array.
+ */
 const fixedArgumentsMax = 24;
 
-/** The arguments as an array literal. */
+/** Generates an array literal that holds the arguments. */
 export function writeArgumentArray({ fixed, open }: Arguments): string {
   return `[${open === undefined ? fixed : [...fixed, `...spread(${open})`]}]`;
 }
 
-/** The arguments of a native call. Counts the words that they take in the frame and on the stack. */
+/**
+ * Generates the arguments of a direct JavaScript call, and adds their stack use to the frame size estimate.
+ */
 export function writeNativeArguments(writer: FunctionWriter, args: Arguments): string[] {
   const { fixed, open } = args;
   const isLong = fixed.length > fixedArgumentsMax;
@@ -247,7 +261,8 @@ export function writeNativeArguments(writer: FunctionWriter, args: Arguments): s
 export function writeHeapCall(writer: FunctionWriter, callee: string, args: Arguments, mark: string): string {
   writer.expressionWords += 2 * wordsPerOperation;
   const enter = writer.script.hasCoroutines ? "invoke" : "enter";
-  // Long arguments are computed first, with all that comes before them, so that nested calls add few levels to the code.
+  // Evaluate arguments with long code, and all before them, into temporaries first. This limits nesting in
+  // the generated code.
   const parts = [callee, ...args.fixed, ...(args.open === undefined ? [] : [args.open])];
   const lastLong = writer.script.isOnHeap
     ? parts.findLastIndex(({ length }) => length > nestedLengthMax)

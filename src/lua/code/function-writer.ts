@@ -31,13 +31,13 @@ export interface Code {
 export interface ScriptWriter {
   readonly globals: Globals;
   readonly rules: Rules;
-  /** Functions may be suspended by coroutine.yield. */
+  /** Whether the script's functions may be suspended by `coroutine.yield`. */
   readonly hasCoroutines: boolean;
   /** Whether this generates the heap (generator) versions of the functions; see script-writer.ts. */
   readonly isOnHeap: boolean;
   /** Returns a new number for generating unique names. */
   nextId(): number;
-  /** The name of a constant in the code. */
+  /** Registers a constant and returns its identifier in the generated code. */
   nameOf(constant: Value): string;
   writeFunction(tree: FunctionTree): string;
 }
@@ -47,11 +47,11 @@ export interface ScriptWriter {
  * rest are stored in arrays, which limits the native frame size.
  */
 const registersMax = 64;
-/** Words of a native frame besides its variables and expressions. */
+/** Fixed overhead of a native frame in machine words, excluding variables and expressions. */
 const frameWords = 24;
 /**
- * Operands and operators that a function body or loop iteration may have in excess of its step cost without
- * an extra charge.
+ * Number of operands and operators by which a function body or loop iteration may exceed its step cost before
+ * it is charged extra.
  */
 const freeItems = 64;
 const stepsPerItem = 8;
@@ -60,15 +60,15 @@ const stepsPerItem = 8;
 export class FunctionWriter {
   readonly script: ScriptWriter;
   readonly tree: FunctionTree;
-  /** The cost of the function's body, or of the loop iteration that is being written. */
+  /** Accumulated cost of the function body or loop iteration that is being generated. */
   cost: Cost = new Cost();
   /** Number of Lua variables, and the peak numbers of temporaries and call arguments. */
   variables = 0;
   temporaries = 0;
   arguments = 0;
-  /** The most words of the native frame that the evaluation of one expression takes. */
+  /** Peak native frame space needed to evaluate any one expression, in machine words. */
   expressionWords = 0;
-  /** Temporaries that the statement has used so far. */
+  /** Number of temporaries in use by the current statement. */
   held = 0;
   /**
    * The value that the generated variable `L` (the line for error messages) has at this point. It is 0 if
@@ -76,8 +76,8 @@ export class FunctionWriter {
    */
   line = 0;
   /**
-   * Counts of the variables declared in registers and of those captured by closures, and the code for those
-   * spilled to the array `V`.
+   * Number of variables declared as JavaScript locals and of those captured by closures. `#inArray` maps the
+   * remaining variables to their elements in the array `V`.
    */
   #inRegisters = 0;
   #captured = 0;
@@ -89,7 +89,10 @@ export class FunctionWriter {
     for (const variable of tree.parameters) this.#count(variable);
   }
 
-  /** An upper bound of the words of the function's native frame. Call it after the body is written. */
+  /**
+   * Upper bound of the function's native frame size, in machine words. Valid once the body has been
+   * generated.
+   */
   get stackWords(): number {
     // A variable captured by a closure lives on the heap. Only its block's context takes a register, and at
     // most 400 blocks are nested.
@@ -97,12 +100,15 @@ export class FunctionWriter {
     return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords;
   }
 
-  /** Code that returns the call's frame size to the depth and stack budgets. */
+  /** Epilogue code that releases the call's frame size from the depth and stack budgets. */
   get leave(): string {
     return this.script.isOnHeap ? "budget.depth+=w;" : "budget.depth+=w;budget.stack=s;";
   }
 
-  /** Declares the temporaries, and the arrays for what does not fit into registers. Call it after the body is written. */
+  /**
+   * Generates declarations for the temporaries and the spill arrays `T` and `V`. Call it after generating the
+   * body.
+   */
   writeRegisters(): string {
     const inRegisters = Math.min(this.temporaries, registersMax);
     const names = Array.from({ length: inRegisters }, (_, i) => `,t${i + 1}`).join("");
@@ -114,8 +120,8 @@ export class FunctionWriter {
   }
 
   /**
-   * Generates code that charges the part of `cost` not covered by its steps. For most functions and loops
-   * this is empty.
+   * Generates code that charges for memory and for operands not covered by `cost.steps`. For most functions
+   * and loops this is empty.
    */
   writeExtraCost(): string {
     const { steps, items, bytes } = this.cost;
@@ -155,8 +161,8 @@ export class FunctionWriter {
   }
 
   /**
-   * Wraps slow-path code so that it sets the current line first. Afterward the line depends on the path
-   * taken.
+   * Wraps slow-path code so that it first sets the current line `L`. Afterward `L` is unknown at compile
+   * time, since the slow path may not have run.
    */
   slowPath(text: string, line: number): string {
     if (Math.abs(this.line) === line) return text;
@@ -177,13 +183,13 @@ export class FunctionWriter {
     return [this.#inArray.get(name) ?? name, target];
   }
 
-  /** The code that reads a Lua variable. */
+  /** Generates code that reads a Lua variable. */
   read(variable: Variable): string {
     const name = nameOfVariable(variable);
     return this.#hasAccessors(variable) ? `${name}()` : (this.#inArray.get(name) ?? name);
   }
 
-  /** The statement that assigns a Lua variable. */
+  /** Generates a statement that assigns a Lua variable. */
   assign(variable: Variable, value: string): string {
     return this.#hasAccessors(variable)
       ? `${nameOfSetter(variable)}(${value});`
@@ -216,7 +222,7 @@ export function nameOfVariable({ id }: Variable): string {
   return `v${id}`;
 }
 
-/** The name of the function that assigns an upvalue in a heap version. */
+/** Returns the name of the setter through which a function's heap (generator) version assigns an upvalue. */
 export function nameOfSetter({ id }: Variable): string {
   return `set${id}`;
 }

@@ -88,7 +88,7 @@ function writeLogical(writer: FunctionWriter, operator: "and" | "or", left: Code
 }
 
 function writeEqual(writer: FunctionWriter, isNot: boolean, left: Code, right: Code): Code {
-  // A comparison with a string literal may have to read all its bytes.
+  // Charge by length, because comparing with a string literal may read all its bytes.
   for (const { kind, isPlain, text } of [left, right])
     if (kind === "string" && isPlain) writer.cost.items += text.length >>> 3;
   // Only tables can have an `__eq` metamethod.

@@ -46,7 +46,10 @@ abstract class BaseWriter implements ScriptWriter {
   abstract writeFunction(tree: FunctionTree): string;
 }
 
-/** Writes the native versions, nested as in the script. */
+/**
+ * Generates the native versions of a script's functions: ordinary JavaScript functions, nested as in the
+ * source.
+ */
 export class NativeWriter extends BaseWriter {
   readonly isOnHeap: boolean = false;
   /**
@@ -68,12 +71,15 @@ export class NativeWriter extends BaseWriter {
   }
 }
 
-/** Writes the heap versions as a flat list. A closure that one of them creates always runs on the heap. */
+/**
+ * Generates the heap (generator) versions of a script's functions as a flat array. Closures that they create
+ * also always run on the heap.
+ */
 export class HeapWriter extends BaseWriter {
   readonly isOnHeap: boolean = true;
   readonly #depthWords: readonly number[];
   readonly #functions: string[] = [];
-  /** The function whose body is being written. */
+  /** The function whose body is being generated. */
   #enclosing: FunctionTree | undefined;
 
   constructor(globals: Globals, rules: Rules, hasCoroutines: boolean, depthWords: readonly number[]) {
@@ -81,7 +87,7 @@ export class HeapWriter extends BaseWriter {
     this.#depthWords = depthWords;
   }
 
-  /** Returns an expression for the array of HeapFunction. */
+  /** Generates an expression that evaluates to the script's array of HeapFunction. */
   writeScript(main: FunctionTree): string {
     this.writeFunction(main);
     return `[${this.#functions}]`;
@@ -107,7 +113,8 @@ function depthWordsOf(writer: FunctionWriter): number {
   const { rules, hasCoroutines } = writer.script;
   const slots = writer.variables + writer.temporaries;
   if (rules.isLegacy) return (hasCoroutines ? 200 : 24) + slots + writer.arguments;
-  // The minimum keeps the number of calls below 18,500, so that an endless recursion overflows well within the time limit.
+  // The minimum limits the call depth to under 18,500, so infinite recursion overflows well before the step
+  // limit.
   return Math.max(650, 300 + slots + writer.expressionWords);
 }
 
@@ -125,7 +132,7 @@ function writeBody(writer: FunctionWriter, block: string, depthWords: number): s
   );
 }
 
-/** A function that does nothing but run its heap version. */
+/** Generates a stub that only delegates to the function's heap (generator) version. */
 export function writeStub(tree: FunctionTree, upvalues: string = ""): string {
   const stack = `budget.stack-${20 + tree.parameters.length}`;
   return `function f(${writeParameters(tree, "...va")}){return ${writeOnHeap(tree, stack, upvalues)}}`;
@@ -139,7 +146,10 @@ function writeParameters({ parameters, isVariadic }: FunctionTree, rest: string)
   return parameters.map((variable) => `${nameOfVariable(variable)},`).join("") + (isVariadic ? rest : "");
 }
 
-/** The heap version gets a constant upvalue as its value, and one that is reassigned as a getter and a setter. */
+/**
+ * Generates the upvalue list for a heap (generator) version. A constant upvalue is passed by value, a
+ * reassigned one as a getter and a setter.
+ */
 function writeUpvalues({ upvalues }: FunctionTree, accessors: (variable: Variable) => string): string {
   let text = "";
   for (const variable of upvalues)

@@ -98,7 +98,8 @@ function writeWhile(
   const { cost } = writer;
   const { steps, items, bytes } = cost;
   const condition = writer.test(writeExpression(writer, test));
-  // The enclosing block pays for the first evaluation of the condition, and each iteration for the next one.
+  // The enclosing block is charged for the first evaluation of the condition, and each iteration for the
+  // next.
   const again = Math.max(cost.steps - steps, cost.items - items);
   const begin = () => {
     writer.cost.bytes += cost.bytes - bytes;
@@ -156,7 +157,7 @@ function writeAssignment(
     const place = writeTarget(writer, targets[0]!);
     return place(writeExpression(writer, values[0]!).text);
   }
-  // First the tables and keys are computed, then all values. They are assigned from the last to the first.
+  // Evaluate the target tables and keys first, then all values, and assign from right to left.
   let text = "";
   const hold = (value: string): string => {
     const name = writer.temporary();
@@ -256,7 +257,10 @@ function writeReturn(writer: FunctionWriter, values: readonly Expression[]): str
   return `${held}=${all ?? text};${writer.leave}return ${held};`;
 }
 
-/** Writes `return f(…)`. Such calls do not use up the stack, however many follow each other (run/tail-calls.ts). */
+/**
+ * Generates `return f(…)` as a tail call, so that a chain of such calls uses bounded stack (see
+ * run/tail-calls.ts).
+ */
 function writeTailCall(writer: FunctionWriter, call: Call, callee: Callee): string {
   const name = writer.temporary();
   let text = `${name}=${callee.text};`;

@@ -33,7 +33,10 @@ export function tableAt(args: readonly Value[], index: number, name: string): Ta
   return value instanceof Table ? value : wrongType("table", args, index, name);
 }
 
-/** An option as an error message shows it. Values other than strings, numbers and booleans appear as their type. */
+/**
+ * Formats an option for an error message. Values other than strings, numbers and booleans appear as their
+ * type name.
+ */
 export function shownOption(value: Value): string {
   const isShown = typeof value === "string" || typeof value === "number" || typeof value === "boolean";
   return isShown ? String(value) : typeOf(value);

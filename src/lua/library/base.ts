@@ -70,7 +70,7 @@ function unpack(...args: Value[]): Value[] {
   const first = integerAt(args, 1, "unpack", 1);
   const last = integerAt(args, 2, "unpack", table.length);
   if (first > last) return none;
-  // The difference of two infinite bounds is NaN.
+  // The comparison is negated to also reject NaN, which results from two infinite bounds.
   if (!(last - first + args.length < unpackedMax)) fail("too many results to unpack");
   spend(10 * (last - first));
   const values: Value[] = [];

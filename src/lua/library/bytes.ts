@@ -43,7 +43,7 @@ export function integerFrom(
 export function bytesOfFloat(value: number, size: number, isLittle = false): string {
   spend(200);
   if (Number.isNaN(value)) {
-    // The bits of a NaN in JavaScript depend on where it came from. These are the bits that an x86 CPU computes for 0/0.
+    // NaN bit patterns vary in JavaScript, so always write the one that an x86 CPU produces for 0/0.
     if (size === 4) floats.setUint32(0, 0xffc0_0000, isLittle);
     else floats.setBigUint64(0, 0xfff8_0000_0000_0000n, isLittle);
   } else if (size === 4) floats.setFloat32(0, value, isLittle);

@@ -6,16 +6,16 @@ import type { Userdata, Value } from "../value.ts";
 import type { JsonSettings } from "./json-settings.ts";
 import { JsonTokens } from "./json-tokens.ts";
 
-/** An array or object whose entries are being read. */
+/** A JSON array or object that is being parsed. */
 interface Container {
   readonly entries: Value[] | Table;
-  /** The key of the object's value that is being read. */
+  /** For an object, the key whose value is being parsed. */
   key: Value;
 }
 
 /**
- * cjson.decode: reads JSON as lua-cjson does, with its errors. `nothing` stands for null. Open arrays and objects are kept in a list,
- * so their depth does not depend on the native stack.
+ * Implements `cjson.decode`, with the same behavior and errors as lua-cjson. JSON null decodes to the
+ * constructor argument `nothing`. Nesting uses an explicit stack rather than recursion.
  */
 export class JsonReader {
   readonly #text: string;
@@ -42,7 +42,8 @@ export class JsonReader {
     const open = this.#open;
     this.#tokens.next();
     for (;;) {
-      // No JSON value is nil, so undefined means that an entry of the innermost container begins at the current token.
+      // JSON never decodes to nil, so undefined means that the innermost array or object has another entry to
+      // parse.
       let value = this.#begin();
       while (value !== undefined) {
         if (open.length === 0) return value;
@@ -51,7 +52,9 @@ export class JsonReader {
     }
   }
 
-  /** Returns the value at the current token, unless that opens a container with entries. */
+  /**
+   * Parses the value at the current token. For a non-empty array or object, opens it and returns undefined.
+   */
   #begin(): Value {
     const tokens = this.#tokens;
     switch (tokens.type) {
@@ -74,7 +77,10 @@ export class JsonReader {
     }
   }
 
-  /** Adds a value to a container. Returns the container's table if it ends here; otherwise moves to its next value. */
+  /**
+   * Adds a value to an array or object. Returns the finished table if this was the last entry; otherwise
+   * advances to the next value and returns undefined.
+   */
   #add(container: Container, value: Value): Table | undefined {
     const { entries } = container;
     if (entries instanceof Table) {
@@ -90,7 +96,7 @@ export class JsonReader {
     return undefined;
   }
 
-  /** Reads the key at the current token, and moves to its value. */
+  /** Parses an object key and its colon, and advances to the value. */
   #readKey(container: Container): void {
     const tokens = this.#tokens;
     if (tokens.type !== "T_STRING") this.#fail("object key string");

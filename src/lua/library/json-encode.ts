@@ -32,10 +32,10 @@ function cannot(type: string, reason: string): never {
   fail(`Cannot serialise ${type}: ${reason}`);
 }
 
-/** A table whose entries are being written. */
+/** A table that is being encoded. */
 interface OpenTable {
   readonly table: Table;
-  /** The length of the array; 0 if the table is written as an object. */
+  /** Array length, or 0 if the table is encoded as an object. */
   readonly size: number;
   /** Number of entries written or in progress. */
   count: number;
@@ -43,7 +43,7 @@ interface OpenTable {
   slot: number;
 }
 
-/** cjson.encode. Nested tables are kept in a list, so their depth does not depend on the native stack. */
+/** Implements `cjson.encode`. Nested tables use an explicit stack rather than recursion. */
 export class JsonWriter {
   readonly #settings: JsonSettings;
   readonly #text = new StringBuilder();
@@ -63,7 +63,7 @@ export class JsonWriter {
     return this.#text.finish();
   }
 
-  /** Writes a simple value, or opens a table. */
+  /** Writes a scalar value, or the opening bracket of a table. */
   #begin(value: Value): void {
     spend(40);
     if (typeof value === "string") this.#addQuoted(value);
@@ -83,7 +83,7 @@ export class JsonWriter {
     this.#open.push({ table, size, count: 0, slot: 0 });
   }
 
-  /** Begins the next item of an array. Returns false if there is none. */
+  /** Starts writing the next array item. Returns false if there is none. */
   #beginItem(open: OpenTable): boolean {
     if (open.count === open.size) return false;
     if (open.count++ > 0) this.#text.add(",");
@@ -91,7 +91,7 @@ export class JsonWriter {
     return true;
   }
 
-  /** Begins the next field of an object. Returns false if there is none. */
+  /** Starts writing the next object field. Returns false if there is none. */
   #beginField(open: OpenTable): boolean {
     const { table } = open;
     const at = table.entryFrom(open.slot);
@@ -126,7 +126,10 @@ export class JsonWriter {
     return Number.isNaN(number) ? "nan" : number > 0 ? "inf" : "-inf";
   }
 
-  /** The largest key if all keys are positive integers; otherwise 0. */
+  /**
+   * Returns the length to encode the table with as an array (its largest key), or 0 to encode it as an
+   * object.
+   */
   #arraySize(table: Table): number {
     let [most, count] = [0, 0];
     for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1)) {

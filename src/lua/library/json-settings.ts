@@ -10,7 +10,7 @@ export class JsonSettings {
   decodeInvalidNumbers = true;
   encodeNumberPrecision = 14;
   encodeKeepBuffer = true;
-  /** Encodes arrays with too many holes as objects. */
+  /** Whether to encode excessively sparse arrays as objects instead of raising an error. */
   sparseConvert = false;
   /**
    * An array is excessively sparse if its largest key exceeds both `sparseSafe` and `sparseRatio` times its
@@ -22,7 +22,9 @@ export class JsonSettings {
 
 const wholeMax = 2_147_483_647;
 
-/** The functions of cjson that read a setting, and change it if they are given another value. */
+/**
+ * Creates cjson's configuration functions. Each returns its setting, after updating it if a value is passed.
+ */
 export function settingFunctions(settings: () => JsonSettings): Readonly<Record<string, LuaFunction>> {
   const whole = (
     args: readonly Value[],

@@ -5,7 +5,7 @@ import type { Userdata, Value } from "../value.ts";
 const fourDigits = /[\da-fA-F]{4}/y;
 /** The number syntax that strtod in C accepts. */
 const numeral = /[-+]?(?:0x[\da-f]+|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)/iy;
-/** Numbers that strtod accepts but JSON does not. */
+/** Matches the start of a number that strtod accepts but JSON does not. */
 const invalidNumber = /(?:\+|-?(?:0x|0\d|inf|nan))/iy;
 
 /** Token types of the single-character tokens, by character code, with the names used by lua-cjson. */
@@ -24,7 +24,7 @@ const escapes: ReadonlyMap<string, string> = new Map(
   Object.entries({ '"': '"', "\\": "\\", "/": "/", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" }),
 );
 
-/** Memory for the two pieces that an escape adds to a string. */
+/** Memory charged per escape sequence, in bytes, for the two string fragments that it creates. */
 const bytesPerEscape = 64;
 
 /** Splits JSON into tokens, as lua-cjson does. */

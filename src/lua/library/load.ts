@@ -9,7 +9,7 @@ import { StringBuilder } from "../string-builder.ts";
 import type { Value, Values } from "../value.ts";
 import { textAt, wrongType } from "./arguments.ts";
 
-/** Steps for a character of a script that is compiled. */
+/** Steps charged per source character when compiling. */
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 
@@ -22,7 +22,7 @@ function payForCode(length: number, textLength: number): void {
   allocate(2_000 + 4 * length);
 }
 
-/** `loadstring` and `load`, for scripts with these globals. */
+/** Creates Lua's `loadstring` and `load`. The code that they compile uses `globals`. */
 export function loadFunctions(globals: Globals): Readonly<Record<string, Value>> {
   const load = (code: string | StringBuilder, source: string): Values => {
     spend(stepsToCompile + stepsPerCharacter * code.length);

@@ -46,7 +46,7 @@ function random(...args: Value[]): number {
   return Math.floor(fraction * (high - low + 1)) + low;
 }
 
-/** The state of drand48 after srand48(seed). */
+/** Returns the state of C's drand48 generator after `srand48(seed)`. */
 export function randomStateFrom(seed: number): number {
   return (seed >>> 0) * 0x10000 + 0x330e;
 }

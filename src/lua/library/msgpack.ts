@@ -7,7 +7,7 @@ import type { Value } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
 import { bytesOfFloat, bytesOfInteger, floatFrom, integerFrom } from "./bytes.ts";
 
-/** Deeper tables are packed as nil, as in Redis. */
+/** Maximum nesting depth when packing. Deeper tables are packed as nil, as in Redis. */
 const depthMax = 16;
 /** Maximum nesting depth when unpacking. */
 const readDepthMax = 1_000;
@@ -78,9 +78,9 @@ function packTable(text: StringBuilder, table: Table, depth: number): void {
   }
 }
 
-/** An array or map whose values are being read. The keys of a map count as values. */
+/** A MessagePack array or map that is being decoded. */
 class Container {
-  /** Values that are still to be read. */
+  /** Number of elements still to read. A map's keys and values count separately. */
   left: number;
   readonly #entries: Value[] | Table;
   #key: Value;
@@ -112,7 +112,7 @@ class Unpacker {
     this.at = at;
   }
 
-  /** Reads one value. Open arrays and maps are kept in a list, so their depth does not depend on the native stack. */
+  /** Decodes one value. Nested arrays and maps use an explicit stack rather than recursion. */
   read(): Value {
     const open: Container[] = [];
     for (;;) {

@@ -36,7 +36,7 @@ for (const [letter, expression] of Object.entries({
 
 const anyByte: ByteSet = new Uint8Array(256).fill(1);
 
-/** Sets of one byte, by its value. */
+/** Precomputed single-byte sets, indexed by byte value. */
 const singles: readonly ByteSet[] = Array.from({ length: 256 }, (_, code) => {
   const set = new Uint8Array(256);
   set[code] = 1;
@@ -47,7 +47,7 @@ function inverted(set: ByteSet): ByteSet {
   return set.map((bit) => 1 - bit);
 }
 
-/** Parses a Lua pattern without its anchor. */
+/** Parses a Lua pattern. The caller must first strip a leading "^" anchor. */
 export function readItems(source: string): Item[] {
   const reader = new ItemReader(source);
   const items: Item[] = [];

@@ -10,14 +10,17 @@ const capturesMax = 32;
  * matcher.
  */
 const levelsMax = 200;
-/** The number of parsed patterns in the cache, and the length of the longest one. */
+/** Maximum number of cached patterns, and maximum length of a cached pattern. */
 const cachedMax = 256;
 const cachedLengthMax = 256;
 
-/** The items of recent patterns, by the text after the anchor. Items never change, so the cache cannot affect a result. */
+/**
+ * Cache of parsed patterns, keyed by their text without the "^" anchor. Entries are immutable, so it cannot
+ * affect results.
+ */
 const cache = new Map<string, readonly Item[]>();
 
-/** Bytes of memory for one character of a parsed pattern, at most: a set such as `[a]` takes a table of 256 bytes. */
+/** Maximum bytes of memory per character of a parsed pattern. A set such as `[a]` needs a 256-byte table. */
 const bytesPerCharacter = 150;
 
 function itemsOf(text: string): readonly Item[] {
@@ -28,7 +31,7 @@ function itemsOf(text: string): readonly Item[] {
     fail("pattern too complex");
   if (text.length > cachedLengthMax) return items;
   if (cache.size >= cachedMax) cache.clear();
-  // The text may be a slice, which would keep a long string in memory.
+  // Copy the key: it may be a V8 sliced string, which would keep its long parent string in memory.
   cache.set([...text].join(""), items);
   return items;
 }
@@ -38,7 +41,7 @@ const isOpen = -1;
 /** Special capture length for a position capture, `()`. */
 const isPosition = -2;
 
-/** A Lua pattern. It matches one subject at a time, and knows the captures of its last match. */
+/** A compiled Lua pattern. It stores the captures of its most recent match. */
 export class LuaPattern {
   /** Whether the pattern starts with "^", so that it only matches at the start position. */
   readonly isAnchored: boolean;
@@ -57,7 +60,7 @@ export class LuaPattern {
     this.#items = itemsOf(this.isAnchored ? source.slice(1) : source);
   }
 
-  /** Bytes of memory that the pattern takes if a script keeps it. */
+  /** Estimated memory use of the parsed pattern in bytes, charged when a script retains it. */
   get bytes(): number {
     const sets = this.#source.split("[").length - 1;
     return 200 + 48 * this.#items.length + 3 * bytesPerCharacter * sets;
@@ -72,7 +75,7 @@ export class LuaPattern {
     return this.#matchFrom(0, from);
   }
 
-  /** All captures, or the whole match if there are none. */
+  /** Returns the captures of the last match, or the whole match [from, to) if the pattern has none. */
   captures(from: number, to: number): Value[] {
     return this.hasCaptures ? this.#starts.map((_, i) => this.#capture(i)) : [this.#subject.slice(from, to)];
   }
@@ -87,7 +90,7 @@ export class LuaPattern {
     return length === isPosition ? start + 1 : this.#subject.slice(start, start + length);
   }
 
-  /** Matches the items from `first` on. */
+  /** Matches the pattern items from index `first` at subject offset `from`. Returns the end offset, or -1. */
   #matchFrom(first: number, from: number): number {
     const items = this.#items;
     let at = from;

@@ -7,7 +7,7 @@ import { numberAt, textAt } from "./arguments.ts";
 
 const directive = /%([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/gs;
 
-/** string.format */
+/** Implements Lua's `string.format`. */
 export function format(...args: Value[]): string {
   const wanted = textAt(args, 0, "format");
   chargeForString(wanted.length);
@@ -85,7 +85,9 @@ const escapes: ReadonlyMap<string, string> = new Map([
 
 const needsEscape = /["\\\n\r\0]/g;
 
-/** `%q`: adds a string as a Lua literal. Returns the closing quote, which the caller adds. */
+/**
+ * Implements `%q`: appends `text` as a quoted Lua literal, except for the closing quote, which it returns.
+ */
 function addQuoted(result: StringBuilder, text: string): string {
   spend(2 * text.length);
   result.add('"');

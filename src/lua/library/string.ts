@@ -77,10 +77,10 @@ function reverse(...args: Value[]): string {
   return Array.from(text).reverse().join("");
 }
 
-/** Characters that have a meaning in a pattern. */
+/** Matches the characters that are special in a Lua pattern. */
 const special = /[\^$*+?.([%-]/;
 
-/** string.find, or string.match. */
+/** Creates `string.find` or `string.match`. */
 function search(name: "find" | "match"): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
@@ -160,7 +160,7 @@ function addReplacement(result: StringBuilder, whole: string, captures: readonly
   else result.add(by);
 }
 
-/** The replacement that a table or a function gives for a match. */
+/** Returns the replacement for a `gsub` match when the replacement argument `by` is a table or function. */
 function replaced(whole: string, captures: readonly Value[], by: Value): string {
   const value = by instanceof Table ? index(by, captures[0]) : one(call(by, ...captures));
   if (!isTrue(value)) return whole;
@@ -170,7 +170,9 @@ function replaced(whole: string, captures: readonly Value[], by: Value): string 
 
 const references = /%(.?)/gs;
 
-/** What `%` and this character mean in a replacement string: a capture for 1 to 9, the whole match for 0. */
+/**
+ * Expands `%` + `character` in a `gsub` replacement string: 1 to 9 is a capture, and 0 is the whole match.
+ */
 function expanded(character: string, whole: string, captures: readonly Value[]): string {
   spend(150 + whole.length);
   if (character === "" || character === "0") return character === "" ? "\0" : whole;

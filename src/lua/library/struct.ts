@@ -59,7 +59,7 @@ function sizeOf(type: string, count: number | undefined, name: string): number {
 }
 
 function pack(...given: Value[]): string {
-  // An argument that is missing counts as nil.
+  // Treat the first missing argument as nil.
   const args = [...given, undefined];
   const text = new StringBuilder();
   let index = 0;

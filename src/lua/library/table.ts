@@ -56,7 +56,7 @@ function concat(...args: Value[]): string {
   return text.finish();
 }
 
-/** Words of the native stack for one level of the quicksort. */
+/** Native stack charged per quicksort recursion level, in machine words. */
 const stackWordsPerSort = 40;
 
 /**

@@ -1,6 +1,6 @@
 import { budget, checkSteps } from "../budget.ts";
 
-/** Writes a number as Lua does: `%.14g` of C. */
+/** Formats a number as Lua does, like `%.14g` in C. */
 export function textOfNumber(value: number): string {
   budget.steps -= 60;
   const text = String(value);
@@ -11,7 +11,7 @@ export function textOfNumber(value: number): string {
   return Object.is(value, -0) ? "-0" : text;
 }
 
-/** Writes a number that is an argument of a command, as Redis does: `%.17g` of C. */
+/** Formats a number for use as a command argument, as Redis does: like `%.17g` in C. */
 export function exactTextOfNumber(value: number): string {
   return Number.isSafeInteger(value) && !Object.is(value, -0) ? String(value) : formatGeneral(value, 17);
 }
@@ -43,10 +43,11 @@ export function formatScientific(value: number, digits: number): string {
 export function formatFixed(value: number, digits: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const size = Math.abs(value);
-  // Only %g asks for so many digits, and only for numbers from 1e-4 on, which have at most 66 digits after the point.
+  // Pad with zeros, which is exact: only %g needs this many digits, and only for numbers of at least 1e-4,
+  // which have at most 66 fractional digits.
   if (digits > digitsMax) return formatFixed(value, digitsMax) + "0".repeat(digits - digitsMax);
   if (size < 1e21) return minusOf(value) + halfToEven(size, digits, (plain, n) => plain.toFixed(n));
-  // There are up to 309 digits in front of the point.
+  // Charge extra, because the integer part can have up to 309 digits.
   budget.steps -= 3_000;
   return `${minusOf(value)}${BigInt(size)}${digits > 0 ? `.${"0".repeat(digits)}` : ""}`;
 }

@@ -15,7 +15,10 @@ export function power(x: number, y: number): number {
   return x === 0 ? power(0, whole) : wholePower(x, whole) * Math.exp(rest * Math.log(x));
 }
 
-/** Larger exponents give 0, 1 or infinity, except for bases close to 1. */
+/**
+ * Largest exponent computed by repeated squaring. Larger ones give 0, 1 or infinity, except for bases close
+ * to 1.
+ */
 const wholeMax = 4096;
 
 function farPower(x: number, y: number): number {

@@ -58,7 +58,7 @@ export function field(object: Value, key: string, hash: number, name?: string): 
   return typeof object === "string" ? strings.getText(key, hash) : indexByMeta(object, key, name);
 }
 
-/** `object[key]`. */
+/** Evaluates `object[key]`, including `__index` metamethods. */
 export function index(object: Value, key: Value, name?: string): Value {
   if (object instanceof Table) {
     const value = object.get(key);
@@ -81,7 +81,7 @@ function indexByMeta(first: Value, key: Value, name: string | undefined): Value 
   }
 }
 
-/** `object[key] = value`. */
+/** Executes `object[key] = value`, including `__newindex` metamethods. */
 export function setIndex(object: Value, key: Value, value: Value, name?: string): void {
   if (object instanceof Table && object.meta === undefined) rawSet(object, key, value);
   else setByMeta(object, key, value, name);
@@ -114,7 +114,7 @@ export function rawSet(table: Table, key: Value, value: Value, level = 1): void 
   table.set(key, value);
 }
 
-/** The field of a table that a library function reads by its name. */
+/** Reads a string-keyed field without metamethods. Used by library functions. */
 export function fieldOf(table: Table, key: string): Value {
   return table.getText(key, hashText(key));
 }

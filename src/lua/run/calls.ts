@@ -10,8 +10,8 @@ const depthWordsBetween = 120;
 /** Native stack charged, in machine words, when a library function or an operator calls a Lua function. */
 const stackWordsBetween = 80;
 /**
- * Native stack words that functions called from a library function may use even when the stack is already
- * deep. Running them on the heap would use about as much.
+ * Native stack, in machine words, that a function called from a library function may use even when the stack
+ * is already deep. Running it with heap-allocated frames would use about as much.
  */
 const stackWordsAllowed = 100;
 
@@ -20,7 +20,10 @@ export function call(value: Value, ...args: Value[]): Values {
   return callWith(value, args);
 }
 
-/** `call` for a list of any length, which must be counted before it is pushed on the native stack. */
+/**
+ * Like `call`, but with an array of arguments. Checks the stack budget first, so the array may have
+ * any length.
+ */
 export function callWith(value: Value, args: Value[]): Values {
   const { depth, stack, heapBelow } = budget;
   budget.depth -= depthWordsBetween + 4 * args.length;
@@ -36,8 +39,8 @@ export function callWith(value: Value, args: Value[]): Values {
 }
 
 /**
- * Argument lists up to this length cost nothing extra, since the calling function's own step and stack
- * charges cover them.
+ * Maximum length of an argument list that is not charged separately. The calling function's own step and
+ * stack charges cover it.
  */
 const shortListMax = 8;
 
@@ -85,7 +88,10 @@ export function metamethod(value: Value, event: string): Value {
   return meta?.get(event);
 }
 
-/** Raises an error about a value of the wrong type. `name` is how the message calls the value: "local 'x'". */
+/**
+ * Raises an "attempt to <action> …" type error. `name` describes the value in the message, such as "local
+ * 'x'".
+ */
 export function cannot(action: string, value: Value, name?: string): never {
   const type = typeOf(value);
   fail(`attempt to ${action} ${name === undefined ? `a ${type} value` : `${name} (a ${type} value)`}`);

@@ -6,7 +6,7 @@ import { Frame, type FrameBody, invoke, pending, runFrames, Suspension } from ".
 
 /** Call depth charged to `budget.depth` for resuming a coroutine, in machine words. */
 const wordsToResume = 300;
-/** Words of the native stack for coroutine.resume and `resume`, and for the frame that starts a coroutine. */
+/** Native stack charged, in machine words, for resuming a coroutine and for its initial frame. */
 const stackWordsToResume = 50;
 const stackWordsToStart = 20;
 
@@ -17,7 +17,9 @@ export function currentCoroutine(): Coroutine | undefined {
   return current;
 }
 
-/** Runs a coroutine until its next coroutine.yield or its end. Throws its errors. */
+/**
+ * Runs a coroutine until it yields or returns, and returns those values. Its errors propagate to the caller.
+ */
 export function resume(coroutine: Coroutine, args: Value[]): Value[] {
   spend(500 + 10 * args.length);
   const outer = current;
@@ -65,7 +67,7 @@ function* callStart(start: LuaFunction, args: Value[]): FrameBody {
   return result === pending ? yield 0 : result;
 }
 
-/** A script that was stopped may have left a coroutine running. */
+/** Clears the current coroutine, which an aborted script may have left set. */
 export function forgetCoroutine(): void {
   current = undefined;
 }

@@ -8,11 +8,15 @@ import type { LuaFunction, Value, Values } from "../value.ts";
  */
 export type FrameBody = Generator<number, Values, Values>;
 
-/** The heap version of a Lua function. */
+/**
+ * The heap version of a Lua function: a generator, so that its frame is not on the native stack during calls.
+ */
 export interface HeapFunction {
-  /** Takes the upvalues, then the parameters, then the array of `...`. */
+  /**
+   * Creates the generator. Arguments: the upvalues, then the parameters, then an array of the `...` values.
+   */
   readonly begin: (...inputs: unknown[]) => FrameBody;
-  /** Words of the native stack that the body takes while it is the innermost frame. */
+  /** Native stack used while this function is the innermost frame, in machine words. */
   readonly stackWords: number;
 }
 
@@ -20,9 +24,9 @@ export interface HeapFunction {
 export interface HeapCode {
   /** The name of the script in error messages. */
   readonly source: string;
-  /** The script mentions coroutines, so its functions may be suspended by coroutine.yield. */
+  /** Whether the script mentions coroutines, so that its functions may be suspended by `coroutine.yield`. */
   readonly hasCoroutines: boolean;
-  /** Words of `budget.stack` that must be left for V8 to compile one of the functions. */
+  /** Native stack that must remain for V8 to compile one of the functions, in machine words. */
   readonly compileWords: number;
   functionAt(index: number): HeapFunction;
 }
@@ -31,10 +35,10 @@ export interface HeapCode {
 export class Frame {
   readonly body: FrameBody;
   readonly stackWords: number;
-  /** The script of the function; undefined for the frame that starts a coroutine. */
+  /** The script that the function belongs to; undefined for a coroutine's initial frame. */
   readonly code: HeapCode | undefined;
   caller: Frame | undefined = undefined;
-  /** The line of the call for which the frame waits. */
+  /** Source line of the call that this frame is waiting on. */
   line = 0;
   /**
    * Whether the frame may yield: it belongs to a coroutine, with no library function on the call chain in
@@ -49,7 +53,7 @@ export class Frame {
   }
 }
 
-/** The frames of a coroutine that has called coroutine.yield. */
+/** The result of `coroutine.yield`: the coroutine's innermost frame and the yielded values. */
 export class Suspension {
   readonly top: Frame;
   readonly values: Value[];
@@ -60,19 +64,28 @@ export class Suspension {
   }
 }
 
-/** Returned by `enter` in place of results. The calling frame must yield, and gets the results when it is resumed. */
+/**
+ * Sentinel that `enter` returns instead of results. The calling frame must yield, and receives the results
+ * when resumed.
+ */
 export const pending: Value[] = [];
 
 /** The frame that `runFrames` is executing. */
 let current: Frame | undefined;
-/** The function that `enter` is calling. If it is a Lua function, it hands its frame over instead of running it. */
+/**
+ * The function that `enter` is calling. If it is a Lua function, it stores its new frame in `request` instead
+ * of running it.
+ */
 let entered: LuaFunction | undefined;
 /** The callee frame or coroutine suspension that the last `pending` result refers to. */
 let request: Frame | Suspension | undefined;
 
-/** Words of the native stack for `onHeap`, `runFrames`, resuming a generator, and `enter`. */
+/** Native stack used by `onHeap`, `runFrames`, a generator resume and `enter` together, in machine words. */
 const loopWords = 70;
-/** Steps to create a frame, and to suspend and resume its caller. `invoke` takes these for scripts with coroutines. */
+/**
+ * Steps charged for creating a frame and suspending and resuming its caller. `invoke` charges them in scripts
+ * with coroutines, and `onHeap` in all others.
+ */
 const stepsPerFrame = 150;
 /**
  * Steps charged per waiting frame that an error unwinds. The frame is not resumed, so this is much cheaper
@@ -83,8 +96,8 @@ const stepsToDropFrame = 20;
 const always = 2 ** 29;
 
 /**
- * Runs the heap version of the Lua function `self`. Its native version calls this when the native stack is too deep; `stack` is
- * the value of `budget.stack` with that version's frame.
+ * Runs the heap (generator) version of the Lua function `self`. Its native version calls this when the native
+ * stack is too deep. `stack` is `budget.stack` after subtracting the native version's frame.
  */
 export function onHeap(
   self: LuaFunction,
@@ -104,7 +117,9 @@ export function onHeap(
   return pending;
 }
 
-/** Calls a function from a frame on the heap. A library function runs at once; for a Lua function the result is `pending`. */
+/**
+ * Calls a function from a heap frame. A library function runs immediately; a Lua function returns `pending`.
+ */
 export function enter(callee: LuaFunction, args: Value[], _line?: number): Values {
   const { stack } = budget;
   budget.stack -= args.length;
@@ -115,7 +130,7 @@ export function enter(callee: LuaFunction, args: Value[], _line?: number): Value
   return result;
 }
 
-/** `enter` for scripts with coroutines, which also handles coroutine.yield. */
+/** Like `enter`, but also handles `coroutine.yield`. Used in scripts with coroutines. */
 export function invoke(callee: LuaFunction, args: Value[], _line?: number): Values {
   budget.steps -= stepsPerFrame;
   if (callee !== yieldControl || !current!.mayYield) return enter(callee, args);
@@ -123,14 +138,17 @@ export function invoke(callee: LuaFunction, args: Value[], _line?: number): Valu
   return pending;
 }
 
-/** coroutine.yield. It is only called where the coroutine cannot be suspended; `invoke` handles all other calls. */
+/**
+ * The function value of `coroutine.yield`. `invoke` intercepts every valid yield, so this only runs for
+ * invalid ones.
+ */
 export function yieldControl(): never {
   throw new LuaError("attempt to yield across metamethod/C-call boundary", 0);
 }
 
 /**
- * Resumes `top` with `input`, and runs frames until the outermost one returns or a coroutine yields. Only the innermost frame is on
- * the native stack, which begins at the level `stack`.
+ * Resumes `top` with `input`, and runs frames until the outermost one returns or a coroutine yields. Only the
+ * innermost frame is on the native stack. `stack` is the remaining native stack in machine words.
  */
 export function runFrames(top: Frame, input: Values, stack: number): Values | Suspension {
   const { stack: outerStack, heapBelow } = budget;
@@ -150,7 +168,7 @@ export function runFrames(top: Frame, input: Values, stack: number): Values | Su
         value = step.value;
         continue;
       }
-      // A generator saves and restores all its registers.
+      // Charge by frame size, because a generator saves and restores all its registers when it yields.
       spendExtra(frame.stackWords >> 2);
       frame.line = step.value;
       if (request instanceof Suspension) return request;
@@ -171,7 +189,7 @@ export function runFrames(top: Frame, input: Values, stack: number): Values | Su
   }
 }
 
-/** Drops the references to values of the script that has ended. */
+/** Releases references to the finished script's values. */
 export function forgetFrames(): void {
   entered = undefined;
   request = undefined;

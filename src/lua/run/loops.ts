@@ -28,7 +28,9 @@ export function nextOfList(table: Value, key: Value): Values {
   return value === undefined ? undefined : [position, value];
 }
 
-/** The index that a script passes to the iterator of ipairs() when it calls that function itself. */
+/**
+ * Coerces a non-numeric index to a number. Only needed when a script calls the `ipairs` iterator directly.
+ */
 function looseNumber(key: Value): number {
   if (typeof key === "string") spendExtra(4 * key.length);
   return typeof key === "string" || typeof key === "boolean" ? Number(key) : Number.NaN;

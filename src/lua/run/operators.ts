@@ -8,7 +8,7 @@ import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
 import { call, cannot, metamethod } from "./calls.ts";
 
-/** The metamethod of each operator, and what it does with two numbers. */
+/** Maps each arithmetic operator to its metamethod name and its implementation for numbers. */
 const operators: ReadonlyMap<string, readonly [event: string, compute: (x: number, y: number) => number]> =
   new Map([
     ["+", ["__add", (x, y) => x + y]],

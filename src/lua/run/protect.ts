@@ -5,7 +5,7 @@ import type { Value, Values } from "../value.ts";
 import { spread } from "./calls.ts";
 import { tailCalls } from "./tail-calls.ts";
 
-/** Calls `body` as pcall does. Returns true and its results, or false and what `handle` makes of its error. */
+/** Calls `body` like `pcall`. Returns true and its results, or false and the results of `handle(error)`. */
 export function protect(body: () => Values, handle: (error: Value) => Values): Value[] {
   const { depth, stack, heapBelow } = budget;
   const tailDepth = tailCalls.depth;
@@ -23,8 +23,8 @@ export function protect(body: () => Values, handle: (error: Value) => Values): V
 }
 
 /**
- * Returns the value of an error that a script has caught. A message is charged for here, because it may quote
- * a string of any length.
+ * Returns the value of an error that a script has caught. Charges for a string message, because it may quote
+ * input of any length.
  */
 export function caught({ value }: LuaError): Value {
   if (typeof value !== "string") return value;

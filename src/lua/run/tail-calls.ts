@@ -15,7 +15,7 @@ const deferred: Value[] = [];
 /** The value of `budget.depth` at which the innermost `tailCall` calls functions; -1 if there is none. */
 export const tailCalls: { depth: number } = { depth: -1 };
 
-/** Words of the native stack for `tailCall`, without the arguments. */
+/** Native stack used by `tailCall`, in machine words, excluding the arguments. */
 const tailCallWords = 20;
 
 /**

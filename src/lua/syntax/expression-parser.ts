@@ -32,7 +32,7 @@ const callStarts: ReadonlySet<string> = new Set(["(", "{", "string"]);
  */
 const levelsMax = 200;
 
-/** Reads expressions. Statements are added by Parser. */
+/** Parses Lua expressions. The subclass Parser adds statements. */
 export abstract class ExpressionParser {
   protected readonly lexer: Lexer;
   protected readonly scope: Scope;
@@ -46,7 +46,7 @@ export abstract class ExpressionParser {
     this.scope = new Scope(lexer);
   }
 
-  /** Reads the parameters and the block of a function that begins at `line`. */
+  /** Parses the parameters and body of a function that starts at `line`. */
   protected abstract functionTree(line: number, hasSelf: boolean): FunctionTree;
 
   /** Runs `read` one nesting level deeper, enforcing the depth limit. */
@@ -58,7 +58,10 @@ export abstract class ExpressionParser {
     return result;
   }
 
-  /** Release 0.1.0 also counted each operand and each link of a chain as a level, and refused some scripts that Lua accepts. */
+  /**
+   * Counts an extra nesting level when replaying log entries of release 0.1.0. It counted each operand and
+   * chain element as a level, and so rejected some valid Lua.
+   */
   #deeperIfLegacy(): void {
     if (this.#isLegacy) this.#deeper();
   }
@@ -74,7 +77,7 @@ export abstract class ExpressionParser {
     return list;
   }
 
-  /** Reads an expression up to an operator that binds no stronger than `limit`. */
+  /** Parses an expression, stopping at the first operator whose precedence is at most `limit`. */
   protected expression(limit = 0): Expression {
     return this.nested(() => {
       let left = this.#operand();

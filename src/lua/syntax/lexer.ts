@@ -28,12 +28,12 @@ export class Lexer {
   line = 1;
   /** The line on which the previous token ended. */
   lastLine = 1;
-  /** A name or a string so far has contained the word "coroutine". */
+  /** Whether any name or string read so far contains the word "coroutine". */
   mentionsCoroutine = false;
   readonly #source: string;
   readonly #text: string;
   #at = 0;
-  /** Where the token begins. */
+  /** Start offset of the current token. */
   #from = 0;
   /** The text matched by the last successful `#reads` call. */
   #found = "";
@@ -107,7 +107,7 @@ export class Lexer {
     this.failPlainly(`${message} near '${near}'`);
   }
 
-  /** Fails without naming a token. */
+  /** Throws a syntax error without the "near <token>" suffix. */
   failPlainly(message: string): never {
     throw new LuaError(`${chunkName(this.#source)}:${this.line}: ${message}`, 0);
   }

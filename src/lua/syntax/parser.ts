@@ -7,9 +7,9 @@ const blockEnds: ReadonlySet<string> = new Set(["end", "else", "elseif", "until"
 
 export interface ParsedScript {
   readonly main: FunctionTree;
-  /** The deepest nesting of blocks and expressions. */
+  /** Maximum nesting depth of blocks and expressions in the script. */
   readonly levels: number;
-  /** The word "coroutine" occurs outside of comments. */
+  /** Whether the word "coroutine" occurs outside comments. */
   readonly mentionsCoroutine: boolean;
 }
 

@@ -10,7 +10,7 @@ export class Scope {
   readonly #lexer: Lexer;
   /** The enclosing functions, outermost first, each with its locals that are in scope. */
   readonly #functions: { readonly tree: FunctionTree; readonly locals: Variable[] }[] = [];
-  /** The variables in scope by name, the innermost last. */
+  /** The variables in scope, by name. The last one in each list shadows the others. */
   readonly #byName = new Map<string, Variable[]>();
   #variableCount = 0;
   #functionCount = 0;

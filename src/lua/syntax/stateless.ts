@@ -29,7 +29,10 @@ function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
   }
 }
 
-/** Whether a call such as `redis.register_function(…)` runs no code of the script. */
+/**
+ * Whether this is a library call, such as `redis.register_function(…)`, that runs none of the script's own
+ * code.
+ */
 function isPlainLibraryCall({ callee, args }: Call): boolean {
   return (
     callee.kind === "index" &&
@@ -39,7 +42,10 @@ function isPlainLibraryCall({ callee, args }: Call): boolean {
   );
 }
 
-/** Whether an argument is computed without a call. The library function does not hand a table back to the script. */
+/**
+ * Whether an argument can be evaluated without a call. Table literals are allowed, because the library
+ * function does not return them to the script.
+ */
 function isPlainArgument(value: Expression): boolean {
   if (value.kind !== "table") return value.kind === "local" || isUnchanging(value);
   return (
@@ -52,7 +58,10 @@ function isConstant({ isReassigned }: Variable): boolean {
   return !isReassigned;
 }
 
-/** Whether a value cannot be changed. Globals and their fields belong to libraries, which are read-only. */
+/**
+ * Whether an expression yields an immutable value. Globals and their fields count, because libraries are
+ * read-only.
+ */
 function isUnchanging(expression: Expression): boolean {
   let value = expression;
   for (; value.kind === "index"; value = value.table) if (!isUnchanging(value.key)) return false;

@@ -4,17 +4,17 @@ export interface Variable {
   /** Unique ID of the variable within its script. */
   readonly id: number;
   readonly owner: FunctionTree;
-  /** The script assigns the variable again after its declaration. */
+  /** Whether the variable is assigned again after its declaration. */
   isReassigned: boolean;
-  /** An inner function uses the variable. */
+  /** Whether a nested function uses the variable as an upvalue. */
   isCaptured: boolean;
-  /** Every value that the variable gets is a number. */
+  /** Whether the initial value is known to be a number. Only usable if the variable is never reassigned. */
   isNumber: boolean;
 }
 
-/** A function, or the whole script. */
+/** Syntax tree of a function, or of the script's top level. */
 export interface FunctionTree {
-  /** Numbers the functions of a script from 0, in the order in which they begin. */
+  /** 0-based number of the function within its script, in source order. */
   readonly index: number;
   /** The variables of outer functions that this function or one inside it uses. */
   readonly upvalues: Set<Variable>;
