@@ -35,7 +35,7 @@ export class Crc64 {
     this.high = high;
   }
 
-  /** Whether the eight bytes at `at` are this checksum. */
+  /** Whether the eight bytes at offset `at` equal this checksum. */
   isAt(bytes: Uint8Array, at: number): boolean {
     const view = viewOf(bytes);
     return view.getInt32(at, true) === this.low && view.getInt32(at + 4, true) === this.high;

@@ -56,7 +56,7 @@ export function hasValidFooter(bytes: Buffer, from: number, to: number): boolean
 }
 
 /**
- * Encodes the value that `write` hands to the writer:
+ * Creates a DUMP payload from the value that the `write` callback emits. Example:
  *
  *     encodeDump(11, (value) => {
  *       value.begin("set", 2);

@@ -24,7 +24,7 @@ export const codes = {
 /** The metadata that an RDB file stores for a key. */
 export interface KeyMetadata {
   db: number;
-  /** Expiry time in ms since 1970; 0 if the key has no TTL. */
+  /** Expiry time in ms since the Unix epoch; 0 if the key has no TTL. */
   deadline: number;
   /** Seconds since the key was last accessed, or -1 if the file does not record it. */
   idleSeconds: number;
@@ -36,7 +36,7 @@ export interface KeyMetadata {
 export interface FileSink extends ValueSink {
   /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
   fact(name: string, value: string): void;
-  /** Receives the key bytes[from, to). The `facts` object is reused for the next key. */
+  /** Receives a key, in bytes[from, to), and its metadata. The `facts` object is reused for the next key. */
   key(facts: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;
   /** Receives the source code of a function library, in bytes[from, to). */
   library(bytes: Buffer, from: number, to: number): void;

@@ -6,10 +6,8 @@ import { Output } from "./output.ts";
 import { Text } from "./text.ts";
 
 /**
- * Encodes the payload of FUNCTION DUMP: each library's code as stored in RDB files, followed by the footer of
- * a DUMP payload.
- *
- *     245 | string …
+ * Encodes the payload of FUNCTION DUMP. Each library is stored as in RDB files: opcode 245, then its code as
+ * a string. The footer of a DUMP payload follows.
  */
 export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
   const out = new Output();
@@ -20,7 +18,10 @@ export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
   return finishDump(out, 10);
 }
 
-/** Reads the payload bytes[from, to) of a FUNCTION RESTORE. Throws KvorumError if it is damaged, or decompresses to more than `bytesMax`. */
+/**
+ * Decodes the FUNCTION RESTORE payload bytes[from, to) into each library's source code. Throws KvorumError if
+ * it is corrupt or decompresses to more than `bytesMax` bytes.
+ */
 export function decodeFunctions(bytes: Buffer, from: number, to: number, bytesMax?: number): Buffer[] {
   if (!hasValidFooter(bytes, from, to))
     throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");

@@ -12,15 +12,15 @@ export type Steps<Result = void> = Generator<undefined, Result, undefined>;
 
 /**
  * Reads the primitives that RDB files and DUMP payloads share. The `has…` methods check whether an item is
- * completely buffered; the other methods assume that it is.
+ * completely buffered; the other methods assume that it is. The encodings are:
  *
  *     length   00nnnnnn | 01nnnnnn + 1 byte | 0x80 + u32 | 0x81 + u64        big-endian
- *     string   length, bytes | 0xc0 + i8 | 0xc1 + i16 | 0xc2 + i32           an integer encodes its digits
+ *     string   length, bytes | 0xc0 + i8 | 0xc1 + i16 | 0xc2 + i32           an integer stands for its digits
  *              | 0xc3, compressed length, length, LZF data
  */
 export class RdbInput {
   /**
-   * Reusable holders for decoded strings. Each is valid until it is read into again or more input is added.
+   * Reusable holders for decoded strings. A value is valid until it is overwritten or more input is added.
    */
   readonly first: Text = new Text();
   readonly second: Text = new Text();

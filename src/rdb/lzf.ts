@@ -1,5 +1,6 @@
 /**
- * LZF, which Redis uses to compress strings. Compressed data is a sequence of:
+ * The LZF algorithm, which Redis uses to compress strings. Compressed data is a sequence of these bit
+ * patterns:
  *
  *     000nnnnn …                      n + 1 literal bytes
  *     nnnooooo oooooooo               a back-reference: n + 2 bytes (n = 1 to 6) at distance o + 1

@@ -80,12 +80,12 @@ export class Output {
     this.#openAt = -1;
   }
 
-  /** Number of bytes that will not change: all before any length placeholder. */
+  /** Number of bytes that are final: those before the pending length placeholder, or all if there is none. */
   get finalBytes(): number {
     return this.#openAt < 0 ? this.end : this.#openAt;
   }
 
-  /** Removes and returns the bytes that will not change. */
+  /** Removes and returns the output up to the pending length placeholder, or all of it if there is none. */
   take(): Buffer {
     const end = this.finalBytes;
     if (end === 0) return noBytes;
@@ -144,12 +144,15 @@ export class Output {
 
 const noBytes: Buffer = Buffer.alloc(0);
 const startBytes = 256;
-/** After `take`, the new buffer is as large as the data just taken, up to this limit (1 MiB). */
+/**
+ * Maximum initial size of the new buffer after `take` (1 MiB). Below it, the size of the returned data is
+ * used.
+ */
 const keptBytesMax = 1_048_576;
 const lengthBytesMax = 9;
 /**
- * The rules of Redis: a string of up to 11 bytes may be encoded as an integer, and one of more than 20 bytes
- * is compressed if that saves at least 4.
+ * Encoding thresholds, as in Redis: a string of up to 11 bytes may be stored as an integer, and one of more
+ * than 20 bytes is compressed if that saves at least 4 bytes.
  */
 const numberBytesMax = 11;
 const packedBytesMin = 21;

@@ -26,8 +26,8 @@ export class RdbReader {
   #isDone = false;
 
   /**
-   * A string of more than `stringBytesMax` bytes goes to `sink.unknown`, and is not held in memory. With `isPreamble`, the commands of
-   * an AOF may follow the checksum.
+   * String values longer than `stringBytesMax` are skipped without buffering and reported to `sink.unknown`.
+   * Set `isPreamble` for the RDB preamble of an AOF file, where commands may follow the checksum.
    */
   constructor(
     sink: FileSink,
@@ -39,12 +39,12 @@ export class RdbReader {
     this.#steps = this.#read(sink);
   }
 
-  /** Whether the end of the RDB data was read. */
+  /** Whether the end of the RDB data has been reached. */
   get isDone(): boolean {
     return this.#isDone;
   }
 
-  /** Number of bytes that were consumed. */
+  /** Number of bytes consumed so far. */
   get position(): number {
     return this.#input.passed + this.#input.at;
   }

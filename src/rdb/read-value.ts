@@ -243,7 +243,7 @@ function giveField(input: RdbInput, deadline: number, sink: ValueSink): void {
   sink.value(second.bytes, second.from, second.to, deadline);
 }
 
-/** Redis stores the expiry time of a hash field in 48 bits. */
+/** Maximum expiry time of a hash field in ms, since Redis stores it in 48 bits. */
 const fieldDeadlineMax: number = 2 ** 48 - 1;
 
 function giveMember(input: RdbInput, score: number, sink: ValueSink): void {

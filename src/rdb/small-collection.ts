@@ -59,14 +59,14 @@ export class SmallCollection {
     this.#listpack.text(text, 0, text.length);
   }
 
-  /** Writes the collection, after its type. */
+  /** Writes the collection's type code through `writeType`, then its compact encoding. */
   write(out: Output, writeType: (type: number) => void): void {
     const isIntset = this.#kind === "set" && this.#isNumeric;
     if (isIntset) this.#packNumbers();
     else this.#listpack.finish();
     writeType(isIntset ? valueTypes.setIntset : packedTypes[this.#kind]);
     if (this.#kind === "list") {
-      // One node, which is a listpack.
+      // Quicklist header: node count 1, then container type 2 (listpack).
       out.length(1);
       out.length(2);
     }
@@ -120,7 +120,7 @@ export class SmallCollection {
   }
 }
 
-/** Integer scores larger than this are written as strings. */
+/** Largest absolute score that is stored as an integer. Larger ones are stored as strings. */
 const wholeMax: number = 2 ** 62;
 
 const packedTypes: Readonly<Record<ValueKind, number>> = {

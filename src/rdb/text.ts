@@ -9,7 +9,10 @@ export class Text {
   bytes: Buffer = noBytes;
   from = 0;
   to = 0;
-  /** Reproduces a bug of engine version 7, for old log entries: the last digit of an integer within 48 of 2^53 was rounded. */
+  /**
+   * Reproduces a bug of engine version 7 when replaying old log entries: the last digit of an integer within
+   * 48 of 2^53 was rounded.
+   */
   roundsLargeIntegers = false;
   #own: Buffer = noBytes;
 

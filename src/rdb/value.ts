@@ -6,7 +6,7 @@ export type ValueKind = "string" | "list" | "set" | "hash" | "zset";
 
 /**
  * Receives a value element by element, so that a collection with millions of elements needs no object for
- * each:
+ * each. The call sequence per type is:
  *
  *     string         begin, item, end
  *     list, set      begin, item …, end
@@ -23,15 +23,15 @@ export interface ValueSink {
    * for a hash whose fields may expire.
    */
   begin(kind: ValueKind, count: number, hasDeadlines: boolean): void;
-  /** The bytes of a string, the next item of a list, or a member of a set. */
+  /** Receives a string value, the next list item, or a set member. */
   item(bytes: Buffer, from: number, to: number): void;
-  /** A field of a hash. Its value comes next. */
+  /** Receives a hash field name. A `value` call follows. */
   field(bytes: Buffer, from: number, to: number): void;
   /**
-   * The value of the preceding field. `deadline` is its expiry time in ms since 1970, or 0 if it has no TTL.
+   * Receives the preceding field's value. `deadline` is its expiry time in Unix ms, or 0 if it has no TTL.
    */
   value(bytes: Buffer, from: number, to: number, deadline: number): void;
-  /** A member of a sorted set. */
+  /** Receives a sorted set member and its score. */
   member(bytes: Buffer, from: number, to: number, score: number): void;
   end(): void;
   /**
@@ -63,7 +63,7 @@ export interface StreamEntry {
 /** A stream's metadata and consumer groups. */
 export interface StreamState {
   readonly lastId: StreamId;
-  /** The highest id that was deleted. */
+  /** The highest deleted entry ID. */
   readonly deletedId: StreamId;
   /** Number of entries ever added to the stream. */
   readonly added: Int64;

@@ -5,7 +5,7 @@ import type { RdbVersion } from "./value.ts";
 import { ValueWriter } from "./write-value.ts";
 
 /**
- * Writes an RDB file, which Redis of the same or a later version loads at its start:
+ * Writes an RDB file that any Redis release supporting that RDB version can load. Usage:
  *
  *     const file = new RdbWriter(10);
  *     const value = file.key(0, deadline, bytes, from, to);
@@ -13,7 +13,7 @@ import { ValueWriter } from "./write-value.ts";
  *     …
  *     value.end();
  *     …
- *     await stream.write(file.take());     whenever file.waitingBytes is large, also within a value
+ *     await stream.write(file.take());     whenever file.waitingBytes is large, even within a value
  *     …
  *     await stream.write(file.end());
  */
@@ -77,14 +77,14 @@ export class RdbWriter {
     return this.#out.finalBytes;
   }
 
-  /** Takes the bytes that were written since the last call. */
+  /** Removes and returns the output that has been completed since the last call. */
   take(): Buffer {
     const taken = this.#out.take();
     this.#checksum.add(taken, 0, taken.length);
     return taken;
   }
 
-  /** Ends the file, and returns its last bytes. */
+  /** Finishes the file, and returns the remaining output, including the checksum. */
   end(): Buffer {
     this.#out.byte(codes.end);
     const last = this.take();

@@ -15,7 +15,10 @@ export class ValueWriter implements ValueSink {
   readonly #version: RdbVersion;
   readonly #writeType: (type: number) => void;
   readonly #small: SmallCollection;
-  /** See `Text.roundsLargeIntegers`. */
+  /**
+   * Reproduces an integer rounding bug of engine version 7 for old log entries; see
+   * `Text.roundsLargeIntegers`.
+   */
   roundsLargeIntegers = false;
   readonly #field = new Text();
   #kind: ValueKind = "string";

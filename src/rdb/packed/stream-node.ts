@@ -15,7 +15,7 @@ import type { ListpackWriter } from "./write-listpack.ts";
  */
 export const entryFlags = { deleted: 1, sameFields: 2 } as const;
 
-/** Redis starts a new node when the current one has this many entries, or would reach this many bytes. */
+/** Size limits of a stream node, as in Redis: maximum number of entries, and maximum bytes. */
 export const nodeEntriesMax = 100;
 export const nodeBytesMax = 4_096;
 
@@ -49,7 +49,7 @@ export function textsOf(texts: readonly Buffer[]): Texts {
   return { bytes: Buffer.concat(texts), start, end };
 }
 
-/** Writes a node with its first entry. */
+/** Writes a complete stream node that contains only `entry`. */
 export function writeNode(into: ListpackWriter, entry: NewEntry): void {
   writeHead(into, entry, 1);
   writeEntry(into, entry, entry.id, true);

@@ -52,7 +52,7 @@ export class ListpackWriter {
     this.#finishEntry(start);
   }
 
-  /** Writes the header and the end. The listpack is bytes[0, end) of `out`. */
+  /** Writes the header and the terminator. The finished listpack is `out.bytes[0, out.end)`. */
   finish(): void {
     const { out } = this;
     out.byte(listpackEnd);
