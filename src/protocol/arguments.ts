@@ -10,15 +10,15 @@ import { copyBytes } from "../base/words.ts";
  *                    ^end[0]   ^end[1] ^to
  */
 export class Arguments {
-  /** The bytes that `start` and `end` point into. The connection reuses them when the command is done. */
+  /** The buffer that `start` and `end` index into. The connection reuses it after the command completes. */
   bytes: Buffer = noBytes;
-  /** Number of arguments, the command's name included. */
+  /** Number of arguments, including the command name. */
   count = 0;
   /** Offset of the first byte of each argument. */
   start: Int32Array = new Int32Array(16);
   /** Offset just past the last byte of each argument. */
   end: Int32Array = new Int32Array(16);
-  /** The whole command in RESP: [from, to). This is what a log entry holds. */
+  /** Byte range [from, to) of the whole RESP-encoded command, as stored in a log entry. */
   from = 0;
   to = 0;
 
@@ -34,7 +34,7 @@ export class Arguments {
     this.end = end;
   }
 
-  /** Bytes of memory that `start` and `end` take. */
+  /** Memory used by the `start` and `end` arrays, in bytes. */
   get roomBytes(): number {
     return this.start.length * 8;
   }
@@ -55,7 +55,7 @@ export class Arguments {
     this.to = outer.to;
   }
 
-  /** Copies the command with its bytes, for a caller that keeps it longer than its connection does. */
+  /** Returns a deep copy, which stays valid after the connection reuses its buffer. */
   copy(): Arguments {
     const { from } = this;
     const copy = new Arguments();
@@ -88,7 +88,7 @@ export class Arguments {
     return this.end[index]! - this.start[index]!;
   }
 
-  /** The argument as text. Allocates: for rare commands, options and error messages. */
+  /** Returns an argument as a latin1 string. It allocates, so avoid it on hot paths. */
   text(index: number): string {
     return this.bytes.toString("latin1", this.start[index]!, this.end[index]!);
   }
@@ -102,7 +102,7 @@ export class Arguments {
     return zero < 0 ? text : text.slice(0, zero);
   }
 
-  /** Copies the bytes of an argument, for a caller that keeps them longer than the command. */
+  /** Returns a copy of an argument's bytes, which stays valid after the command completes. */
   copyOf(index: number): Buffer {
     const copy = Buffer.allocUnsafe(this.lengthOf(index));
     copyBytes(this.bytes, this.start[index]!, this.end[index]!, copy, 0);
@@ -116,7 +116,7 @@ export class Arguments {
     return copies;
   }
 
-  /** Whether the argument is this word, in any case. `word` is given in lower case. */
+  /** Whether an argument equals `word`, ignoring case. `word` must be lowercase. */
   is(index: number, word: string): boolean {
     const start = this.start[index]!;
     if (this.end[index]! - start !== word.length) return false;
@@ -129,7 +129,7 @@ export class Arguments {
 
 const noBytes: Buffer = Buffer.alloc(0);
 
-/** ASCII lower case of one byte. */
+/** Converts an ASCII byte to lowercase. */
 export function lower(byte: number): number {
   return byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
 }

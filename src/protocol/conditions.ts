@@ -31,7 +31,7 @@ export type ComparedFact = (typeof facts)[number];
  */
 export function readConditions(args: Arguments): readonly Condition[] | string {
   const conditions: Condition[] = [];
-  // The name of the command counts like the AND in front of the other conditions.
+  // Each condition has five arguments, counting the IF or AND before it.
   if (args.count % wordsPerCondition !== 0) return wrongForm;
   for (let at = 1; at < args.count; at += wordsPerCondition) {
     if (at > 1 && !args.is(at - 1, "and")) return wrongForm;

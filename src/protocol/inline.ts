@@ -6,12 +6,12 @@ const APOSTROPHE = 39;
 const BACKSLASH = 92;
 
 /**
- * Splits a line as Redis does for inline commands (sdssplitargs): words between white space, "double quotes" with
- * \n \r \t \b \a \" \\ \xHH, 'single quotes' with \'. Returns the arguments as a RESP command, the form that all other
- * code reads.
+ * Splits an inline command into arguments as Redis does (sdssplitargs), and re-encodes it as RESP. Arguments
+ * are separated by whitespace. Double quotes support the escapes \n \r \t \b \a \" \\ \xHH, and single quotes
+ * only \'.
  */
 export class InlineSplitter {
-  /** The words without their quotes, one after the other. */
+  /** Scratch buffer with the unquoted arguments, concatenated. */
   #words: Buffer = Buffer.alloc(0);
 
   /** Fills `args` from the line bytes[at, end). Returns false if quotes are not balanced. */
@@ -39,7 +39,10 @@ export class InlineSplitter {
   /** Offset in `#words` just past the last copied byte. */
   #filled = 0;
 
-  /** Copies the word at `p` to #words, from `to` on. Returns where the word ends in the line, or -1 if a quote is wrong. */
+  /**
+   * Copies the argument at offset `p` into `#words` at offset `to`. Returns its end offset in the line, or -1
+   * for invalid quoting.
+   */
   #word(bytes: Buffer, p: number, end: number, to: number): number {
     let at = p;
     this.#filled = to;
@@ -51,7 +54,7 @@ export class InlineSplitter {
         continue;
       }
       at = this.#quoted(bytes, at + 1, end, quote);
-      // A closing quote must be followed by white space, or nothing.
+      // A closing quote must be followed by whitespace or the end of the line.
       if (at < 0 || (at < end && !isSpace(bytes[at]!))) return -1;
     }
     return at;
@@ -98,7 +101,7 @@ export class InlineSplitter {
     return at + 2;
   }
 
-  /** Writes the words as a RESP command into new bytes, and points `args` there. */
+  /** Encodes the arguments as a RESP command in a new buffer, and points `args` at it. */
   #toResp(args: Arguments): void {
     let size = 16;
     for (let i = 0; i < args.count; i++) size += args.lengthOf(i) + 16;

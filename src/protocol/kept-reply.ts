@@ -63,9 +63,9 @@ function writeInteger(out: ReplyWriter, text: string): void {
 }
 
 const bulkKind = 36;
-/** Numbers with fewer characters than this are exact in a double. */
+/** Integers with fewer characters than this can be parsed as a double without losing precision. */
 const exactDigits = 16;
 const verbatimKind = 61;
-/** The buffer is reused up to this size, since most replies are short. */
+/** Maximum buffer size in bytes that is retained for reuse. Most replies are short. */
 const bufferKeptMax = 65_536;
 const noArray: Buffer = Buffer.from("*-1\r\n", "latin1");

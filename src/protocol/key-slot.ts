@@ -1,4 +1,4 @@
-/** Slots of a Redis cluster: every key belongs to one of them. */
+/** Number of hash slots in Redis Cluster. */
 export const slotCount = 16_384;
 
 const openBrace = 123;
@@ -15,7 +15,7 @@ export function keySlot(bytes: Buffer, start = 0, end: number = bytes.length): n
   return slot & (slotCount - 1);
 }
 
-/** Finds a byte in a key. A loop is quickest here, since keys are short. */
+/** Returns the offset of `byte` in [start, end), or -1. A loop is fastest here, since keys are short. */
 function indexOf(bytes: Buffer, byte: number, start: number, end: number): number {
   for (let i = start; i < end; i++) if (bytes[i] === byte) return i;
   return -1;

@@ -1,10 +1,10 @@
 import { viewOf } from "../base/words.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 
-/** A key as it was at one revision. */
+/** A key's value and metadata at one revision. */
 export interface KeyState {
   readonly value: Buffer;
-  /** "string"; or the type of a collection, whose `value` is empty. */
+  /** The key's data type. For any type other than "string", `value` is empty. */
   readonly type: string;
   readonly created: number;
   readonly modified: number;

@@ -20,9 +20,9 @@ export type Protocol = "redis" | "text";
 export class ProtocolDetector {
   /** Number of complete lines buffered so far. */
   lineCount = 0;
-  /** After the result "ping": where the next line begins. */
+  /** Offset of the next line, after `next` has returned "ping". */
   position = 0;
-  /** Bytes of the waiting lines that were examined already. */
+  /** Number of buffered bytes that have already been examined. */
   #readBytes = 0;
   #hasPinged = false;
   readonly #isUnauthenticated: () => boolean;
@@ -93,7 +93,7 @@ const redisOnly: ReadonlySet<string> = new Set(
   topLevelCommands.map(({ name }) => name.toUpperCase()).filter((name) => !common.has(name)),
 );
 
-/** The first word of a line in upper case, and whether another one follows. */
+/** Returns a line's first word in uppercase, and whether arguments follow it. */
 function firstWord(bytes: Buffer, at: number, newline: number): [word: string, hasArguments: boolean] {
   let from = at;
   while (from < newline && bytes[from] === 32) from++;
@@ -104,7 +104,7 @@ function firstWord(bytes: Buffer, at: number, newline: number): [word: string, h
   return [bytes.toString("latin1", from, Math.min(to, from + wordBytesMax)).toUpperCase(), next < newline];
 }
 
-/** Longer than the name of any command. */
+/** Maximum length of the first word to examine, in bytes. It exceeds every command name. */
 const wordBytesMax = 32;
 
 /**
@@ -126,7 +126,7 @@ export function likelyProtocol(bytes: Buffer, at: number, end: number): Protocol
   return textLines * 100 > lines ? "text" : "redis";
 }
 
-/** Whether a line of loaded data fits only the text protocol: a GET, or a SET that Redis would refuse. */
+/** Whether a bulk-loaded line suggests the text protocol: a GET, or a SET that Redis would reject. */
 function isLikelyText(bytes: Buffer, at: number, newline: number): boolean {
   const [word] = firstWord(bytes, at, newline);
   if (word === "GET") return true;

@@ -6,14 +6,14 @@ import { writeNumber, writeText } from "./text-bytes.ts";
  * sends it as an array and RESP3 as a push, which differ only in the first byte.
  */
 export class PushMessage {
-  /** The message in RESP without its first byte. */
+  /** The RESP-encoded message without its leading type byte. */
   readonly body: Buffer;
 
   private constructor(body: Buffer) {
     this.body = body;
   }
 
-  /** `array` is the message as an array in RESP. */
+  /** Creates a message from a RESP-encoded array, without copying. */
   static fromArray(array: Buffer): PushMessage {
     return new PushMessage(array.subarray(1));
   }

@@ -21,7 +21,7 @@ const ITEM = 4;
 const CONTINUE = 5;
 type Step = Found | typeof ITEM | typeof CONTINUE;
 
-/** An array, map, set, push or attribute of which elements are still missing. */
+/** A partially decoded aggregate: array, map, set, push or attribute. */
 interface Frame {
   readonly kind: string;
   readonly items: Reply[];
@@ -51,18 +51,18 @@ const keepBytesMax = 1024 * 1024;
  * Limits are checked against declared lengths before any memory is allocated.
  */
 export class ReplyDecoder {
-  /** The reply, after the results REPLY and PUSH. */
+  /** The decoded reply, valid after `next` returns REPLY or PUSH. */
   value: Reply = null;
   error = "";
   /** How bulk strings are returned. May be changed between two replies. */
   bulkForm: BulkForm;
 
-  /** Bytes that are not decoded yet: [at, end). */
+  /** Input buffer. The undecoded bytes are [#at, #end). */
   #bytes: Buffer = Buffer.allocUnsafeSlow(startBytes);
   #at = 0;
   #end = 0;
   readonly #frames: Frame[] = [];
-  /** Decoded bytes of the unfinished reply. */
+  /** Number of bytes consumed so far for the current reply. */
   #replyBytes = 0;
 
   constructor(bulkForm: BulkForm) {
@@ -88,8 +88,8 @@ export class ReplyDecoder {
   }
 
   /**
-   * Reads one line, and the bulk that it announces. Most replies are short numbers, "OK", or bulks and arrays with a short header:
-   * these are read without making a string.
+   * Decodes one line, plus the body if it is a bulk string header. The most common cases (short integers,
+   * "OK", and short bulk or array headers) are parsed without allocating a string.
    */
   #step(): Step {
     const bytes = this.#bytes;
@@ -205,7 +205,8 @@ export class ReplyDecoder {
   }
 
   #begin(kind: string, count: number): Step {
-    // The shortest element has three bytes, "_\r\n": more than this can never arrive within the limit.
+    // Reject a count that cannot fit in the reply size limit, since each element needs at least 3 bytes
+    // ("_\r\n").
     if (count * 3 > limits.replyBytesMax) return this.#noCount(kind + count);
     if (kind === ">" && this.#frames.length > 0) return this.#broken("a push message is nested in a reply");
     if (this.#frames.length === limits.replyDepthMax) {
@@ -217,7 +218,10 @@ export class ReplyDecoder {
     return CONTINUE;
   }
 
-  /** Adds `value` to the innermost open array, and each array that this completes to the one around it. */
+  /**
+   * Appends `value` to the innermost open aggregate. If that completes it, appends it to its parent, and so
+   * on.
+   */
   #deliver(): Step {
     for (;;) {
       if (this.#frames.length === 0) return REPLY;
@@ -267,7 +271,7 @@ const none: Buffer = Buffer.alloc(0);
 const bulkKinds = "$=!";
 const aggregateKinds = "*%~>|";
 
-/** Reads a value that has one line. Undefined if the line is no valid value. */
+/** Parses a single-line RESP value. Returns undefined if it is invalid. */
 function readScalar(kind: string, text: string): Reply | undefined {
   switch (kind) {
     case "+":

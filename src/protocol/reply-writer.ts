@@ -25,7 +25,7 @@ type Slice = (isGone?: boolean) => boolean;
  * The engine calls `begins` and `ends` around each command, which a subclass uses to count and time commands.
  */
 export class ReplyWriter {
-  /** Version of RESP, 2 or 3. HELLO sets it. */
+  /** RESP version, 2 or 3, as set by HELLO. */
   protocol = 2;
   /** While true, replies are dropped as they are written (CLIENT REPLY OFF and SKIP). */
   muted = false;
@@ -42,7 +42,7 @@ export class ReplyWriter {
    * so that all members decide identically.
    */
   bulkBytes = 0;
-  /** Holds the waiting bytes. Replaced by a larger one when it is full. */
+  /** Buffer for the pending output. It is replaced by a larger one when full. */
   buffer: Buffer = none;
 
   /** Bytes of pending output that are referenced rather than copied into `buffer`; see `lend`. */
@@ -50,10 +50,13 @@ export class ReplyWriter {
   #lent: Lent[] = [];
   /** Finished chunks of a long reply, which are sent before `buffer`. */
   #aside: Buffer[] = [];
-  /** Set when the output being written will be extracted with `cut`, which disables `setAside`. */
+  /**
+   * Set when the output will be extracted with `cut`. It must then stay in one buffer, so `setAside` does
+   * nothing.
+   */
   willBeCut = false;
 
-  /** A view of `buffer`, by which short values are copied faster. */
+  /** DataView over `buffer`, for faster copying of short values. */
   #view: DataView = noView;
   readonly #pool: OutputPool;
 
@@ -121,7 +124,7 @@ export class ReplyWriter {
     return parts;
   }
 
-  /** Drops the replies after the first `length` bytes. */
+  /** Discards the output after the first `length` bytes. */
   truncate(length: number): void {
     this.length = length;
     while (this.#lent.length > 0 && this.#lent.at(-1)!.at > length)
@@ -157,22 +160,25 @@ export class ReplyWriter {
     this.#line("+", text);
   }
 
-  /** Writes an error. `text` begins with a code: "ERR syntax error". Line ends become spaces, as in Redis. */
+  /**
+   * Writes an error. `text` starts with an error code, as in "ERR syntax error". CR and LF become spaces, as
+   * in Redis.
+   */
   error(text: string): void {
     this.errors++;
     this.#line("-", /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, " ") : text);
   }
 
-  /** Number of errors written so far. A caller compares it to see whether a command failed. */
+  /** Number of errors written so far. Callers compare it before and after a command to detect failure. */
   errors = 0;
-  /** Number of keys that commands wanted to read and found. `misses` counts absent ones. */
+  /** Number of key lookups by reads that found the key (`hits`) or did not (`misses`). */
   hits = 0;
   misses = 0;
 
   /** Called by the engine before it executes a command. */
   begins(_command: Command, _args: Arguments): void {}
 
-  /** Called by the engine when the reply of a command is written. */
+  /** Called by the engine after a command's reply has been written. */
   ends(_command: Command, _args: Arguments): void {}
 
   /** Called by the engine after each command executed by a script whose reply goes to this writer. */
@@ -186,7 +192,7 @@ export class ReplyWriter {
     return slice;
   }
 
-  /** Where the reply of the running transaction begins. */
+  /** Offset in `buffer` at which the current transaction's reply starts. */
   #transactionAt = 0;
 
   /** Called before the commands of a transaction. `begins` and `ends` are called for each of them, too. */
@@ -199,7 +205,7 @@ export class ReplyWriter {
     this.truncate(this.#transactionAt);
   }
 
-  /** Called when the reply of a transaction is written. */
+  /** Called after a transaction's reply has been written. */
   endsTransaction(_item: Arguments): void {}
 
   /** Writes an integer reply. `value` must be a safe integer. */
@@ -214,7 +220,10 @@ export class ReplyWriter {
     this.#line(":", value.toString());
   }
 
-  /** Writes bytes[start, end) as a bulk. With a `view` of the bytes, a short value is copied twice as fast. */
+  /**
+   * Writes bytes[start, end) as a bulk string. Passing a `view` of `bytes` makes copying a short value twice
+   * as fast.
+   */
   bulk(bytes: Buffer, start: number, end: number, view: DataView = viewOf(bytes)): void {
     const size = end - start;
     this.bulkBytes += size + bytesAroundBulk;
@@ -261,7 +270,7 @@ export class ReplyWriter {
     return true;
   }
 
-  /** Writes a string of single bytes (latin1) as a bulk. */
+  /** Writes a latin1 string (one character per byte) as a bulk string. */
   bulkText(text: string): void {
     const size = text.length;
     if (this.muted || !this.#reserve(size + 32)) return;
@@ -330,7 +339,7 @@ export class ReplyWriter {
     else this.#line("(", text);
   }
 
-  /** Writes text with its format, "txt" or "mkd". */
+  /** Writes a verbatim string with the format "txt" or "mkd". In RESP2 it becomes a bulk string. */
   verbatim(format: string, text: string): void {
     if (this.protocol === 2) {
       this.bulkText(text);
@@ -340,7 +349,7 @@ export class ReplyWriter {
     this.raw(Buffer.from(`${format}:${text}\r\n`, "latin1"));
   }
 
-  /** Writes bytes that are RESP already. */
+  /** Writes bytes that are already RESP-encoded. */
   raw(bytes: Buffer): void {
     if (this.muted || !this.#reserve(bytes.length)) return;
     this.buffer.set(bytes, this.length);
@@ -439,7 +448,7 @@ export class OutputPool {
     this.#spareBytesMax = spareBytesMax;
   }
 
-  /** Takes a buffer of at least `bytes`. */
+  /** Returns a buffer of at least `bytes` bytes, from the pool if possible. */
   take(bytes: number): Output {
     const size = sizeFor(bytes);
     const spare = this.#spares[size]?.pop();
@@ -451,21 +460,21 @@ export class OutputPool {
   give(output: Output): void {
     const { length } = output.buffer;
     const spares = this.#spares[sizeFor(length)];
-    // A writer without a buffer gives back an empty one.
+    // `length` is 0 if the writer never allocated a buffer.
     if (length === 0 || spares === undefined || this.#spareBytes + length > this.#spareBytesMax) return;
     this.#spareBytes += length;
     spares.push(output);
   }
 }
 
-/** Index of the smallest buffer size that holds `bytes`: 0 for 2 KiB, 1 for 4 KiB … */
+/** Returns the smallest size class that holds `bytes` bytes: 0 for 2 KiB, 1 for 4 KiB, and so on. */
 function sizeFor(bytes: number): number {
   return bytes <= smallestBytes ? 0 : 32 - Math.clz32((bytes - 1) >>> smallestBits);
 }
 
 /**
- * Longer push messages are sent without copying. One socket write costs about as much as copying this many
- * bytes.
+ * Maximum size of a push message that is copied; longer ones are referenced. One socket write costs about as
+ * much as copying this many bytes.
  */
 const copiedBytesMax = 16_384;
 /** Default buffer size, enough for the replies of most event loop iterations. */

@@ -1,7 +1,4 @@
-/**
- * A server's reply as a JavaScript value. Maps and sets keep the order of their elements, and a key may be a Buffer or an
- * array.
- */
+/** A decoded server reply. Maps and sets preserve their order, and a map key may be a Buffer or an array. */
 export type Reply =
   | null
   | boolean
@@ -15,11 +12,14 @@ export type Reply =
   | ReadonlyMap<Reply, Reply>
   | ReadonlySet<Reply>;
 
-/** An error from the server. The decoder returns it as a value and does not throw it, since an array may hold errors. */
+/**
+ * An error reply. The decoder returns it as a value rather than throwing it, because arrays may contain
+ * errors.
+ */
 export class ReplyError {
-  /** The first word of the error: "ERR", "WRONGTYPE", "MOVED". */
+  /** The error code, which is the first word of the message, such as "ERR", "WRONGTYPE" or "MOVED". */
   readonly code: string;
-  /** The whole text as the server wrote it, code included. */
+  /** The full error text, including the code. */
   readonly message: string;
 
   constructor(message: string) {
@@ -28,7 +28,7 @@ export class ReplyError {
   }
 }
 
-/** Text with its format: "txt" or "mkd" (Markdown). */
+/** A RESP3 verbatim string. Its format is "txt" or "mkd" (Markdown). */
 export class Verbatim {
   readonly format: string;
   readonly text: string;

@@ -20,7 +20,7 @@ const LF = 10;
 const STAR = 42;
 const DOLLAR = 36;
 const MINUS = 45;
-/** The most digits of a number that Redis accepts. */
+/** Maximum number of digits in a length header, as in Redis. */
 const headerDigitsMax = 19;
 
 /**
@@ -30,21 +30,27 @@ const headerDigitsMax = 19;
  */
 export class RequestDecoder {
   readonly args: Arguments = new Arguments();
-  /** After COMMAND and TOO_LARGE: where the next command begins. After PARTIAL: the first byte to keep. */
+  /**
+   * Offset of the next command after COMMAND or TOO_LARGE. After PARTIAL, offset of the first byte that the
+   * caller must retain.
+   */
   position = 0;
   error = "";
-  /** After PARTIAL within a bulk: bytes from the start of the command to the end of that bulk. Else 0. */
+  /**
+   * After PARTIAL inside a bulk string, the number of bytes from the command's start to that string's end.
+   * Otherwise 0.
+   */
   wanted = 0;
 
-  /** Number of arguments that the unfinished command announced; 0 before its header is read. */
+  /** Declared argument count of the incomplete command; 0 until its header is read. */
   #announced = 0;
   /** Number of arguments of the unfinished command that have been fully parsed. */
   #whole = 0;
   /** Offset at which `next` resumes, relative to the start of the unfinished command. */
   #resume = 0;
-  /** Where the unfinished command began when the offsets in `args` were written. */
+  /** Start offset of the incomplete command at the time the offsets in `args` were recorded. */
   #base = 0;
-  /** Bytes of a bulk with its CRLF that are still to be skipped. */
+  /** Number of bytes of a rejected command that remain to be skipped before the next bulk string header. */
   #skip = 0;
   /** The error for a command that exceeds a limit, while the command is being skipped. */
   #refusal = "";
@@ -59,7 +65,9 @@ export class RequestDecoder {
     this.#isUnauthenticated = isUnauthenticated;
   }
 
-  /** Reads the next command from bytes[at, end). After PARTIAL, `at` must be the first of the kept bytes. */
+  /**
+   * Parses the next command from bytes[at, end). After PARTIAL, `at` must point to the first retained byte.
+   */
   next(bytes: Buffer, at: number, end: number): Found {
     if (this.#announced === 0) {
       this.args.release();
@@ -137,7 +145,7 @@ export class RequestDecoder {
     return COMMAND;
   }
 
-  /** Corrects the offsets in `args` after the caller has moved the kept bytes. */
+  /** Adjusts the offsets in `args` after the caller has moved the incomplete command within its buffer. */
   #rebase(at: number): void {
     const { start, end } = this.args;
     const by = at - this.#base;
@@ -148,7 +156,7 @@ export class RequestDecoder {
     this.#base = at;
   }
 
-  /** Begins to skip a command that exceeds a limit. */
+  /** Starts skipping a command that exceeds a size limit. */
   #refuse(bytes: Buffer, start: number, end: number, size: number, whole: number): Found {
     this.#refusal =
       size > limits.valueBytesMax

@@ -2,7 +2,10 @@ import { KvorumError } from "../base/errors.ts";
 
 export type RequestArgument = string | Uint8Array | number | bigint;
 
-/** Encodes a command as a RESP array of bulks: strings in UTF-8, bytes as they are, numbers in decimal. */
+/**
+ * Encodes a command as a RESP array of bulk strings: strings as UTF-8, bytes unchanged, and numbers in
+ * decimal.
+ */
 export function encodeRequest(args: readonly RequestArgument[]): Buffer {
   // Use a shared writer. A new one would allocate a native buffer on every call, which takes longer than the
   // encoding.
@@ -27,8 +30,8 @@ const shortText = 48;
 const keepBytesMax = 262_144; // 256 KiB
 
 /**
- * Encodes commands one after the other into a buffer that grows. Write a command as a whole with `command`, or in parts:
- * `begin` with the number of its arguments, then each argument.
+ * Encodes commands into a growing buffer. Call `command` for a whole command, or `begin` with the argument
+ * count and then write each argument.
  */
 export class RequestWriter {
   readonly #startBytes: number;
@@ -58,12 +61,15 @@ export class RequestWriter {
     if (isTaken || this.#bytes.length > keepBytesMax) this.#bytes = Buffer.allocUnsafeSlow(this.#startBytes);
   }
 
-  /** Drops what was written after the first `length` bytes. */
+  /** Discards the output after the first `length` bytes. */
   truncate(length: number): void {
     this.#end = length;
   }
 
-  /** Writes a command. Throws KvorumError if there is no argument, or one is NaN; then the caller must call `truncate`. */
+  /**
+   * Writes a command. Throws KvorumError if `args` is empty or contains NaN; the caller must then `truncate`
+   * the partial output.
+   */
   command(args: readonly RequestArgument[]): void {
     this.begin(args.length);
     for (let i = 0; i < args.length; i++) this.argument(args[i]!, i);
@@ -92,7 +98,7 @@ export class RequestWriter {
     this.#lineEnd();
   }
 
-  /** Writes arguments that are encoded already. */
+  /** Writes arguments that are already RESP-encoded. */
   raw(bytes: Buffer): void {
     this.#reserve(bytes.length);
     bytes.copy(this.#bytes, this.#end);
@@ -103,7 +109,9 @@ export class RequestWriter {
     if (text.length > shortText || !this.#ascii(text)) this.#unicode(text);
   }
 
-  /** Writes a short ASCII text. Returns false, and writes nothing, if the text has other characters. */
+  /**
+   * Fast path for a short ASCII argument. Returns false, and writes nothing, if it has non-ASCII characters.
+   */
   #ascii(text: string): boolean {
     const { length } = text;
     this.#reserve(aroundBytes + length);
@@ -150,7 +158,7 @@ export class RequestWriter {
     this.#lineEnd();
   }
 
-  /** Writes a number with its known count of digits, from the last digit to the first. */
+  /** Writes `value`, which has `digits` decimal digits, from right to left. */
   #digits(value: number, digits: number): void {
     const bytes = this.#bytes;
     let rest = value;

@@ -1,4 +1,4 @@
-/** Up to this length, a loop writes a text faster than a native call. */
+/** Maximum string length for which a JavaScript loop is faster than `Buffer.write`. */
 const loopCharactersMax = 32;
 
 /**
@@ -88,5 +88,5 @@ export function writeBulks(from: DataView, at: number, end: number, to: DataView
 
 const DOLLAR = 36;
 const ZERO = 48;
-/** CR and LF. */
+/** CRLF as a big-endian 16-bit integer. */
 const lineEnd = 0x0d0a;

@@ -25,18 +25,21 @@ export type TextVerb =
   | "HELP"
   | "QUIT";
 
-/** All words that a line of the text protocol may begin with, also DEL, the short form of DELETE. */
+/** All command names of the text protocol, including the alias DEL. */
 export const textWords: readonly string[] =
   "GET SET DELETE DEL AUTH PING WHO_IS_LEADER STATUS HELP QUIT".split(" ");
 
 /** Parses text protocol lines into commands. It returns the same result codes as RequestDecoder. */
 export class TextDecoder {
-  /** The command in RESP, for GET, SET, DELETE and AUTH. */
+  /** The equivalent RESP command. Only set for GET, SET, DELETE and AUTH. */
   readonly args: Arguments = new Arguments();
   position = 0;
   error = "";
   verb: TextVerb = "PING";
-  /** Always 0, since a line does not announce its length: see RequestDecoder.wanted. */
+  /**
+   * Always 0, because a line does not declare its length. Exists for compatibility with
+   * `RequestDecoder.wanted`.
+   */
   readonly wanted = 0;
 
   /** Bytes skipped so far of an oversized line; 0 while the current line is within the limit. */
@@ -138,7 +141,9 @@ export class TextDecoder {
     return this.#fill("SET", "SET", bytes, [rest, space, space + 1, end]);
   }
 
-  /** Writes the command in RESP; `ranges` are pairs of start and end in `bytes`. */
+  /**
+   * Encodes the command as RESP into `args`. `ranges` holds each argument's start and end offset in `bytes`.
+   */
   #fill(verb: TextVerb, name: string, bytes: Buffer, ranges: readonly number[]): Found {
     const args = this.args;
     const resp = Buffer.allocUnsafe(bytesOfCommand(name, ranges));
@@ -171,7 +176,7 @@ export class TextDecoder {
   }
 }
 
-/** Turns the RESP2 reply to a command into a line of the text protocol. */
+/** Converts a command's RESP2 reply to a text protocol line. */
 export function textReply(verb: TextVerb, reply: Buffer): Buffer {
   const kind = reply[0];
   const lineEnd = reply.indexOf("\r\n");
@@ -197,7 +202,7 @@ function bytesOfCommand(name: string, ranges: readonly number[]): number {
   return bytes;
 }
 
-/** Replaces characters that would disturb a terminal by question marks. */
+/** Replaces everything except printable ASCII with question marks. */
 function printable(text: string): string {
   return text.replace(/[^\x20-\x7e]/g, "?");
 }

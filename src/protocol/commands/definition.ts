@@ -12,7 +12,10 @@ export interface CommandDefinition {
   readonly arity: number;
   /** Flags, named as in COMMAND INFO. */
   readonly flags: readonly CommandFlag[];
-  /** Position of the first key, of the last key (negative: from the end), and the step. Absent without keys. */
+  /**
+   * Positions of the first and last key (negative counts from the end), and the step between keys. Absent if
+   * there are no keys.
+   */
   readonly keys?: readonly [first: number, last: number, step: number];
   /**
    * Position of the argument that holds the number of keys after it: "numkeys" of LMPOP and ZUNIONSTORE. If
@@ -48,7 +51,10 @@ export interface CommandDefinition {
   readonly summary: string;
   /** The time complexity, such as "O(1)" or "O(N) where N is …". */
   readonly complexity: string;
-  /** Arguments after the name, as redis.io writes them: `key value [NX | XX] [EX seconds | PX milliseconds]`. */
+  /**
+   * Argument syntax in redis.io notation, without the command name: `key value [NX | XX] [EX seconds | PX
+   * milliseconds]`.
+   */
   readonly syntax: string;
   /**
    * Which component executes the command:
@@ -73,23 +79,23 @@ export interface CommandDefinition {
    * error.
    */
   readonly isInternal?: true;
-  /** The command wraps another command, whose name is at this position: SESSION ID. */
+  /** Position of the wrapped command's name, for a command that wraps another, such as SESSION ID. */
   readonly wrappedCommandAt?: number;
   /**
-   * The command opens a session, or names one in its first argument. A restricted user can use only its own
-   * sessions.
+   * Whether the command opens a client session or refers to one by its first argument. An ACL-restricted user
+   * can only use its own sessions.
    */
   readonly session?: "opens" | "names";
   /**
-   * The command runs a script. Its first argument is the source text, the SHA1 of the source, or a function
-   * name.
+   * For a command that runs a script, what its first argument is: the source text, the source's SHA-1 digest,
+   * or a function name.
    */
   readonly script?: "text" | "hash" | "function";
-  /** The command wraps a script command, whose name is at this position: KVORUM AS. */
+  /** Position of the wrapped script command's name, for a command that wraps one, such as KVORUM AS. */
   readonly scriptAt?: number;
-  /** The command publishes a message to this kind of channel. */
+  /** For a command that publishes a message, the kind of channel. */
   readonly publishes?: "channel" | "shard";
-  /** A client of RESP2 may send the command while it is subscribed. */
+  /** Set if a RESP2 client may send the command while it is subscribed. */
   readonly whileSubscribed?: true;
   /**
    * Overrides whether CLIENT PAUSE WRITE pauses the command. It pauses PFCOUNT, which may write in Redis, but
@@ -97,23 +103,30 @@ export interface CommandDefinition {
    */
   readonly pausesAsWrite?: boolean;
   /**
-   * CLIENT PAUSE never pauses the command. Leases expire during a pause, so delaying their renewal would
-   * release locks.
+   * Set if CLIENT PAUSE never delays the command. Leases still expire during a pause, so delaying their
+   * renewal would release locks.
    */
   readonly ignoresPause?: true;
-  /** The command subscribes to all its arguments, which ACL rules for channels must allow. */
+  /**
+   * For a subscribe command, whether its arguments are channels or patterns. ACL channel rules must allow all
+   * of them.
+   */
   readonly subscribes?: "channels" | "patterns";
-  /** The command changes the state of its connection, so it cannot be sent on a shared one. */
+  /** Set if the command changes connection state, so that it cannot be sent on a shared connection. */
   readonly changesConnection?: true;
-  /** The command does not have exactly one reply: SUBSCRIBE, MONITOR. */
+  /** Set if the command does not produce exactly one reply, such as SUBSCRIBE or MONITOR. */
   readonly hasManyReplies?: true;
-  /** The command blocks its connection, although Redis does not give it the "blocking" flag: WAIT. */
+  /** Set if the command blocks its connection but lacks the "blocking" flag in Redis, such as WAIT. */
   readonly blocksConnection?: true;
-  /** One argument may be longer than limits.elementBytesMax, although the command's group does not allow that. */
+  /**
+   * Set if one argument may exceed `limits.elementBytesMax`, although the command's group does not normally
+   * allow that.
+   */
   readonly takesLongArgument?: true;
   /**
-   * Which keys ACL rules must allow in addition to those that the key specifications name. Required for a command that accesses
-   * data and has no key specification, or has `storeOptions` or `unknownKeys`.
+   * Keys that the command accesses beyond its key specifications, and that ACL rules must also allow.
+   * Required for a command that accesses data and has no key specification, or has `storeOptions` or
+   * `unknownKeys`.
    */
   readonly reaches?: KeyReach;
   /**
@@ -122,8 +135,8 @@ export interface CommandDefinition {
    */
   readonly waitsWith?: "block";
   /**
-   * The engine version that all members need before MULTI may queue the command: see `broughtBy` in
-   * engine/version.ts. Set only for new commands that the connection executes. Engine commands declare their
+   * Minimum engine version of all members for MULTI to queue the command (see `broughtBy` in
+   * engine/version.ts). Set only for new commands that the connection executes. Engine commands declare their
    * version with their handler.
    */
   readonly queuedSince?: number;
@@ -133,8 +146,8 @@ export interface CommandDefinition {
    */
   readonly secret?: "all" | { readonly keyword: string; readonly count: number };
   /**
-   * Redis treats the second argument as an ordinary argument and not as a subcommand (DEBUG), so an unknown
-   * subcommand and a wrong number of arguments produce the same error. Subcommands inherit this.
+   * Set if Redis treats the subcommand as an ordinary argument, as for DEBUG. An unknown subcommand and a
+   * wrong argument count then produce the same error. Subcommands inherit this.
    */
   readonly parsesSubcommand?: true;
   /** ACL categories in addition to those derived from the flags and group. Subcommands inherit them. */
@@ -143,15 +156,16 @@ export interface CommandDefinition {
 }
 
 /**
- * Keys that a command accesses without naming them. The checks are in engine/state/users/reached-keys.ts.
+ * Which keys a command accesses implicitly, for the ACL checks in engine/state/users/reached-keys.ts:
  *
  *     nothing          none that ACL rules restrict. As in Redis, that includes KEYS and FLUSHALL
  *     allKeys          any key
- *     range            the range of keys in its first arguments
+ *     range            the key range given by its first arguments
  *     destinations     the key after each of `storeOptions`
  *     sortOptions      the keys of BY, GET and STORE
- *     …Lease           the keys of the lease in argument 2
- *     …LockQueue       the keys below the lock name in argument 2. To join, also those of the lease in argument 3
+ *     …Lease           the keys attached to the lease in argument 2
+ *     …LockQueue       the keys prefixed by the lock name in argument 2;
+ *                      joinsLockQueue also covers the keys of the lease in argument 3
  */
 export type KeyReach =
   | "nothing"
@@ -185,7 +199,10 @@ export type CommandGroup =
 
 export type AclCategory = "read" | "admin" | "dangerous" | "connection" | "list" | "set" | "sortedset";
 
-/** How a command uses a key: reads (RO), changes (RW), overwrites (OW) or removes it (RM), and what it does with the value. */
+/**
+ * Redis key specification flags: the key is read (RO), modified (RW), overwritten (OW) or removed (RM),
+ * followed by the operations on its value.
+ */
 export type KeyUse =
   | "RO"
   | "RO access"
@@ -231,7 +248,7 @@ type CompleteDefinition = { readonly [Field in keyof Required<CommandDefinition>
 export interface Command extends CompleteDefinition {
   /** Index in the command table, used to find handlers without a string lookup. */
   readonly id: number;
-  /** The name, or both names of a subcommand: "get", "config|get". */
+  /** The command name, including the parent for a subcommand: "get", "config|get". */
   readonly fullName: string;
   readonly isWrite: boolean;
   /** Whether the command is written to the log: writes, and EXEC. */
@@ -241,8 +258,9 @@ export interface Command extends CompleteDefinition {
   /** Whether the command may block on a key, as BLPOP does. */
   readonly waits: boolean;
   /**
-   * Whether this is a single-key read or write that the name alone classifies: no argument can make it block
-   * or turn it into a read, and it wraps no other command. Most requests are plain and skip those checks.
+   * Whether this is a single-key read or write whose handling does not depend on its arguments: it never
+   * blocks, has no read-only variant and wraps no other command. Most requests qualify, and skip those
+   * checks.
    */
   readonly isPlain: boolean;
   /** Position of the first key. It is 0, as are `lastKey` and `keyStep`, if the command has no keys. */

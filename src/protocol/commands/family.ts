@@ -1,7 +1,7 @@
 import type { CommandDefinition, CommandGroup } from "./definition.ts";
 
 /**
- * A command definition as written in a family's file, where the fields that `family` derives are optional.
+ * A command definition as written in families/. Fields for which `family()` supplies defaults are optional.
  */
 export interface FamilyDefinition
   extends Omit<CommandDefinition, "group" | "route" | "syntax" | "subcommands"> {
@@ -15,14 +15,14 @@ export interface FamilyDefinition
 }
 
 interface SubcommandDefinition extends Omit<FamilyDefinition, "since" | "subcommands"> {
-  /** Defaults to that of the parent command. */
+  /** The release that introduced the subcommand. Defaults to that of the parent command. */
   readonly since?: string;
 }
 
-/** The fields of a command that only groups subcommands, such as CLIENT. */
+/** Common fields for a command that only groups subcommands, such as CLIENT. */
 export const container = { arity: -2, flags: [], complexity: "Depends on the subcommand" } as const;
 
-/** Defines the HELP subcommand of the command `parent`. `overrides` are the fields in which it differs from the usual one. */
+/** Creates the standard HELP subcommand definition for `parent`, with optional `overrides`. */
 export function help(parent: string, overrides?: Partial<SubcommandDefinition>): SubcommandDefinition {
   return {
     name: "help",
@@ -34,7 +34,7 @@ export function help(parent: string, overrides?: Partial<SubcommandDefinition>):
   };
 }
 
-/** Completes the definitions of one command family, and of their subcommands, with the defaults of `FamilyDefinition`. */
+/** Applies the defaults described in `FamilyDefinition` to a family's commands and their subcommands. */
 export function family(group: CommandGroup, definitions: readonly FamilyDefinition[]): CommandDefinition[] {
   return definitions.map(({ subcommands, ...definition }) => {
     const children = subcommands?.map((subcommand) => ({ since: definition.since, ...subcommand }));

@@ -8,7 +8,9 @@ import type { KeyUse } from "./definition.ts";
  */
 export type KeyUseByOptions = (args: Arguments, from: number) => KeyUse;
 
-/** SET returns the old value only with GET. A comparison needs no read permission, as in Redis 8. */
+/**
+ * Returns SET's key flags. Only the GET option needs read permission; a comparison does not, as in Redis 8.
+ */
 export function keyUseOfSet(args: Arguments, from: number): KeyUse {
   let use: KeyUse = "OW update";
   for (let i = from + 3; i < args.count; i++) {
@@ -18,12 +20,15 @@ export function keyUseOfSet(args: Arguments, from: number): KeyUse {
   return use;
 }
 
-/** DELEX never returns the value. Its only options are comparisons. */
+/**
+ * Returns DELEX's key flags. It needs no read permission, since it never returns the value and its options
+ * only compare.
+ */
 export function keyUseOfDelex(args: Arguments, from: number): KeyUse {
   return args.count > from + 2 ? "RW delete" : "RM delete";
 }
 
-/** BITFIELD is a read if it consists of complete GET and OVERFLOW subcommands only. */
+/** Returns BITFIELD's key flags. It is read-only if it has only complete GET and OVERFLOW subcommands. */
 export function keyUseOfBitfield(args: Arguments, from: number): KeyUse {
   let i = from + 2;
   while (i < args.count) {

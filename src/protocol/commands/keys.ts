@@ -2,25 +2,27 @@ import { parseInt64 } from "../../base/int64.ts";
 import type { Arguments } from "../arguments.ts";
 import type { Command, KeyUse } from "./definition.ts";
 
-/** Positions of some keys of a command, and what the command does with them. Redis calls this a key specification. */
+/** A Redis key specification: the positions of a group of keys in a command, and how they are used. */
 export interface KeySpec {
-  /** Position of the first key; the name is at 0. */
+  /** Position of the first key. The command name is at position 0. */
   readonly first: number;
-  /** Position of the last key; negative: counted from the end. */
+  /** Position of the last key. A negative value counts from the end. */
   readonly last: number;
   readonly step: number;
   /** Whether the argument at `first` is the number of keys that follow it. If so, `last` is unused. */
   readonly isCounted: boolean;
   /** The keyword that precedes the key. It may appear anywhere from `first` on, and `last` is unused. */
   readonly keyword?: string;
-  /** The keyword is followed by several keys and then one id for each key, as in XREAD. */
+  /** Set if the keyword is followed by several keys and then one ID per key, as in XREAD. */
   readonly hasIds?: true;
   readonly use: KeyUse;
-  /** COMMAND INFO reports the position of these keys as unknown. */
+  /** Set if COMMAND INFO reports the position of these keys as unknown. */
   readonly isUnknown?: true;
 }
 
-/** The key specifications of a command: one for all its keys, or one for each if they are used differently. */
+/**
+ * Returns a command's key specifications: one for all its keys, or one per key if they are used differently.
+ */
 export function keySpecsOf(command: Command): readonly KeySpec[] {
   specsById[command.id] ??= readSpecs(command);
   return specsById[command.id]!;

@@ -10,7 +10,7 @@ export interface SyntaxArgument {
   readonly multiple: boolean;
   /** Whether the token is repeated with each of several values. */
   readonly multipleToken: boolean;
-  /** The alternatives of a "oneof", the parts of a "block". */
+  /** The alternatives of a "oneof" argument, or the members of a "block" argument. */
   readonly parts: readonly SyntaxArgument[];
 }
 
@@ -64,7 +64,10 @@ class SyntaxParser {
     return found;
   }
 
-  /** Reads "words ...]" after a bracket, and marks the arguments before it as repeated. Returns false for other brackets. */
+  /**
+   * Parses a repetition such as `key value ...]` after a "[", and marks the preceding arguments as
+   * repeatable. Returns false if the bracket is not a repetition.
+   */
   #repeats(found: SyntaxArgument[]): boolean {
     const dots = this.#words.indexOf("...", this.#at);
     const words = this.#words.slice(this.#at, dots);
@@ -153,7 +156,7 @@ function isCloser(word: string): boolean {
   return /^[\]>|]$/.test(word);
 }
 
-/** The type of an argument follows from its name, which means the same in every command. */
+/** Infers an argument's type from its name. A name has the same type in every command. */
 function typeOf(name: string): SyntaxType {
   if (name.startsWith("unix-time")) return "unix-time";
   return types.get(name) ?? "string";

@@ -70,7 +70,7 @@ export function mayWait(command: Command, args: Arguments): boolean {
 function waitsByArguments({ waits, wrappedCommandAt, waitsWith }: Command, args: Arguments): boolean {
   if (!waits) return wrappedCommandAt !== undefined && findCommand(args, wrappedCommandAt)?.waits === true;
   if (waitsWith === undefined) return true;
-  // The names of streams follow the options.
+  // Search only the options, which end at STREAMS, because a stream could be named "block".
   for (let i = 1; i < args.count && !args.is(i, "streams"); i++) if (args.is(i, waitsWith)) return true;
   return false;
 }
