@@ -17,7 +17,7 @@ export interface Page {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The handlers of plain HTTP endpoints, by path. */
+/** The handlers of the non-API HTTP endpoints, such as /health, by path. */
 export type Pages = Readonly<
   Record<string, (request: IncomingMessage, client: Client) => Page | Promise<Page>>
 >;
@@ -29,7 +29,7 @@ export class Gateway {
   readonly #http: Server;
   readonly #clients = new WeakMap<object, Client>();
 
-  /** `pages` are the plain HTTP endpoints, such as /version. */
+  /** `pages` are the handlers of the non-API HTTP endpoints, such as /version. */
   constructor(host: CallHost, pages: Pages) {
     this.#host = host;
     this.#pages = pages;

@@ -84,7 +84,7 @@ export class FrameWriter {
   /** Writes bytes[from, to). */
   bytes(bytes: Buffer, from: number, to: number): void {
     const { buffer, length } = this;
-    // For few bytes a loop is faster than a native call.
+    // For short ranges a loop is faster than a native call.
     if (to - from <= loopBytesMax) for (let i = from; i < to; i++) buffer[length + i - from] = bytes[i]!;
     else bytes.copy(buffer, length, from, to);
     this.length = length + to - from;

@@ -7,7 +7,9 @@ export function forEachToken(text: string, visit: (token: string, index: number)
   }
 }
 
-/** The index after the string that begins at `start`, or the length of the text if the string has no end. */
+/**
+ * Returns the index after the JSON string that begins at `start`, or the text's length if it is unterminated.
+ */
 function stringEnd(text: string, start: number): number {
   for (let quote = text.indexOf('"', start + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {
     let backslashes = 0;

@@ -13,7 +13,7 @@ export class JsonError extends Error {
  */
 export function toJson<Name extends MessageName>(name: Name, message: Message<Name> | Draft<Name>): string {
   const values = message as Readonly<Record<string, unknown>>;
-  // Concatenation does not copy, where `join` would copy the whole text once for each level of nesting.
+  // Use concatenation, which does not copy. `join` would copy the whole text once per nesting level.
   let members = "";
   for (const field of fieldsOf[name]) {
     const value = values[field.name];
@@ -26,7 +26,8 @@ export function toJson<Name extends MessageName>(name: Name, message: Message<Na
 
 function listOf(field: Field, items: readonly unknown[]): string {
   const texts = items.map((item) => textOf(field, item));
-  // Only the operations of a transaction nest. Other lists may be long, and a flat string takes less memory.
+  // Concatenate nested transaction operations to avoid copying. Join other lists, which may be long, because
+  // a flat string uses less memory.
   const nests = field.message === "ResponseOp" || field.message === "RequestOp";
   return `[${nests ? texts.reduce((all, text) => `${all},${text}`) : texts.join(",")}]`;
 }

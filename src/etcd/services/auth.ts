@@ -17,9 +17,9 @@ const authenticate = "/etcdserverpb.Auth/Authenticate";
 const memberList = "/etcdserverpb.Cluster/MemberList";
 
 /**
- * Authenticates clients against the ACL users. Unrestricted users have the role "root"; other users get key
- * ranges from their roles. A token proves that its owner knew the password, so every member accepts it, and
- * it becomes invalid when the password changes.
+ * Authenticates etcd clients against the Redis ACL users. Unrestricted users have the role "root"; other
+ * users get key ranges from their roles. Tokens are signed rather than stored, so every member accepts them.
+ * They become invalid when the password changes.
  */
 export class Auth {
   readonly methods: Readonly<Record<string, Method>>;
@@ -96,8 +96,8 @@ export class Auth {
     if (path === authenticate) return noPermissions;
     const { access, settings } = this.#server;
     const { users } = access;
-    // The cache key includes `requirepass` and the user table, so that a change to either verifies the token
-    // again.
+    // The cache key includes `requirepass` and the user table, so that the token is verified again after
+    // either changes.
     const proven = `${token} ${settings.requirepass}`;
     if (client.verifiedToken === proven && client.verifiedUsers === users) return undefined;
     const user =
@@ -122,14 +122,14 @@ export class Auth {
   }
 
   /**
-   * A certificate that names a user restricts its holder to that user's permissions, even if other clients
-   * need no login.
+   * Whether calls must identify a user. A client certificate that maps to a user restricts its holder to that
+   * user's permissions, even if authentication is off.
    */
   #needsUser({ stream }: Client): boolean {
     return this.#isOn || this.#server.access.userNamedBy(stream?.certifiedName) !== undefined;
   }
 
-  /** The enabled user named by the client's certificate. */
+  /** Returns the enabled user that the client certificate identifies, if any. */
   #certified({ stream }: Client): User | undefined {
     const user = stream?.certifiedName === undefined ? undefined : this.#userNamed(stream.certifiedName);
     return user?.rules.isOn ? user : undefined;

@@ -14,7 +14,7 @@ import type { Draft } from "../messages/schema.ts";
 import { type Answering, forAllUsers, unary } from "./unary.ts";
 
 export interface Changing extends Answering {
-  /** Undefined during startup, and with --memory. */
+  /** The interface for membership and leadership changes; undefined during startup and with --memory. */
   readonly changes: MemberChanges | undefined;
 }
 
@@ -27,7 +27,7 @@ export function clusterService(
 ): Readonly<Record<string, Method>> {
   const members = (): readonly MemberInfo[] => {
     const { self, members: all = [] } = topologyOf(server) ?? {};
-    // A node that has always been alone has never announced its address.
+    // A node that has always been standalone has no announced address, so use its own.
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
   const list = (call: Call): Draft<"Member">[] =>
@@ -79,7 +79,8 @@ export function clusterService(
 }
 
 /**
- * Client URLs use TLS if the caller's own connection does. An unauthenticated caller gets only these URLs.
+ * Builds an etcd Member message. Its client URLs use https if the caller's connection uses TLS. An
+ * unauthenticated caller gets only the client URLs.
  */
 function memberOf(
   { id, name, isVoter, etcd, peer }: MemberInfo,
@@ -102,8 +103,8 @@ function urlsOf(address: Address | undefined, hasTls: boolean): string[] {
 }
 
 /**
- * The interface for membership and leadership changes, which any member accepts. Throws EtcdError if the node
- * has none.
+ * Returns the interface for membership and leadership changes, which work on any member. Throws EtcdError if
+ * the node has none.
  */
 export function changesOf({ changes }: Changing): MemberChanges {
   if (changes !== undefined) return changes;
@@ -125,12 +126,14 @@ function addressIn(url: string): Address {
   throw new EtcdError(codes.invalidArgument, "etcdserver: given member URLs are invalid");
 }
 
-/** The likely client address of a new member. The member reports the real one when it joins. */
+/**
+ * Guesses a new member's client address from its peer address. The member reports the real one when it joins.
+ */
 function clientOf({ host, port }: Address): Address {
   return { host, port: port > peerPortAbove ? port - peerPortAbove : port };
 }
 
-/** The first unused ID among n1, n2 … */
+/** Returns the first unused node ID among n1, n2 and so on. */
 function freeId(taken: readonly string[]): string {
   let number = 1;
   while (taken.includes(`n${number}`)) number++;

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Client } from "../calls/client.ts";
 import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
 
-/** The most keys hashed per page, which takes a few ms. */
+/** Maximum number of keys per page. Hashing this many takes a few ms. */
 const pageKeysMax = 1_000;
 const everything: Buffer = Buffer.from([0]);
 
@@ -30,7 +30,7 @@ export class Hasher {
     if (this.#running >= limits.etcdHashesMax) throw tooManyRequests;
     this.#running++;
     try {
-      // Paging needs the history. This starts it if it is not kept yet.
+      // Reading pages at a fixed revision needs key history. The "keep" request enables it if necessary.
       const now = (await this.#client.request("keep", {})).revision;
       return { hash: await this.#hashAt(revision || now), revision: revision || now };
     } finally {

@@ -17,7 +17,7 @@ import type { Answering } from "./unary.ts";
 import type { WaitQueueHost } from "./wait-queue.ts";
 import { WatchService } from "./watch.ts";
 
-/** What the services need from the node. */
+/** The dependencies of the etcd services. */
 export interface ServiceParts {
   readonly answers: ResponseEncoder;
   readonly server: ServerContext;
@@ -25,13 +25,15 @@ export interface ServiceParts {
   readonly random: Random;
   /** Submits the node's own requests, which belong to no connection. */
   readonly ownClient: Client;
-  /** Membership and leadership changes; undefined during startup, and with --memory. */
+  /**
+   * Returns the interface for membership and leadership changes; undefined during startup and with --memory.
+   */
   readonly changes: () => MemberChanges | undefined;
   /** The cluster secret, which clients do not know; "" if there is none. */
   readonly secret: string;
   /** Whether members require TLS between each other. */
   readonly hasPeerTls: boolean;
-  /** The address at which etcd clients reach this node. */
+  /** Returns the address at which etcd clients reach this node. */
   readonly address: () => Address | undefined;
 }
 

@@ -29,7 +29,10 @@ const range: Method = {
 const growing = stored("txn", "TxnRequest", "TxnResponse");
 const deleting = stored("txndelete", "TxnRequest", "TxnResponse");
 
-/** Kubernetes deletes keys with transactions, so a full store accepts transactions that put no key. */
+/**
+ * The Txn method. Transactions without a put are accepted even when the store is full, because Kubernetes
+ * deletes keys with transactions.
+ */
 const transaction: Method = {
   ...growing,
   answer(call, bytes, from, to) {

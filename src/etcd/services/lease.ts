@@ -23,12 +23,12 @@ export function leaseService(answering: Answering & { newLease(): bigint }): Rec
   };
 }
 
-/** A random positive 63-bit ID, as etcd clients expect. */
+/** Returns a random positive 63-bit lease ID, as etcd clients expect. */
 export function newLease(random: Random): bigint {
   return (BigInt(random.uint32() >>> 1) << 32n) | BigInt(random.uint32() || 1);
 }
 
-/** A keep-alive stream. Each request names a lease, and each response contains its new TTL. */
+/** A keep-alive stream. Each request contains a lease ID, and each response the lease's new TTL. */
 class KeepAlives implements RequestStream {
   readonly #call: Call;
   readonly #answers: ResponseEncoder;

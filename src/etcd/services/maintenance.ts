@@ -12,8 +12,8 @@ import { BackupSender, sendSnapshot } from "./snapshot.ts";
 import { forAllUsers, unary } from "./unary.ts";
 
 /**
- * The Maintenance service: status, alarms, hashes and snapshots. Tasks that need an operator in etcd are
- * automatic here.
+ * The Maintenance service: status, alarms, hashes and snapshots. Unlike in etcd, defragmenting and clearing
+ * alarms need no operator.
  */
 export function maintenanceService(
   host: Changing & { readonly ownClient: Client },
@@ -81,7 +81,10 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
   };
 }
 
-/** This member's alarms: NOSPACE for a full store, CORRUPT after a failed state check. Each ends when its cause is gone. */
+/**
+ * Returns this member's alarms: NOSPACE for a full store, and CORRUPT if its data differs from other
+ * members'. Each alarm clears automatically when its cause is gone.
+ */
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   const { trouble, persistence } = server.replica;
   const { isFull } = server.replica.store;

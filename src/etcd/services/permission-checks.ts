@@ -93,7 +93,10 @@ function mayRun({ compare, success, failure }: Message<"TxnRequest">, rights: Ke
   );
 }
 
-/** A client in a lock or election queue writes its own key there, and reads the keys of the others. */
+/**
+ * Whether a user may join a lock or election queue, which writes its own key and reads the other clients'
+ * keys.
+ */
 function mayQueue({ name }: { readonly name: Buffer }, rights: KeyPermissions): boolean {
   return rights.reads(...queueRange(name)) && rights.writes(...queueRange(name));
 }
@@ -103,7 +106,7 @@ function queueRange(name: Buffer): [key: Buffer, end: Buffer] {
   return [prefix, endOfPrefix(prefix)];
 }
 
-/** The leases whose keys a request affects or reveals; 0 means no lease. */
+/** Returns the IDs of the leases whose keys a request affects or reveals. ID 0 means no lease. */
 function leasesOf(name: MessageName, message: unknown): bigint[] {
   switch (name) {
     case "PutRequest":

@@ -1,5 +1,5 @@
 /**
- * The end of the range of all keys with a prefix: the prefix with its last byte incremented. A single zero
+ * Returns the range_end for all keys with a prefix: the prefix with its last byte incremented. A single zero
  * byte means no upper limit.
  */
 export function endOfPrefix(prefix: Buffer): Buffer {

@@ -11,14 +11,14 @@ import { rangeOf } from "../watch/key-watch.ts";
 import { type Answering, change, unary } from "./unary.ts";
 
 /**
- * The role of unrestricted users. As in etcd, they have it whether or not it was added; adding it only makes
- * it appear in the list.
+ * The role of unrestricted users. As in etcd, it works without RoleAdd, which only makes it appear in
+ * RoleList.
  */
 export const root = "root";
 
 /**
- * Roles grant key ranges to users of the etcd API. They are stored with the ACL users, so all members and
- * backups have them.
+ * Implements etcd's roles, which grant users access to key ranges. They are stored with the ACL users, so
+ * they are replicated and backed up.
  */
 export class Roles {
   readonly methods: Readonly<Record<string, Method>>;
@@ -45,7 +45,8 @@ export class Roles {
       RoleDelete: change(host, "AuthRoleDeleteRequest", async ({ role }) => {
         if (role === root && isAuthOn()) throw rootIsNeeded;
         this.#known(role);
-        // Restricting the user "default" would enable authentication, with no user left who could disable it.
+        // The user "default" keeps the role "root". Revoking it would enable authentication, with no user
+        // left who could disable it.
         for (const user of server.access.users.values())
           if (has(user, role) && !(role === root && user.name === defaultUser)) await this.revoke(user, role);
         await removeUser(server, rowOf(role));
@@ -63,12 +64,12 @@ export class Roles {
     };
   }
 
-  /** The roles of a user, sorted by name. */
+  /** Returns a user's roles, sorted by name. */
   of(user: User): string[] {
     return [...new Set([root, ...this.#names])].filter((name) => has(user, name)).sort();
   }
 
-  /** The permissions of a user without the role "root". */
+  /** Returns the key permissions of a user without the role "root". */
   rightsOf(user: User): KeyPermissions {
     const roles = this.of(user);
     const permissions = roles.flatMap((name) => permissionsOf(this.#known(name)));
@@ -114,7 +115,7 @@ export const rightsOf = ({ permType }: Pick<Permission, "permType">): number => 
 const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
 
-/** The ACL rules that grant the role "root". The list below revokes it. */
+/** The ACL rules that grant the role "root". `revokeRootRules` revokes it. */
 export const rootRules: readonly string[] = ["allkeys", "allchannels", "allcommands"];
 const revokeRootRules = ["resetkeys", "resetchannels", "nocommands", "clearselectors"];
 
@@ -122,12 +123,12 @@ function has({ isAll, rules }: User, role: string): boolean {
   return role === root ? isAll : rules.grants.has(grantOf(role));
 }
 
-/** The ACL rule that gives a user a role: "role:NAME", with special characters escaped. */
+/** Returns the ACL rule that gives a user a role: "role:NAME", with NAME percent-encoded. */
 export function grantOf(role: string): string {
   return `role:${encodeURIComponent(role)}`;
 }
 
-/** The ACL rule that names a role's key range, without its access mask: "range:KEY:END". */
+/** Returns the ACL rule for a role's key range, without its access mask: "range:KEY:END" in hexadecimal. */
 export function rangeRuleOf({ key, range_end }: Pick<Permission, "key" | "range_end">): string {
   return `range:${key.toString("hex")}:${range_end.toString("hex")}`;
 }

@@ -37,7 +37,8 @@ export class BackupSender {
   }
 
   async #stream(call: Call, snapshot: HeldSnapshot, version: string): Promise<void> {
-    // etcd's clients check only the digest, which would also match a damaged file.
+    // Verify the file first. etcd clients check only the digest, which is computed here and would also match
+    // a damaged file.
     await verifyBackup(snapshot, () => {
       if (call.isOver) throw canceled;
     });
@@ -73,7 +74,9 @@ export class BackupSender {
   }
 }
 
-/** Bytes of the snapshot in one message. Larger messages raise the node's peak memory, since each one is copied. */
+/**
+ * Bytes of snapshot data per message. Larger messages raise the node's peak memory, since each one is copied.
+ */
 const blobBytes = 61_440;
 const canceled = new EtcdError(codes.canceled, "context canceled");
 const idle = new EtcdError(codes.deadlineExceeded, "etcdserver: the client does not read the snapshot");

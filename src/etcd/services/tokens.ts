@@ -6,14 +6,15 @@ import type { Random } from "../../platform/random.ts";
 import type { ServerContext } from "../../server/context.ts";
 
 /**
- * Creates and verifies tokens. The signing key is not in the store, so a backup does not help to forge one.
+ * Creates and verifies auth tokens. The signing key is not in the store, so a backup cannot be used to forge
+ * one.
  */
 export class Tokens {
   readonly #server: ServerContext;
   readonly #random: Random;
   readonly #clusterSecret: string;
   readonly #ownSecret: string;
-  /** The cached slow hash of `requirepass`, with its input. */
+  /** The cached scrypt hash of `requirepass`, with its input. */
   #stretched = { source: "", secret: "" };
 
   constructor(server: ServerContext, random: Random, clusterSecret: string) {
@@ -29,14 +30,14 @@ export class Tokens {
     return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#signatureOf(user, nonce)}`;
   }
 
-  /** The user of a token; undefined if the token is invalid or outdated. */
+  /** Returns the user of a token, or undefined if the token is invalid or the password has changed. */
   ownerOf(token: string, userNamed: (name: string) => User | undefined): User | undefined {
     const [encoded = "", nonce = "", proof = ""] = token.split(".");
     const user = userNamed(Buffer.from(encoded, "base64url").toString());
     return user?.rules.isOn && isSameDigest(proof, this.#signatureOf(user, nonce)) ? user : undefined;
   }
 
-  /** The signature covers the passwords, so changing them invalidates the token. */
+  /** Returns a token's HMAC. It covers the user's passwords, so changing them invalidates the token. */
   #signatureOf({ name, rules }: User, nonce: string): string {
     const { access, settings } = this.#server;
     const passwords =
@@ -45,8 +46,8 @@ export class Tokens {
   }
 
   /**
-   * The signing key. Members without a cluster secret may share only `requirepass`, so its slow hash is used:
-   * a token signed with the password itself would let its holder test millions of guesses per second.
+   * The signing key: the cluster secret, else the scrypt hash of `requirepass`, else a random per-process
+   * key. A token signed with the password itself would let its holder test millions of guesses per second.
    */
   get #secret(): string {
     if (this.#clusterSecret !== "") return this.#clusterSecret;

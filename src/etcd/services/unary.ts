@@ -4,7 +4,7 @@ import { errorOf } from "../calls/status.ts";
 import { decode } from "../messages/codec.ts";
 import type { Draft, Message, MessageName } from "../messages/schema.ts";
 
-/** What services need to build responses. */
+/** The dependencies that services need to build responses. */
 export interface Answering {
   readonly answers: ResponseEncoder;
   /** The current revision of this member's state. */
@@ -59,7 +59,7 @@ export function change<Request extends MessageName>(
   });
 }
 
-/** Creates a unary method that needs no role. */
+/** Creates a unary method that any user may call, regardless of role. */
 export function forAllUsers<Request extends MessageName, Response extends MessageName>(
   ...given: Parameters<typeof unary<Request, Response>>
 ): Method {

@@ -7,7 +7,7 @@ import { codes, EtcdError, noLeader } from "../calls/status.ts";
 import type { Message } from "../messages/schema.ts";
 import { endOfPrefix } from "./prefix.ts";
 
-/** What locks and elections need from the node. */
+/** The dependencies of the Lock and Election services. */
 export interface WaitQueueHost {
   readonly watches: Watches;
   /** Submits requests that must continue after the client has disconnected. */
@@ -28,7 +28,7 @@ export interface QueueEntry {
   readonly revision: number;
 }
 
-/** The TTL of the lease that a client gets if it names none, as in etcd. */
+/** The TTL of the lease that is granted if the request specifies none, as in etcd. */
 const sessionSeconds = 60n;
 
 /**
@@ -85,9 +85,10 @@ export class WaitQueue {
   /** Waits until the entry is the head, and returns the revision; undefined if the entry was removed. */
   async #reach(place: QueueEntry): Promise<number | undefined> {
     const { signal } = this;
-    // Leaves synchronously, so that this is in the log before the client's next request, which may want the same key.
+    // Submit the removal synchronously, so that it is logged before the client's next request, which may use
+    // the same key.
     const giveUp = (): void => void leave(this.#host.ownClient, place).catch(ignore);
-    // The call may have been canceled while a pause held its request to join.
+    // The call may have been canceled while CLIENT PAUSE delayed its request to join the queue.
     if (signal.aborted) giveUp();
     signal.addEventListener("abort", giveUp);
     const queue: LockQueue<number | undefined> = {
@@ -110,7 +111,7 @@ export class WaitQueue {
     }
   }
 
-  /** The key at the head, if there is one, and the revision of the store. */
+  /** Returns the key at the head of the queue, if any, and the store's revision. */
   async head(): Promise<{ readonly revision: number; readonly kv: Message<"KeyValue"> | undefined }> {
     const { revision, response } = await this.#read(ascending, 1n, 0n);
     return { revision, kv: response.kvs[0] };

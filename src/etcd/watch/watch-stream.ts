@@ -43,7 +43,7 @@ export class WatchStream implements RequestStream {
   #sentUpTo = -1;
   /** The watches that are paused until the client has read its pending events. */
   #paused = new Set<KeyWatch>();
-  /** Bytes of events that were sent since the client fell behind. */
+  /** The number of event bytes queued since the client fell behind. */
   #unreadBytes = 0;
 
   constructor(call: Call, host: WatchHost) {
@@ -94,8 +94,8 @@ export class WatchStream implements RequestStream {
   }
 
   /**
-   * Pauses a watch and returns true if the client has too much unread data. Each watch in a stream gets its
-   * own copy of an event.
+   * Pauses a watch and returns true if the client has too much unread data. This bounds memory, because each
+   * watch in a stream gets its own copy of an event.
    */
   postpones(watch: KeyWatch): boolean {
     if (this.#unreadBytes <= unreadBytesMax) return false;

@@ -55,7 +55,7 @@ const stateFile = "recovery.kvorum";
  *
  * 1. Write the state from the snapshot and log to recovery.kvorum. A crash leaves the old member intact.
  * 2. Write the new cluster's identity, marked as recovering. From here on no node starts in the directory,
- * and an interrupted run is repeated from recovery.kvorum.
+ *    and an interrupted run is repeated from recovery.kvorum.
  * 3. Restore that file like a backup.
  *
  * Members of the old cluster reject connections from the new one. As after a restore, revisions and session
