@@ -7,10 +7,13 @@ import { REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { DONE, FULL, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
 
-/** Where a call is submitted: a replica, or something that applies further rules first. */
+/** The target of an internal command: a replica, or a wrapper that applies further checks first. */
 export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "trouble">>;
 
-/** The defaults are database 0, a linearizable read, and the configured write quorum. */
+/**
+ * Options of an internal command. The defaults are database 0, linearizable reads and the configured write
+ * quorum.
+ */
 export type CallOptions = Partial<
   Pick<Request, "db" | "readMode" | "readQuorum" | "readLagMs" | "writeQuorum">
 >;
@@ -31,11 +34,11 @@ export function call(
 }
 
 /**
- * Resolves with "" once this member has applied every write that any member acknowledged before the call, or with the error of the
- * linearizable read that proves it.
+ * Waits until this member has applied every write that any member acknowledged before the call, using a
+ * linearizable read. Resolves with "" on success, or with that read's error message.
  */
 export async function catchUp(target: CallTarget): Promise<string> {
-  // DBSIZE never runs in slices, and names no key, so it causes no keymiss event.
+  // DBSIZE is never time-sliced, and it has no key, so it causes no keymiss event.
   const reply = await call(target, ["DBSIZE"]);
   return reply instanceof ReplyError ? reply.message : "";
 }
@@ -46,20 +49,29 @@ export function encodeCall(args: readonly CallArgument[]): Arguments {
   );
 }
 
-/** The command that `call` submits. Use it directly when the reply or the verdict is needed in the same event loop iteration. */
+/**
+ * An internal command with its own reply buffer. Use it instead of `call` when the reply or the result of
+ * `submit` is needed in the same event loop iteration.
+ */
 export class Call implements Origin {
   readonly out: ReplyWriter = new ReplyWriter();
   readonly isGone = false;
   isWaiting = false;
-  /** Called when the target has capacity again after the verdict FULL. By default, submits the command again. */
+  /**
+   * Called when the target has capacity again after returning FULL (retry later). By default, resubmits the
+   * command.
+   */
   onDrain: () => void = () => this.submit();
   readonly #target: CallTarget;
   readonly #request: Request;
   readonly #onReply: (reply: Reply) => void;
-  /** The last verdict was FULL, and `drain` has not been called since. */
+  /** Whether the last `submit` returned FULL and `drain` has not been called since. */
   #awaitsDrain = false;
 
-  /** `onReply` is called within `submit` if the verdict is DONE. The command may be submitted again after its reply. */
+  /**
+   * `onReply` is called within `submit` if the reply is immediate. The command may be submitted again after
+   * its reply.
+   */
   constructor(target: CallTarget, args: Arguments, options: CallOptions, onReply: (reply: Reply) => void) {
     const { db = 0, readMode = "linearizable", readQuorum = 0, readLagMs = 0, writeQuorum = 0 } = options;
     const command = commandOf(args);
@@ -106,5 +118,8 @@ export class Call implements Origin {
   progressed(): void {}
 }
 
-/** Shared by all calls: each decodes one complete reply before it runs its callback. */
+/**
+ * The decoder that all calls share. This is safe because each decodes its whole reply before running its
+ * callback.
+ */
 const decoder = new ReplyDecoder("bytes");

@@ -42,7 +42,7 @@ export interface Replica {
   /** The clients that are blocked on a key. */
   readonly waiting: WaitingCommands;
 
-  /** Which commands are rejected at the moment, and why; undefined if none are. */
+  /** Which commands are currently rejected, and why; undefined if none are. */
   readonly trouble: Unavailability | undefined;
 
   /** The state of the log and snapshots; undefined without a data directory. */
@@ -61,8 +61,8 @@ export interface Replica {
   readonly leads: boolean;
 
   /**
-   * Counts the other members that durably hold everything that is applied here now. Calls `heard` with the
-   * known number immediately, and again whenever it grows, until the count is ended.
+   * Counts, for WAIT, the other members that durably store every entry applied here so far. Calls `heard`
+   * with the known number immediately, and again whenever it grows, until the count is ended.
    */
   countHolders(heard: (others: number) => void): Count;
 
@@ -79,7 +79,10 @@ export interface WriteTracer {
 
 /** The timings of a batch of writes at the node that accepted it, in monotonic ms. */
 export interface WriteTimings {
-  /** When the first command was submitted. `sealedMs` is when the batch left for the leader's log. */
+  /**
+   * When the first command was submitted. `sealedMs` is when the batch was closed, to be proposed to the
+   * leader.
+   */
   readonly offeredMs: number;
   readonly sealedMs: number;
   /** When the batch was known to be committed and this node began to apply it; 0 if that never happened. */
@@ -92,24 +95,27 @@ export interface WriteTimings {
   readonly error: string | undefined;
 }
 
-/** Blocked commands, such as BLPOP. Each was accepted with LATER and is the last command of its origin. */
+/**
+ * Controls blocked commands, such as BLPOP. A blocked command is always the last accepted one of its
+ * connection.
+ */
 export interface WaitingCommands {
   /** Whether a command of this origin is blocked. */
   has(origin: Origin): boolean;
   /**
-   * Unblocks the command of this origin as if it had timed out, or with an error. `ended` receives whether it
-   * did, because the command may have been served first. If the cluster accepts no writes, `ended` receives
-   * the text of that error.
+   * Unblocks this origin's command as if it had timed out, or with an error. `ended` receives true if it did,
+   * false if the command was not blocked or was served first, or the error text if the cluster rejected the
+   * write.
    */
   unblock(origin: Origin, isError: boolean, ended: (outcome: boolean | string) => void): void;
   /**
    * Cancels the blocked command of a client that has disconnected or is about to, so that it consumes no
-   * element. If the origin is not gone yet, its `answered` is called without a reply.
+   * element. If the origin is still connected, its `answered` is called without a reply.
    */
   leave(origin: Origin): void;
 }
 
-/** A running count of `countHolders`. */
+/** A handle that stops a running `countHolders`. */
 export interface Count {
   end(): void;
 }
@@ -129,26 +135,27 @@ export interface Request {
   origin: Origin;
   /** The consistency level of a read. */
   readMode: ReadMode;
-  /** Number of voters that a read in mode "quorum" asks (R); 0 means a majority, which is the minimum. */
+  /** Number of voters that must reply to a quorum read (R); 0 means a majority, which is the minimum. */
   readQuorum: number;
   /**
    * Maximum staleness of a read in mode "stale", in ms; 0 means unlimited. If this node cannot prove that its
-   * data is that recent, it executes the read as linearizable, which also establishes the staleness for the
-   * next reads.
+   * data is that recent, it executes the read as linearizable, which also proves freshness for later reads.
    */
   readLagMs: number;
-  /** Number of voters that must hold a write before it is answered (W); 0 means the configured number. */
+  /**
+   * Number of voters that must store a write before it is acknowledged (W); 0 means the configured number.
+   */
   writeQuorum: number;
 }
 
 export type ReadMode = "linearizable" | "quorum" | "stale";
 
-/** A connection, as the replica sees it. */
+/** The source of commands, usually a client connection, as the replica sees it. */
 export interface Origin {
   readonly out: ReplyWriter;
-  /** Whether the client has disconnected. Its replies are dropped then. */
+  /** Whether the client has disconnected. If so, its replies are dropped. */
   readonly isGone: boolean;
-  /** Whether commands of this origin were accepted with LATER and are not answered yet. */
+  /** Whether this origin has accepted commands that are not answered yet. */
   readonly isWaiting: boolean;
   /**
    * Executes a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a
@@ -158,18 +165,18 @@ export interface Origin {
   perform(command: Command, args: Arguments): void;
   /** Called when the complete reply to the oldest pending command is in `out`. */
   answered(): void;
-  /** Called when part of a long reply is in `out` and may be sent. */
+  /** Called when part of a large reply is in `out` and may be sent. */
   progressed(): void;
   /**
-   * Called when the origin should resubmit the command that got FULL. The call may be spurious: an origin that has no such command
-   * must ignore it.
+   * Called when the origin should resubmit the command that got FULL (retry later). The call may be spurious,
+   * so an origin without such a command must ignore it.
    */
   drain(): void;
 }
 
 /**
- * The errors with which the server rejects classes of commands before submitting them. An undefined class is
- * accepted.
+ * The errors with which the server rejects classes of commands before submitting them. A class whose error is
+ * undefined is accepted.
  */
 export interface Unavailability {
   /** The error for all commands that read or write data. */
@@ -185,14 +192,14 @@ export interface Persistence {
   readonly lastSaveMs: number;
   readonly lastSaveOk: boolean;
   readonly isSaving: boolean;
-  /** Log entries since the last snapshot. */
+  /** Number of log entries applied since the last snapshot. */
   readonly entriesSinceSave: number;
-  /** Size of the log on the disk. */
+  /** Size of the log on disk. */
   readonly logBytes: number;
   /** Latency of the log's disk writes; undefined until the log is open. */
   readonly logWriteTimes: Histogram | undefined;
   readonly fsync: "always" | "interval";
-  /** "ok", or the code of the disk error that stopped all writing. */
+  /** "ok", "ENOSPC" while the disk is almost full, or the code of the disk error that stopped all writing. */
   readonly diskState: string;
   readonly stateCheck: StateCheckView;
   /** Progress of loading, 0 to 1. */
@@ -214,24 +221,28 @@ export interface Persistence {
 }
 
 /**
- * "corrupt": this member's data differs from the majority's; it does not serve and is fetching a snapshot. "mismatch": it differs
- * from another member's and there is no majority; the member keeps serving.
+ * The alarm raised by comparing the members' data.
+ * - "corrupt": this member differs from the majority. It has stopped serving and is fetching a snapshot.
+ * - "mismatch": it differs from another member and there is no majority. It keeps serving.
  */
 export type StateAlarm = "none" | "corrupt" | "mismatch";
 
 /** Results of the background comparison of members' data, since this member started. */
 export interface StateCheckView {
   readonly alarm: StateAlarm;
-  /** Checks in which this member agreed with the majority, and the log index and wall time of the last one; 0 without any. */
+  /**
+   * Number of checks in which this member agreed with the majority, and the log index and wall time of the
+   * last one (0 if there was none).
+   */
   readonly passed: number;
   readonly passedIndex: number;
   readonly passedWallMs: number;
-  /** Checks that raised an alarm at this member. */
+  /** Number of checks that raised an alarm on this member. */
   readonly failed: number;
   /** Why this member repeatedly fails to hash its data, which is therefore unchecked; undefined if it does not. */
   readonly hashFailure: string | undefined;
   readonly repairs: number;
-  /** When the last repair ended, in monotonic ms; -Infinity without any. */
+  /** When the last repair ended, in monotonic ms; -Infinity if there was none. */
   readonly repairedMs: number;
   /** Total time spent on hashing. */
   readonly costMs: number;
@@ -240,8 +251,9 @@ export interface StateCheckView {
 /** Membership changes and leadership transfers that an operator requests. */
 export interface MemberChanges {
   /**
-   * Adds, removes, promotes or demotes one member, if this node leads. Resolves when the change is committed. Rejects with
-   * KvorumError if nothing has changed (the code says whether to try again, and at which node), or with UNKNOWN_OUTCOME.
+   * Adds, removes, promotes or demotes one member, if this node is the leader. Resolves when the change is
+   * committed. Rejects with KvorumError if nothing has changed (the code says whether to retry, and on which
+   * node), or with UNKNOWN_OUTCOME.
    */
   changeMembers(change: Change): Promise<void>;
   /** Transfers leadership to a voter; without `to`, to the one with the longest log. Resolves when another node leads. */
@@ -252,13 +264,13 @@ export interface MemberChanges {
 export interface Administration extends MemberChanges {
   /** The replication lag of each other member; empty if this node is not the leader. */
   readonly lags: ReadonlyMap<NodeId, Lag>;
-  /** Number of voters that hold a write before it is answered: at least a majority. */
+  /** Number of voters that must store a write before it is acknowledged. It is at least a majority. */
   readonly writeQuorum: number;
 }
 
-/** A snapshot file that is kept while a backup reads it piece by piece. */
+/** A snapshot file that is protected from deletion while a backup or transfer reads it in chunks. */
 export interface HeldSnapshot {
-  /** The last entry that the snapshot contains. */
+  /** Index of the last entry that the snapshot contains. */
   readonly index: number;
   readonly bytes: number;
   /**
@@ -296,7 +308,7 @@ export interface Store {
   hasSession(id: number): boolean;
   /** The numbers of scripts, functions and libraries in the cluster, and `busy-reply-threshold`. */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
-  /** The cluster-wide settings that the log has stored. */
+  /** The cluster-wide settings, which are replicated through the log. */
   readonly settings: Omit<StoredSettings, "set">;
   /** Whether a command runs a script that cannot change a key. */
   isReadOnlyScript(command: Command, args: Arguments): boolean;
@@ -306,7 +318,9 @@ export interface Store {
    */
   stateHash(): string;
 
-  /** The size limits by which OBJECT ENCODING names the encodings of collections at this node. */
+  /**
+   * The size thresholds that determine which encoding OBJECT ENCODING reports for a collection on this node.
+   */
   forms: Readonly<FormLimits>;
 
   // The remaining methods serve DEBUG and may block for a long time.
@@ -318,8 +332,8 @@ export interface Store {
   /** Describes a value for DEBUG OBJECT; undefined if the key does not exist. */
   describe(db: number, key: Buffer): ValueFacts | undefined;
   /**
-   * Serializes the state as a snapshot and loads it into another engine. Returns what differs there, or "" if
-   * nothing does.
+   * Serializes the state as a snapshot and loads it into a second engine. Returns a description of any
+   * difference, or "" if there is none.
    */
   reloadFault(): string;
 }

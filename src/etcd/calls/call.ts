@@ -7,20 +7,20 @@ import type { ReplyReceiver } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
- * One call of a client, over gRPC or the JSON gateway. It can be passed to a lane directly: the store's reply
- * becomes its response.
+ * One client call, over gRPC or the JSON gateway. It is a `ReplyReceiver`, so the store's reply can become
+ * its response directly.
  *
  * Messages to the client are framed as in gRPC: a zero byte, a four-byte length, then the message.
  */
 export interface Call extends ReplyReceiver {
   readonly client: Client;
   readonly pass: CallCredentials;
-  /** The client requires the member to have a leader. */
+  /** Whether the client requires the member to have a leader. */
   readonly needsLeader: boolean;
   /** Whether the call has finished or the client has canceled it. */
   readonly isOver: boolean;
   /**
-   * Sends the framed messages in frames[from, to). `isLasting` promises that the bytes will not change.
+   * Sends the framed messages in frames[from, to). `isImmutable` promises that the bytes will not change.
    * Returns false if output is buffered for the client.
    */
   send(frames: Buffer, from: number, to: number, isImmutable: boolean): boolean;
@@ -33,10 +33,10 @@ export interface Call extends ReplyReceiver {
   onOver: () => void;
 }
 
-/** What the calls of a node share. */
+/** The node-wide services that all calls share. */
 export interface CallHost {
   readonly answers: ResponseEncoder;
-  /** Calls that do not end by themselves. The node ends them when it stops. */
+  /** The open streaming and blocking calls. The node ends them at shutdown. */
   readonly longCalls: Set<Call>;
   /**
    * Looks up the method in `pass` and stores the caller's permissions there. Throws EtcdError if the method
@@ -54,18 +54,18 @@ export interface CallHost {
 export interface RequestStream {
   /** Handles the message in bytes[from, to), which are valid only until this returns. */
   message(bytes: Buffer, from: number, to: number): void;
-  /** The client has closed its side of the stream. */
+  /** Called when the client has closed its side of the stream. */
   ended(): void;
 }
 
 export interface Method {
   readonly request: MessageName;
   readonly response: MessageName;
-  /** The method streams responses. */
+  /** Whether the method streams responses. */
   readonly streamsResponses?: true;
-  /** The method may block for as long as the client waits. */
+  /** Whether the method may block for as long as the client waits. */
   readonly isLong?: true;
-  /** Any user may call the method, without a role. */
+  /** Whether any user may call the method, regardless of role. */
   readonly isForAllUsers?: true;
   /**
    * Handles the request in bytes[from, to), which are valid only until this returns. Absent for

@@ -34,13 +34,16 @@ export interface Replied<W extends Subcommand> {
   readonly response: ResponseOf<W>;
 }
 
-/** The requests of one connection. Writes, keep-alives, reads and stale reads each wait only for requests of their own kind. */
+/**
+ * Submits the requests of one etcd connection. Writes, keep-alives, linearizable reads and stale reads have
+ * separate queues, so that one kind never waits for another.
+ */
 export class Client {
-  /** Undefined for the node's own requests. */
+  /** The client's socket; undefined for the node's own requests. */
   readonly stream: Stream | undefined;
-  /** No call on this connection has authenticated yet. */
+  /** True until a call on this connection has authenticated. */
   isUnauthenticated = true;
-  /** The connection speaks HTTP/1.1. */
+  /** Whether the connection uses the HTTP/1.1 JSON gateway. */
   usesGateway = false;
   /** The number of pending logins. `lastLogin` settles when the last one ends. */
   loginsWaiting = 0;
@@ -52,7 +55,7 @@ export class Client {
   /** Bytes of partially received requests. */
   partBytes = 0;
   readonly #writes: RequestLane;
-  /** Lease keep-alives, which must not queue behind writes that a pause holds. */
+  /** The queue for lease keep-alives, which must not wait behind writes delayed by CLIENT PAUSE. */
   readonly #keepAlives: RequestLane;
   readonly #reads: RequestLane;
   readonly #staleReads: RequestLane;

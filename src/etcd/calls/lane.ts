@@ -12,7 +12,7 @@ import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
 export interface ReplyReceiver {
-  /** The client has canceled the call: a request that is still held is dropped. */
+  /** Whether the client has canceled the call. If so, a request that is still queued is dropped. */
   readonly isOver?: boolean;
   /**
    * Receives an etcd response without its header in bytes[from, to), as of `revision`. The bytes are valid
@@ -25,7 +25,7 @@ export interface ReplyReceiver {
 /** The parts of the node that handle requests. */
 export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
 
-/** A request that admission holds, or for which the replica had no capacity. */
+/** A queued request that admission control has delayed, or for which the replica had no capacity. */
 interface Held {
   readonly command: Command;
   readonly body: Buffer;
@@ -33,8 +33,8 @@ interface Held {
 }
 
 /**
- * Submits one client's requests to the replica, which answers them in order. Each client has several lanes,
- * so that reads do not wait for writes.
+ * An ordered queue of one client's requests to the replica. Each client has several, so that reads do not
+ * wait for writes. A request waits in `#held` if it cannot be submitted yet, and in `#taken` for its reply:
  *
  *   submit ─► [held] ─► admission ─► replica ─► [taken] ─► receiver
  */
@@ -86,7 +86,8 @@ export class RequestLane implements Origin {
   }
 
   drain(): void {
-    // The request being offered may still be the first held one. If it has to wait, it registers for another `drain`.
+    // Ignore a re-entrant call, which could submit the first queued request twice. If that request has to
+    // wait, it registers for another `drain`.
     if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: asker } = held;
@@ -97,7 +98,7 @@ export class RequestLane implements Origin {
   }
 
   /**
-   * Called when the client has disconnected. Held requests are dropped, and replies to submitted ones are
+   * Called when the client has disconnected. Queued requests are dropped, and replies to submitted ones are
    * discarded.
    */
   close(): void {
@@ -114,8 +115,8 @@ export class RequestLane implements Origin {
   progressed(): void {}
 
   /**
-   * Returns false if the request has to wait for `drain`. Admission may drain other lanes, which then offer their own requests, so
-   * the shared buffer is taken for the duration of the call.
+   * Tries to submit a request. Returns false if it has to wait for `drain`. Admission control may drain other
+   * lanes re-entrantly, so the shared buffer is reserved for the duration of the call.
    */
   #offer(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): boolean {
     const args = spareArgs ?? new Arguments();
@@ -157,7 +158,7 @@ export class RequestLane implements Origin {
     } else asker.refused(etcdError(buffer.toString("utf8", 1, length - 2)));
     this.out.truncate(0);
     this.out.overflowed = false;
-    // An idle client keeps no buffer.
+    // Return the buffer to the pool when no replies are pending.
     if (!this.isWaiting) this.out.flush(isDone);
   }
 }
@@ -167,7 +168,8 @@ function encode(args: Arguments, command: Command, bytes: Buffer, from: number, 
   const head = headOf(command);
   const size = to - from;
   const wanted = head.length + size + 32;
-  // The replica does not copy a longer command, and may still be reading the previous one.
+  // Do not reuse a buffer above `wholeArgumentBytesMax`. The replica does not copy such large commands, and
+  // may still be reading the previous one.
   if (args.bytes.length < wanted || args.bytes.length > limits.wholeArgumentBytesMax)
     args.bytes = Buffer.allocUnsafeSlow(Math.max(wanted, 65_536));
   const out = args.bytes;
@@ -190,7 +192,7 @@ function encode(args: Arguments, command: Command, bytes: Buffer, from: number, 
 
 const heads = new Map<Command, Buffer>();
 
-/** The encoded command up to the length of its last argument. */
+/** Returns the cached RESP encoding of a command, up to the length of its last argument. */
 function headOf(command: Command): Buffer {
   let head = heads.get(command);
   if (head === undefined) {
@@ -201,7 +203,7 @@ function headOf(command: Command): Buffer {
   return head;
 }
 
-/** All lanes encode into one buffer. Undefined while a lane is using it. */
+/** The encoding buffer that all lanes share. Undefined while a lane is using it. */
 let spareArgs: Arguments | undefined;
 
 const bulk = 0x24;
@@ -211,6 +213,6 @@ const lineFeed = 10;
 const revisionBytes = 6;
 /** The offset of the command name, after "*3\r\n$4\r\n". */
 const nameOffset = 8;
-/** The memory of a held request, besides its body. */
+/** Bytes of memory counted for a queued request in addition to its body. */
 const heldOverhead = 200;
 const isDone = (): boolean => true;

@@ -37,7 +37,7 @@ export const tooManyRequests: EtcdError = new EtcdError(
   "etcdserver: too many requests",
 );
 const noSpace = new EtcdError(codes.resourceExhausted, "etcdserver: mvcc: database space exceeded");
-/** The write may or may not have been applied. */
+/** The error for a write that may or may not have been applied. */
 const timedOut = new EtcdError(codes.unavailable, "etcdserver: request timed out");
 
 /** etcd's equivalents of kvorum's error codes. */
