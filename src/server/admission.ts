@@ -17,17 +17,17 @@ import { isSeenByOthers, type Waiter } from "./pause.ts";
 
 /** The command may be executed now. */
 export const ADMIT = 0;
-/** The command has to wait. Ask again when `drain` of the waiter is called. */
+/** The command has to wait. The caller retries when the waiter's `drain` is called. */
 export const HOLD = 1;
-/** A string refuses the command, and is the error for the client. */
+/** The result of admission control. A string rejects the command and is the error reply. */
 export type Decision = typeof ADMIT | typeof HOLD | string;
 
 /**
  * Decides whether a client's command is executed, held or refused, for every port. The rules apply in the order of Redis'
- * processCommand, so that clients get the same error for the same fault:
+ * processCommand, so that clients get the same error. An x marks the protocols to which a rule applies:
  *
  *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
- *     eviction is behind                   hold      x                  x
+ *     eviction is lagging                  hold      x                  x
  *     not authenticated                    refuse    x                  (1)    x
  *     ACL                                  refuse    x                  (1)
  *     loading, read-only, disk full        refuse    x                  x
@@ -48,7 +48,10 @@ export class Admission {
     this.#memoryLimit = memoryLimit;
   }
 
-  /** Applies all rules to a well-formed command. Without `client`, as for etcd, only the rules about the node's state apply. */
+  /**
+   * Applies all rules to a well-formed command. Without `client` (etcd calls), only the rules about the
+   * node's state apply.
+   */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
     const { evictor } = this.#server;
     const transaction = client?.state.transaction;
@@ -69,15 +72,19 @@ export class Admission {
     return this.#unauthenticated(client, command) || refusalOfSubscriber(client, command);
   }
 
-  /** The error for a local command that is about to write `command` for its client, as LOCK ACQUIRE does; "" if it may. */
+  /**
+   * Checks a write that a local command (such as LOCK ACQUIRE) is about to submit for its client. Returns the
+   * error, or "" if it is allowed.
+   */
   refusalOfWrite(client: ClientContext, command: Command, args: Arguments): string {
     return this.#server.access.refusalOf(client, command, args) || this.#refusalOf(command, args, undefined);
   }
 
   /**
-   * Returns a function that executes the steps of a local command that is already admitted. The steps use the database and quorums
-   * that the client has now, and continue after it disconnects. A pause holds them and an unavailable node refuses them. The memory
-   * limit does not apply again: it would keep a client that is already queued for a lock from acquiring it.
+   * Returns a function that submits follow-up commands for a local command that was already admitted. They
+   * use the client's current database and quorums, and continue after it disconnects. CLIENT PAUSE delays
+   * them and an unavailable node rejects them. The memory limit is not checked again, because that would
+   * prevent a client already queued for a lock from acquiring it.
    */
   callerFor({ request, state: { db } }: ClientContext): (args: readonly CallArgument[]) => Promise<Reply> {
     const { replica } = this.#server;
@@ -93,8 +100,9 @@ export class Admission {
   }
 
   /**
-   * Whether the state of the client and of the node lets every plain command pass. `decide` then admits each short, well-formed one
-   * that ACL and `hasMemoryFor` allow, so dispatch need not call it. A new rule in `decide` needs its condition here.
+   * Whether the state of the client and the node allows simple single-key commands (`isPlain`) to skip
+   * `decide`. It would admit each short, well-formed one that passes the ACL check and `hasMemoryFor`. When
+   * adding a rule to `decide`, add its condition here.
    */
   allowsFastPath(state: ClientState): boolean {
     const { pause, replica, settings } = this.#server;
@@ -113,7 +121,10 @@ export class Admission {
     return !this.#server.evictor.isBehind && !this.isOverMemory(command, args);
   }
 
-  /** Whether memory is over maxmemory, so that a command that may allocate more is refused. A cache evicts for it instead. */
+  /**
+   * Whether a command that may allocate memory must be rejected because of maxmemory. With an eviction
+   * policy, this first evicts keys to free memory.
+   */
   isOverMemory(command: Command, args: Arguments): boolean {
     const { replica, evictor, settings } = this.#server;
     const { maxmemoryBytes } = settings;
@@ -145,7 +156,10 @@ export class Admission {
     );
   }
 
-  /** Checks the command after SESSION ID like any other. A refused command does not use up its sequence number. */
+  /**
+   * Checks the command wrapped in SESSION ID like any other. A rejected command does not consume its sequence
+   * number.
+   */
   #refusalOfCarried(client: ClientContext, args: Arguments, at: number): string {
     carried.takeRest(args, at);
     const top = findCommand(carried);
@@ -163,7 +177,10 @@ export class Admission {
     return this.#server.mustAuthenticate(state) && !flags.includes("no_auth") ? noAuth : "";
   }
 
-  /** The error while the node is loading, read-only or out of disk space; "" if this command works regardless. */
+  /**
+   * Returns the error if the node is loading, read-only or out of disk space, or "" if the command can run
+   * anyway.
+   */
   #unavailable(command: Command): string {
     const { trouble } = this.#server.replica;
     if (trouble === undefined) return "";
@@ -172,7 +189,10 @@ export class Admission {
     return trouble.everyWrite ?? (command.denyOom ? trouble.growth : undefined) ?? "";
   }
 
-  /** While the users are loading, a remote client may turn out to need a password, so it may not run admin commands yet. */
+  /**
+   * Rejects admin commands from remote clients while the ACL users are loading, because these may turn out to
+   * require a password.
+   */
   #awaitsUsers({ state }: ClientContext, { flags }: Command): string {
     const { replica, access } = this.#server;
     const error = replica.trouble?.everything;
@@ -198,7 +218,7 @@ export class Admission {
   }
 }
 
-/** Whether the command, or the one that SESSION ID carries, passes a pause. */
+/** Whether the command, or the one wrapped in SESSION ID, is exempt from CLIENT PAUSE. */
 function ignoresPause(command: Command, args: Arguments): boolean {
   const at = command.wrappedCommandAt;
   if (at === undefined) return command.ignoresPause === true;
@@ -216,27 +236,30 @@ export function isScript({ group, isLogged }: Command): boolean {
   return group === "scripting" && isLogged;
 }
 
-/** Whether MULTI queues the command instead of executing it at once. */
+/** Whether MULTI queues the command instead of executing it immediately. */
 export function isQueued({ insideMulti }: Command): boolean {
   return insideMulti === undefined || insideMulti === "select" || insideMulti === "branch";
 }
 
 /**
- * Whether a command is allowed inside MULTI while memory is over maxmemory. Queued commands take memory too, so they are
- * refused, as in Redis. Commands that give the transaction up are allowed, and so is EXEC if every queued command would be
- * allowed alone.
+ * Whether a command is allowed inside MULTI while memory is over maxmemory. As in Redis, queuing is rejected
+ * because it uses memory too. Commands that discard the transaction are allowed, and so is EXEC if each
+ * queued command would be allowed on its own.
  */
 function mayAlwaysEnd(transaction: Transaction, { insideMulti }: Command): boolean {
   return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
 }
 
-/** In RESP2 a client cannot distinguish messages from replies, so while it is subscribed it may send only a few commands. */
+/**
+ * Returns the error for a command that a subscribed RESP2 client may not send, or "". In RESP2, a client
+ * cannot distinguish messages from replies.
+ */
 function refusalOfSubscriber({ out, state }: ClientContext, { fullName, whileSubscribed }: Command): string {
   if (!state.isSubscribed || out.protocol === 3 || whileSubscribed) return "";
   return `ERR Can't execute '${fullName}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`;
 }
 
-/** The arguments of the command that SESSION ID carries, reused for each check. */
+/** The arguments of the command wrapped in SESSION ID. The object is reused for each check. */
 const carried = new Arguments();
 export const noAuth = "NOAUTH Authentication required.";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

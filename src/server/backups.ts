@@ -8,18 +8,21 @@ import type { ClientContext } from "./context.ts";
 interface Backup {
   readonly id: number;
   readonly snapshot: HeldSnapshot;
-  /** Reused for each read: a connection executes one at a time. */
+  /** The read buffer. It is reused, because a connection executes one read at a time. */
   readonly buffer: Buffer;
-  /** Ends the backup when the client reads nothing for too long. */
+  /** The idle timer, which ends the backup if the client stops reading. */
   timer: Timer;
 }
 
-/** The snapshots that clients read with BACKUP: at most one for each connection, and `limits.backupsMax` in all. */
+/**
+ * The snapshots that clients are reading with BACKUP: at most one per connection, and `limits.backupsMax` in
+ * total.
+ */
 export class Backups {
   readonly #clock: Clock;
   /** Backups by connection; undefined while the snapshot is being taken. */
   readonly #byConnection = new Map<ClientContext, Backup | undefined>();
-  /** Snapshots being taken and files being closed: `close` waits for them. */
+  /** Operations in flight (taking snapshots, closing files) that `close` waits for. */
   readonly #work = new Set<Promise<unknown>>();
   #nextId = 1;
   #isClosed = false;
@@ -28,7 +31,7 @@ export class Backups {
     this.#clock = clock;
   }
 
-  /** The error if the connection cannot start a backup now; "" if it can. */
+  /** Returns the error if the connection cannot start a backup now, or "" if it can. */
   refusal(connection: ClientContext): string {
     if (this.#byConnection.has(connection))
       return "ERR a backup is under way on this connection: end it with BACKUP END first";

@@ -42,17 +42,17 @@ export interface ClientContext {
   /** The read mode and quorums for this client's next commands. */
   readonly request: Request;
   readonly late: DeferredReply;
-  /** False inside EXEC, where a handler must reply at once because the reply to EXEC is being written. */
+  /** Whether a handler may defer its reply. False inside EXEC, because the reply to EXEC is being written. */
   readonly mayAnswerLater: boolean;
   readonly server: ServerContext;
 
   /** Sends a push message after the replies written so far, never inside one. */
   push(message: PushMessage): void;
-  /** Closes the connection at once, and logs the reason. */
+  /** Closes the connection immediately, and logs the reason. */
   disconnect(reason: string): void;
   /** Sends a MONITOR line, ordered like a push message. */
   sendMonitorLine(line: string): void;
-  /** The running command is part of a transaction that may still be rolled back. */
+  /** Whether the running command is part of a transaction that may still be rolled back. */
   readonly mayBeUndone: boolean;
   /** Calls `action` when the running transaction commits, and never if it is rolled back. */
   whenCommitted(action: () => void): void;
@@ -60,18 +60,18 @@ export interface ClientContext {
   closeWhenSent(): void;
   /** Answers the commands that were received, then closes. */
   closeWhenAnswered(): void;
-  /** Closes at once and discards pending replies. */
+  /** Closes immediately and discards pending replies. */
   kill(): void;
 
-  /** The connection is closed: a reply would reach no client. */
+  /** Whether the connection is closed. */
   readonly isGone: boolean;
 
   // The remaining members are reported by CLIENT LIST, INFO and MEMORY.
-  /** The client is blocked in BLPOP, WAIT or another blocking command, or is held by a pause. */
+  /** Whether the client is blocked in BLPOP, WAIT or another blocking command, or by CLIENT PAUSE. */
   readonly isBlocked: boolean;
   /**
-   * The client has an unanswered command such as BLPOP, which is either blocked or still passing through the
-   * log.
+   * Whether the client has an unanswered command such as BLPOP, which is either blocked or still being
+   * replicated.
    */
   readonly mayWait: boolean;
   readonly isClosing: boolean;
@@ -102,14 +102,14 @@ export interface ServerContext {
   readonly clientMemory: { readonly bytes: number };
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
-  /** Monotonic ms, at most a tenth of a second old. */
+  /** A cached monotonic time in ms, refreshed every 100 ms. */
   readonly coarseMs: number;
   /** HOST:PORT where clients reach this node. */
   readonly address: string;
   readonly host: string;
   readonly port: number;
 
-  /** Bytes used by the empty process, the store and the clients together. */
+  /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;
   /** The number of key lookups by clients that found a key (hits) and that did not (misses). */
   keyReads(): { readonly hits: number; readonly misses: number };
@@ -125,7 +125,7 @@ export interface ServerContext {
 export interface BackupState {
   /** The Unix time of the last backup in ms; 0 if there is none or it is not known yet. */
   readonly lastMs: number;
-  /** The last attempt succeeded, and no backup is overdue by more than one interval. */
+  /** Whether the last attempt succeeded and no backup is overdue by more than one interval. */
   readonly isOk: boolean;
 }
 
@@ -152,16 +152,22 @@ export interface ServerParts {
    * means a majority.
    */
   readonly writeQuorum: number;
-  /** Random for each start of the node: 40 hexadecimal digits. */
+  /** Redis' run ID: 40 random hexadecimal digits, generated at each start of the node. */
   readonly runId: string;
   readonly process: HostProcess;
   /** The state of scheduled backups; undefined if none are configured. */
   readonly scheduledBackups?: BackupState | undefined;
-  /** Undefined for a server that is not part of a complete node, as in the simulator. */
+  /**
+   * The health of all members; undefined for a server that is not part of a complete node, as in the
+   * simulator.
+   */
   readonly health?: HealthView | undefined;
-  /** Undefined without a certificate. */
+  /** The certificates and TLS rejection counters; undefined if TLS is not configured. */
   readonly tls?: TlsFacts | undefined;
-  /** Returns why the node cannot use the TLS settings among `values`, if it cannot. Undefined without a certificate. */
+  /**
+   * Validates the TLS settings in `values`, and returns the problem, if any. Undefined if TLS is not
+   * configured.
+   */
   readonly checkTls?: ((values: SettingValues) => string | undefined) | undefined;
   /** Called by SHUTDOWN. With `saves`, a node with a data directory takes a final snapshot. */
   readonly requestShutdown: (how: { readonly saves: boolean }) => void;

@@ -4,8 +4,8 @@ import { DONE, type Replica } from "../replica/contract.ts";
 import type { Compaction } from "../watches/history-limit.ts";
 
 /**
- * Writes the commands that start and trim the change history of a database. Callers ask again on every tick until the command has
- * taken effect, so a request is ignored while an earlier one is in flight.
+ * Submits the commands that enable and trim the change history of a database. Callers retry on every tick
+ * until the command has taken effect, so a request is ignored while an earlier one is in flight.
  */
 export class HistoryUpkeep {
   readonly #replica: Replica;
@@ -15,7 +15,7 @@ export class HistoryUpkeep {
     this.#replica = replica;
   }
 
-  /** Starts the history of `db`. Returns the error if the replica refuses at once, otherwise "". */
+  /** Enables the history of `db`. Returns the error if the replica rejects that immediately, otherwise "". */
   keep(db: number): string {
     return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
   }

@@ -1,6 +1,9 @@
 import type { Clock, Timer } from "../platform/clock.ts";
 
-/** Like `clock.after`, for any delay: Redis' timeouts have 63 bits, but a Node.js timer over 31 bits fires at once. */
+/**
+ * Like `clock.after`, but for any delay. Redis timeouts can be up to 2^63 ms, while a Node.js timer of 2^31
+ * ms or more fires immediately.
+ */
 export function longTimer(clock: Clock, delayMs: number, task: () => void): Timer {
   let timer: Timer;
   const wait = (ms: number): void => {

@@ -4,7 +4,7 @@ import type { Command } from "../protocol/commands/definition.ts";
 import type { Store } from "../replica/contract.ts";
 import { longTimer } from "./long-timer.ts";
 
-/** What a pause holds: all commands, or only those that may write. */
+/** The CLIENT PAUSE mode: pause all commands, or only those that may write. */
 type PauseKind = "all" | "write";
 
 /** A client whose command is held. `drain` is called when it may try again. */
@@ -38,7 +38,8 @@ export class Pause {
     this.#endMs = 0;
     const held = [...this.#held];
     this.#held.clear();
-    // CLIENT UNPAUSE may run inside a transaction, while the replica must not be given other commands.
+    // Resume clients later, because CLIENT UNPAUSE may run inside a transaction, when the replica must not
+    // receive other commands.
     for (const client of held) this.#clock.nextTurn(() => client.drain());
   }
 

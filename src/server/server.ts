@@ -40,8 +40,8 @@ import { Stats } from "./stats/stats.ts";
 /** The interval for updating `coarseMs` and checking for idle clients. Idle times need no more precision. */
 const coarseTickMs = 100;
 /**
- * One in this many small, fast commands is timed. It is prime, so that each command of a short repeating
- * sequence gets sampled.
+ * The sampling rate for timing small, fast commands: one in this many. It is prime, so that each command of a
+ * short repeating sequence gets sampled.
  */
 const commandsPerTiming = 251;
 
@@ -62,7 +62,7 @@ export class Server implements ServerContext {
   readonly clientMemory: ClientMemory = new ClientMemory(this);
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: Map<number, Connection> = new Map();
-  /** Monotonic ms, at most a tenth of a second old. */
+  /** A cached monotonic time in ms, refreshed every 100 ms. */
   coarseMs: number;
   /** HOST:PORT where clients reach this node; "" until it listens. */
   address = "";
@@ -79,8 +79,8 @@ export class Server implements ServerContext {
   readonly pause: Pause;
   readonly admission: Admission;
   /**
-   * Clients above the soft output buffer limit. They are checked on each tick, since the limit can expire
-   * without another reply.
+   * Clients above the soft output buffer limit. They are checked on each tick, because the time limit can
+   * expire without any new output.
    */
   readonly slowClients: Set<Connection> = new Set();
   readonly #history: HistoryUpkeep;
@@ -169,7 +169,7 @@ export class Server implements ServerContext {
     this.#ticks = parts.clock.every(coarseTickMs, () => this.#tick());
   }
 
-  /** Placeholder for the command of a request that is not used yet. */
+  /** A placeholder command for initializing a connection's reusable request object. */
   get anyCommand(): Command {
     return commands[0]!;
   }
@@ -216,8 +216,8 @@ export class Server implements ServerContext {
   }
 
   /**
-   * Accepts a client. A non-empty `excess` rejects it, and names the exceeded limit in the error.
-   * `maxclients` is checked here.
+   * Accepts a client, unless `maxclients` is reached. A non-empty `excess` also rejects it, and is inserted
+   * into the error to identify the exceeded limit.
    */
   accept(stream: Stream, excess: string = ""): Connection {
     const connection = this.connect(redisPort, stream);
@@ -226,8 +226,8 @@ export class Server implements ServerContext {
       this.stats.rejectedClients++;
       connection.out.error(`ERR max number of clients${excess} reached`);
       connection.closeWhenSent();
-      // Close at once: many may arrive in one event loop iteration, and few file descriptors are left for
-      // them.
+      // Flush to close immediately: many connections may arrive in one event loop iteration, and few file
+      // descriptors are reserved for them.
       connection.flush();
       return connection;
     }
@@ -236,12 +236,12 @@ export class Server implements ServerContext {
     return connection;
   }
 
-  /** Creates the connection for a client of any port. Only `accept` lists it in `clients`. */
+  /** Creates the connection for a client of any port, without adding it to `clients` (`accept` does that). */
   connect(port: Port, stream: Stream): Connection {
     return new Connection(this, port, stream, this.#nextId++);
   }
 
-  /** Executes a local command at once. */
+  /** Executes a local command immediately. */
   perform(connection: Connection, command: Command, args: Arguments): void {
     const handler = handlersById[command.id];
     if (handler === undefined) connection.out.error(`ERR ${command.fullName} is not available here`);
@@ -257,17 +257,18 @@ export class Server implements ServerContext {
   }
 
   /**
-   * Whether a local command must see the client's earlier writes but replies at once. It can then wait in the
-   * replica's queue after those writes, so that a mixed pipeline does not stall at each one.
+   * Whether a local command (PUBLISH, SPUBLISH) can be queued in the replica after the client's earlier
+   * writes. It must run after them but replies immediately, and queuing it keeps a mixed pipeline from
+   * stalling.
    */
   mayQueue({ publishes }: Command): boolean {
     return publishes !== undefined;
   }
 
   /**
-   * Returns the number of commands that this command's duration represents; 0 means that it is not timed.
-   * Reading the clock is a noticeable part of a small, fast command, so these are sampled unless the slow log
-   * or LATENCY needs each of them.
+   * Decides whether to time a command. Returns the sampling weight (how many commands the measurement
+   * represents), or 0 to skip timing. Reading the clock is a noticeable cost for small, fast commands, so
+   * these are sampled unless the slow log or LATENCY needs each of them.
    */
   timingOf(command: Command, args: Arguments): number {
     if (!isQuick(command) || this.settings.timesFastCommands) return 1;
@@ -298,7 +299,7 @@ export class Server implements ServerContext {
     return this.access.isUnauthenticated(state);
   }
 
-  /** Bytes used by the empty process, the store and the clients together. */
+  /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number {
     return this.budget.countedBytes + this.clientMemory.bytes;
   }
@@ -347,7 +348,7 @@ export class Server implements ServerContext {
     if (error !== undefined) this.logger.debug(`client ${connection.state.remoteAddress}: ${error.message}`);
   }
 
-  /** Closes a connection at once and discards its pending replies. */
+  /** Closes a connection immediately and discards its pending replies. */
   cutOff(connection: Connection, reason: string): void {
     this.clientMemory.release(connection);
     this.logger.info(`client ${connection.state.remoteAddress} is cut off: ${reason}`);

@@ -6,9 +6,9 @@ import { catchUp } from "../replica/caller.ts";
 import type { HeldSnapshot, Replica } from "../replica/contract.ts";
 
 /**
- * Takes a snapshot that contains every write that the cluster acknowledged before this call. A linearizable read proves that; if it
- * fails, this rejects with CLUSTERDOWN. So does a member whose data differs from another's. `allowsStale` skips both checks.
- * The replica must have a data directory.
+ * Takes a snapshot that contains every write that the cluster acknowledged before this call, which a
+ * linearizable read ensures. Rejects with CLUSTERDOWN if that read fails or this member's data differs from
+ * another's. `allowsStale` skips both checks. The replica must have a data directory.
  */
 export async function takeBackup(replica: Replica, allowsStale: boolean = false): Promise<HeldSnapshot> {
   refuseUnavailable(replica);
@@ -41,13 +41,19 @@ function refuseUnavailable({ trouble }: Replica): void {
   if (trouble?.everything !== undefined) throw notCurrent(trouble.everything);
 }
 
-/** `error` is the reply to a read, such as "CLUSTERDOWN no leader is known: this was not applied, try again". */
+/**
+ * Creates the error for a failed consistency check. `error` is the reply to the read, such as "CLUSTERDOWN no
+ * leader is known: this was not applied, try again".
+ */
 function notCurrent(error: string): KvorumError {
   const [cause] = error.replace(/^\S+ /, "").split(":", 1);
   return new KvorumError("CLUSTERDOWN", `this node cannot confirm that its data is current (${cause})`);
 }
 
-/** Fills `into` with the bytes of a snapshot at `offset`, or with fewer at its end. Rejects if the file was truncated. */
+/**
+ * Reads snapshot bytes at `offset` into `into`, and resolves with the filled part (shorter at the end of the
+ * file). Rejects if the file was truncated.
+ */
 export async function readBackup(snapshot: HeldSnapshot, offset: number, into: Buffer): Promise<Buffer> {
   const piece = await snapshot.read(offset, into.length, into);
   if (piece.length > 0 || offset >= snapshot.bytes) return piece;

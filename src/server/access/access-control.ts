@@ -19,9 +19,8 @@ import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
 /**
- * Decides what this node's clients may do, based on the cluster's ACL users. Until users are changed there is
- * only "default", which is unrestricted and whose password is `requirepass`; a check then costs one
- * comparison.
+ * Authorizes this node's clients against the cluster's ACL users. Initially the only user is "default", which
+ * is unrestricted and uses `requirepass`; a permission check then costs one comparison.
  */
 export class AccessControl {
   readonly log: AccessLog = new AccessLog();
@@ -30,21 +29,21 @@ export class AccessControl {
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
-  /** The users' change counter when they were last loaded. */
+  /** The value of the store's ACL change counter when the users were last loaded. */
   #seen = -1;
-  /** The user "default" was changed: its password is no longer the setting `requirepass`. */
+  /** Whether the user "default" has stored ACL rules. If so, `requirepass` is no longer its password. */
   #isDefaultChanged = false;
-  /** Every user is unrestricted. */
+  /** Whether every user has unrestricted permissions. */
   #isOpen = true;
-  /** There may be connected clients whose user has lost permissions. */
+  /** Whether `enforce` has work to do, because connected clients may have lost permissions. */
   #mustEnforce = false;
   /** Restricted users whose permissions have changed since the last `enforce`. */
   readonly #restricted: Set<string> = new Set();
-  /** The names in the clients' TLS certificates. */
+  /** The name in each client's TLS certificate. */
   readonly #certifiedNames = new WeakMap<ClientState, string>();
   /**
-   * Clients that are provisionally "default": their certificate named no user, or they connected while the
-   * users were loading. Their user is determined again once a login is required.
+   * Clients that are treated as "default" for now, because their certificate matched no user or they
+   * connected while the users were loading. They are assigned a user again once authentication is required.
    */
   readonly #provisional = new WeakSet<ClientState>();
 
@@ -100,7 +99,7 @@ export class AccessControl {
     return this.#users;
   }
 
-  /** The roles of etcd's API by name. */
+  /** The etcd roles by name. */
   get roles(): ReadonlyMap<string, UserRules> {
     void this.users;
     return this.#roles;
@@ -114,8 +113,8 @@ export class AccessControl {
   }
 
   /**
-   * Whether a remote client is accepted only because the users, which may require a password, are not loaded
-   * yet.
+   * Whether a remote client is authenticated only provisionally: the ACL users, which may require a password,
+   * are not loaded yet.
    */
   isUnproven(state: ClientState): boolean {
     const isOpen = this.#server.settings.requirepass === "";
@@ -143,17 +142,17 @@ export class AccessControl {
     return false;
   }
 
-  /** The user that a certificate name refers to, whether enabled or not. */
+  /** Returns the user that matches a certificate's name, even if that user is disabled. */
   userNamedBy(certifiedName: string | undefined): User | undefined {
-    // User names have one character per byte.
+    // User names are stored as latin1 strings of their UTF-8 bytes.
     return certifiedName === undefined
       ? undefined
       : this.users.get(Buffer.from(certifiedName).toString("latin1"));
   }
 
   /**
-   * The user of a connection that has sent no password; undefined if it is unauthenticated. A certificate
-   * that names a user yields that user or none, never "default".
+   * Returns the user of a connection that has sent no password, or undefined if it is unauthenticated. A
+   * certificate that matches a disabled user does not fall back to "default".
    */
   userWithoutLogin(certifiedName: string | undefined): string | undefined {
     const named = this.userNamedBy(certifiedName);
@@ -166,7 +165,7 @@ export class AccessControl {
     return this.needsPassword || this.userNamedBy(certifiedName) !== undefined;
   }
 
-  /** Assigns the user that a client has without a password. Called on connect and after RESET. */
+  /** Sets the user that a client has before it sends AUTH. Called on connect and after RESET. */
   assignInitialUser(
     state: ClientState,
     certifiedName: string | undefined = this.#certifiedNames.get(state),
@@ -197,7 +196,7 @@ export class AccessControl {
     return !state.isAuthenticated && this.needsLogin(this.#certifiedNames.get(state));
   }
 
-  /** The NOPERM error if the client may not execute a command; "" if it may. */
+  /** Returns the NOPERM error if the client may not execute a command, or "" if it may. */
   refusalOf(client: ClientContext, command: Command, args: Arguments): string {
     const { users } = this;
     if (this.#isOpen) return "";
@@ -210,8 +209,9 @@ export class AccessControl {
   }
 
   /**
-   * Prefixes a script with the user's name, so that every member checks its commands against that user. Other
-   * commands are returned unchanged, and so are the scripts of unrestricted users unless memory is full.
+   * Prefixes a script call with `KVORUM AS user` (`KVORUM FULL user` if memory is full), so that every member
+   * checks the script's commands against that user's ACL. Other commands are returned unchanged, as are the
+   * scripts of unrestricted users unless memory is full.
    */
   named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
     const at = command.wrappedCommandAt ?? 0;
@@ -228,7 +228,7 @@ export class AccessControl {
   }
 
   /**
-   * Returns the commands of a transaction as they go into the log, each passed through `named`. Returns an
+   * Returns a transaction's commands in the form for the log, with scripts prefixed by `named`. Returns an
    * error instead if the user has lost the permission for one of them since it was queued.
    */
   admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
@@ -262,9 +262,9 @@ export class AccessControl {
   }
 
   /**
-   * Disconnects clients whose user was removed, listeners that now need a login, subscribers that have lost
-   * access to a channel, and key watchers whose permissions have changed. Watchers are checked again when
-   * they reconnect.
+   * Applies ACL changes to connected clients. Disconnects those whose user was removed, those that receive
+   * pushes but must now authenticate, subscribers that have lost access to a channel, and key watchers whose
+   * permissions have changed. Watchers are checked again when they reconnect.
    */
   enforce(): void {
     const { users } = this;

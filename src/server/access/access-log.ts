@@ -3,12 +3,12 @@ import type { Denial } from "../../engine/state/users/permissions.ts";
 
 /** An entry of ACL LOG. Strings are latin1. */
 export interface DeniedEntry {
-  /** How often it was denied. */
+  /** Number of identical denials merged into this entry. */
   count: number;
   readonly reason: Denial["reason"] | "auth";
   /** The context in which the command ran. */
   readonly context: "toplevel" | "multi" | "lua";
-  /** The command, the key or the channel. */
+  /** The command, key or channel that was denied. */
   readonly object: string;
   readonly user: string;
   /** The monotonic time of the last denial in ms. `client` is that client's CLIENT LIST line. */
@@ -50,7 +50,10 @@ function isSame(a: Omit<DeniedEntry, "count">, b: Omit<DeniedEntry, "count">): b
   );
 }
 
-/** Cuts a text to the length of the longest key. The result is a copy, since a slice would keep the whole text in memory. */
+/**
+ * Truncates text to the maximum key length. Returns a copy, because a slice would keep the whole string in
+ * memory.
+ */
 function shortened(text: string): string {
   if (text.length <= limits.keyBytesMax) return text;
   return Buffer.from(text.slice(0, limits.keyBytesMax), "latin1").toString("latin1");

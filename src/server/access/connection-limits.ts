@@ -8,7 +8,7 @@ export interface LimitedClient {
   timeOut(): void;
 }
 
-/** Limits what unauthenticated peers can use on a port: connections per address, and time until login. */
+/** Enforces `clients-per-address` and `login-timeout` on one port. */
 export class ConnectionLimits<Client extends LimitedClient> {
   readonly #settings: Settings;
   readonly #stats: Stats;

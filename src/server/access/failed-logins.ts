@@ -11,8 +11,8 @@ export class FailedLogins {
   readonly #failures: Map<string, { count: number; atMs: number }> = new Map();
 
   /**
-   * The delay before checking the next password, in ms. A delay after the check would be useless, since
-   * silence would reveal a failure.
+   * Returns the delay before the next password check, in ms. Delaying the reply after the check would be
+   * useless, because the lack of an immediate reply would reveal the failure.
    */
   delayMs(address: string, user: string, nowMs: number): number {
     const count = this.#failures.size === 0 ? 0 : this.#countOf(keyOf(address, user), nowMs);
@@ -40,16 +40,19 @@ export class FailedLogins {
   }
 }
 
-/** The user name is hashed, because an unauthenticated client chooses it and it may be long. */
+/**
+ * Returns the map key for a host and user. The name is hashed, because an unauthenticated client can make it
+ * very long.
+ */
 function keyOf(address: string, user: string): string {
   return `${hostOf(address)} ${createHash("sha256").update(user).digest("base64")}`;
 }
 
-/** The number of failures without a delay, so that a typo costs nothing. */
+/** Number of failures allowed before delays begin, so that a typo is not penalized. */
 const freeFailures = 5;
 /**
- * The maximum delay: long enough against guessing, and short enough for a program that keeps retrying an
- * outdated password.
+ * The maximum delay. It is long enough to hinder guessing, and short enough for a program that keeps retrying
+ * an outdated password.
  */
 const longestMs = 1_000;
 const forgottenAfterMs = 60_000;

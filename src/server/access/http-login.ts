@@ -15,7 +15,7 @@ export interface Login {
 export function loginOf({ headers }: IncomingMessage): Login | undefined {
   const [, encoded] = /^Basic +([\w+/=]+)$/i.exec(headers.authorization ?? "") ?? [];
   if (encoded === undefined) return undefined;
-  // One character per byte, as in user names.
+  // Decode as latin1, which is how user names are stored.
   const text = Buffer.from(encoded, "base64").toString("latin1");
   const [name = "", ...rest] = text.split(":");
   return { user: name === "" ? defaultUser : name, password: Buffer.from(rest.join(":"), "latin1") };
@@ -28,8 +28,8 @@ export type Access = "allowed" | "unknown" | "forbidden";
 export const loginChallenge = { "www-authenticate": 'Basic realm="kvorum", charset="UTF-8"' } as const;
 
 /**
- * The user who sent a request, from Basic authentication or the client certificate; undefined if it is
- * unauthenticated.
+ * Resolves with the user who sent a request, based on Basic authentication or the client certificate, or with
+ * undefined if it is unauthenticated.
  */
 export async function senderOf(
   { access }: ServerContext,

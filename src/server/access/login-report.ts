@@ -1,7 +1,7 @@
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 
-/** Logs failed logins: the first at once, then at most one line per minute with a count. */
+/** Logs failed logins: the first immediately, then at most one line per minute with a count. */
 export class LoginReport {
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -14,7 +14,7 @@ export class LoginReport {
     this.#clock = clock;
   }
 
-  /** Records a failure. `who` names the user and the addresses. */
+  /** Records a failed login. `who` describes the user and the addresses for the log. */
   failed(who: string): void {
     this.#last = who;
     this.#unlogged++;

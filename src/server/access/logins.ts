@@ -39,8 +39,8 @@ export class Logins {
   }
 
   /**
-   * Whether the check needs a slow hash. Once there are user names to hide, an unknown name takes as long as
-   * a known one.
+   * Whether the check needs a slow hash. If users other than "default" exist, an unknown name is hashed too,
+   * so that timing does not reveal which names exist.
    */
   #needsHash(name: string): boolean {
     const { users, isDefaultChanged } = this.#server.access;
@@ -66,8 +66,8 @@ export class Logins {
   }
 
   /**
-   * Checks a user that has no stored hash. The holder of a user's certificate can become another user only
-   * with a password.
+   * Checks the password of a user that has no stored hash. A client whose certificate matches a user cannot
+   * switch to a different user that has no password.
    */
   #isRight({ certifiedName }: Caller, name: string, password: Buffer): boolean {
     const { access, settings } = this.#server;
@@ -85,7 +85,7 @@ export class Logins {
     }
     this.#failures.failed(remoteAddress, name, clock.monotonicMs());
     stats.wrongLogins++;
-    // An unknown name may be a password that was typed in the wrong place.
+    // Unknown names are not logged, because they may be passwords typed in the wrong field.
     const user = access.users.has(name) ? `the user ${JSON.stringify(name)}` : "an unknown user";
     this.#report.failed(`${user} from ${remoteAddress} at ${localAddress}`);
     return false;

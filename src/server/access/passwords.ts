@@ -8,11 +8,14 @@ import { FairQueue } from "./fair-queue.ts";
  * clients open many connections.
  */
 export class Passwords {
-  /** HMACs of verified passwords, under a key that only this process knows. */
+  /** The cache of verified passwords, stored as HMACs under a key that only this process knows. */
   readonly #known: Set<string> = new Set();
   readonly #key: Buffer = randomBytes(32);
   readonly #queue = new FairQueue();
-  /** Slow hashes in flight, by host and HMAC. The connections of a pool log in concurrently and share one. */
+  /**
+   * scrypt computations in flight, by host and password HMAC. Concurrent logins from a connection pool share
+   * one.
+   */
   readonly #inFlight = new Map<string, Promise<Buffer>>();
 
   /** Hashes a new password with a random salt. */
@@ -73,14 +76,14 @@ export class Passwords {
   }
 }
 
-/** The host under which the node's own hashing is queued, as when users are changed. */
+/** The queue key for hashes that the node itself requests, for example when a user is changed. */
 const thisNode = "";
 
 function isSlow(hash: string): boolean {
   return hash.startsWith("scrypt-");
 }
 
-/** Hashes with Node.js' default scrypt parameters: about 30 ms and 16 MiB per guess. */
+/** Hashes with Node.js' default scrypt parameters, which cost about 30 ms and 16 MiB per hash. */
 function slowDigest(password: Buffer, salt: Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     scrypt(password, salt, 32, (error, digest) => (error === null ? resolve(digest) : reject(error)));

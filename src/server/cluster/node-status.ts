@@ -17,8 +17,8 @@ export function forwardsWrites({ replica }: ServerContext): boolean {
 }
 
 /**
- * The reply to STATUS in the text protocol. A node with --memory is its own leader, and its writes count as
- * entries.
+ * Returns the reply to STATUS in the text protocol. A node with --memory reports itself as the leader, and
+ * its revision as the log index.
  */
 export function statusLine(server: ServerContext): string {
   const { replica, parts } = server;

@@ -10,19 +10,21 @@ import type { ServerContext } from "../context.ts";
  * HELLO and the text protocol is built from one snapshot, so that it never mixes two terms.
  */
 export interface Topology {
-  /** Whether this node presents itself as a Redis Cluster. A node that has always been alone does not. */
+  /**
+   * Whether this node presents itself as a Redis Cluster. False for a node that has never had other members.
+   */
   readonly isCluster: boolean;
   readonly term: number;
   readonly self: MemberInfo;
-  /** Undefined while no leader is known. */
+  /** The leader; undefined while none is known. */
   readonly leader: MemberInfo | undefined;
-  /** Sorted by id. Empty while a node that is joining has not received the member list. */
+  /** All members, sorted by ID. Empty until a joining node has received the member list. */
   readonly members: readonly MemberInfo[];
 }
 
 export interface MemberInfo {
   readonly id: string;
-  /** The node's name for Redis clients: 40 hexadecimal digits, derived from the cluster id and the node id. */
+  /** The Redis Cluster node ID: 40 hexadecimal digits, derived from the cluster ID and the member ID. */
   readonly name: string;
   readonly isVoter: boolean;
   /** Address for clients; undefined if this node does not know it. */
@@ -33,9 +35,9 @@ export interface MemberInfo {
   readonly sentinel: Address | undefined;
   /** The HTTP address; undefined if the member has none, or this node does not know it. */
   readonly http: Address | undefined;
-  /** Address for other members; undefined if this node does not know it. */
+  /** The peer address; undefined if this node does not know it. */
   readonly peer: Address | undefined;
-  /** Port for other members; 0: not known. */
+  /** The peer port, or 0 if unknown. */
   readonly peerPort: number;
   /**
    * The last log index known to be on the member's disk; for this node as leader, its last index. 0 if
@@ -47,12 +49,12 @@ export interface MemberInfo {
    * Always "online" on other nodes.
    */
   readonly link: "online" | "loading" | "lost";
-  /** Ms since the leader last heard from this member. Always 0 on other nodes. */
+  /** Milliseconds since the leader last heard from this member. Always 0 if this node is not the leader. */
   readonly silentMs: number;
 }
 
 const tickMs = 10;
-/** A member that the leader probes and that has been silent for longer is reported as lost. */
+/** A member in Raft's probe state is reported as lost if it has not responded for longer than this. */
 const silentMsMax = 1_000;
 
 /** The current topology; undefined while the node is loading. */
@@ -63,7 +65,7 @@ export function topologyOf(server: ServerContext): Topology | undefined {
   return replica.persistence === undefined ? aloneInMemory(server, parts.nodeId) : undefined;
 }
 
-/** Whether this node leads. False while it does not know its members yet. */
+/** Whether this node is the leader. False until it has received the member list. */
 export function isLedBySelf(topology: Topology | undefined): topology is Topology {
   return topology !== undefined && topology.leader === topology.self;
 }
@@ -91,7 +93,8 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
   const about = decodeAbout(member.about);
   const peerAddress = parseAddress(about?.peer ?? "");
   const peer = status.peers.find((one) => one.id === id);
-  // KVORUM ADD gives a member's address before the member starts. It has an incarnation once it has joined.
+  // KVORUM ADD records a member's address before it starts. Its incarnation (data directory ID) is set when
+  // it joins.
   const hasJoined = about !== undefined && about.incarnation !== "";
   // A follower may sync an entry before the leader does. Report the leader's last index, so that no follower seems ahead.
   const own = status.role === "leader" ? status.lastIndex : status.stableIndex;
@@ -112,7 +115,10 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
   };
 }
 
-/** The state of the link to a peer. Probing alone is no failure: a new leader briefly probes every member. */
+/**
+ * Returns the replication state of a peer. The probe state alone is not a failure: a new leader briefly
+ * probes every member.
+ */
 function linkTo({ state, ticksSinceHeard }: PeerStatus): MemberInfo["link"] {
   if (state === "snapshot") return "loading";
   return state === "probe" && ticksSinceHeard * tickMs > silentMsMax ? "lost" : "online";
@@ -128,7 +134,9 @@ function ownAddress({ host, port }: ServerContext): Address | undefined {
   return isWildcardHost(host) ? undefined : { host, port };
 }
 
-/** The topology of a node with --memory. It is its own leader, and its index is the number of its writes. */
+/**
+ * Returns the topology of a node with --memory. It is its own leader, and its index is the store's revision.
+ */
 function aloneInMemory(server: ServerContext, id: string): Topology {
   const self: MemberInfo = {
     id,

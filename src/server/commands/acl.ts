@@ -60,18 +60,18 @@ function setUser(client: ClientContext, args: Arguments): void {
 }
 
 /**
- * Whether the user "default" still follows `requirepass` and these rules would not change it. Storing them would only disable
- * that setting.
+ * Whether the user "default" still uses `requirepass` and these rules would not change it. Such rules are not
+ * stored, because their only effect would be to disable that setting.
  */
 async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
   const { access, settings } = client.server;
   if (access.isDefaultChanged) return false;
   const trial = UserRules.from(defaultRules);
-  // Any hash can stand for the password here.
+  // A dummy hash is enough here, because only the presence of a password matters.
   if (settings.requirepass !== "") trial.apply(`#${"0".repeat(64)}`);
   const { text } = trial;
   if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
-  // Another member may have changed the user a moment ago.
+  // Catch up first, because the user may just have been changed through another member.
   return (await catchUp(client.server.replica)) === "" && !access.isDefaultChanged;
 }
 
@@ -149,7 +149,7 @@ async function userChangeCommand(
   return ["KVORUM", "USER", name, ...changed].map((word) => Buffer.from(word, "latin1"));
 }
 
-/** The error for an unknown command or category in a syntactically valid rule, or "". */
+/** Returns the error if a syntactically valid rule has an unknown command or category, otherwise "". */
 function unknownInRule(rule: string): string {
   const user = new UserRules();
   user.apply(rule);

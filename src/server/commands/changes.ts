@@ -18,7 +18,7 @@ export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes
  *
  * Replies as soon as a key has changed after the revision, with the revision for the next request and the
  * changes in order. On timeout the list is empty. A client that keeps polling misses nothing, even if it
- * switches members. Without SINCE, the timeout starts once the database keeps its history, so that the client
+ * switches members. Without SINCE, the timeout starts once change history is enabled, so that the client
  * can continue from the returned revision.
  */
 function changes(client: ClientContext, args: Arguments): void {
@@ -33,7 +33,7 @@ function changes(client: ClientContext, args: Arguments): void {
   let told: ChangeBatch["changes"] = [];
   let timer: Timer | undefined;
   const answer = (): void => {
-    // The watch may not have received the store's latest changes yet.
+    // Use the watch's position, because it may not have received the store's latest changes yet.
     const known =
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
@@ -78,11 +78,12 @@ function watchkeys(client: ClientContext, args: Arguments): void {
   state.keyWatches ??= new KeyWatches(client);
   const { keyWatches } = state;
   /**
-   * The ID of the watch until it has started. If the client is unblocked before that, the watch is removed.
+   * The ID of the watch while it is starting, then 0. If the client is unblocked meanwhile, the watch is
+   * removed.
    */
   let beginning = 0;
   const interrupted = (): void => out.error("ERR the watch was ended before it began");
-  // The database's history may have to be started first, which takes a log entry.
+  // Block the client, because the database's history may first have to be enabled through a log entry.
   late.block(0, interrupted, () => keyWatches.remove(beginning));
   whenReached(client, request.since, interrupted, (from) => {
     beginning = keyWatches.add(request.range, from, (begun) => {
@@ -107,7 +108,7 @@ function answerWatch(out: ReplyWriter, outcome: WatchStarted | WatchEnd): void {
   out.integer(outcome.revision);
 }
 
-/** The error if the client may not start a watch; "" if it may. */
+/** Returns the error if the client may not start a watch, or "" if it may. */
 function watchRefusal({ out, state }: ClientContext): string {
   if (out.protocol !== 3)
     return "ERR WATCHKEYS needs RESP3, which HELLO 3 begins. In RESP2, ask for CHANGES again and again";
@@ -126,8 +127,7 @@ function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
 interface WatchRequest {
   readonly range: KeyRange;
   /**
-   * The revision up to which the client knows the changes (0 in a new store); undefined for changes from now
-   * on.
+   * The last revision that the client has seen (0 in a new store); undefined to watch only future changes.
    */
   readonly since: number | undefined;
   readonly timeoutMs: number;
@@ -156,9 +156,9 @@ function parseWatchRequest(
 }
 
 /**
- * Calls `begin` with the first revision to watch (0 means from now on), for a client that is blocked with
- * `blocked`. `since` may come from a member that is ahead of this one, so this member catches up first. If it
- * still lacks that revision, the client gets an error.
+ * Calls `begin` with the first revision to watch (0 means from now on). `blocked` is the callback with which
+ * the client was blocked. `since` may come from a member that is ahead of this one, so this member catches up
+ * first. If it still lacks that revision, the client gets an error.
  */
 function whenReached(
   client: ClientContext,

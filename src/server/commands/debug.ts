@@ -67,13 +67,15 @@ function sleep(connection: ClientContext, args: Arguments): void {
   connection.late.after(sleepMs, () => out.ok());
 }
 
-/** DEBUG DIGEST-VALUE key …: zeros for an absent key. */
+/** DEBUG DIGEST-VALUE key …: returns a digest of each value, or all zeros for a missing key. */
 function digestValues({ out, server, state }: ClientContext, args: Arguments): void {
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) out.simple(server.replica.store.digestOf(state.db, args.copyOf(i)));
 }
 
-/** DEBUG OBJECT key. Tools read the encoding and the serialized length, which is that of DUMP. */
+/**
+ * DEBUG OBJECT key. Tools read the encoding and `serializedlength`, which is the size of the DUMP payload.
+ */
 function describe({ out, server, state }: ClientContext, args: Arguments): void {
   const facts = server.replica.store.describe(state.db, args.copyOf(2));
   if (facts === undefined) {

@@ -29,9 +29,8 @@ import { scriptHandlers } from "./scripts.ts";
 type LocalHandlers = Readonly<Record<string, LocalHandler>>;
 
 /**
- * Prompt handlers depend only on their request and the connection's state, never on data or the node. They
- * may therefore run while earlier replies are outstanding, and do not stall a pipeline that mixes them with
- * writes.
+ * Handlers that depend only on their request and the connection's state, never on data or the node. They may
+ * run while earlier replies are outstanding, so they do not stall a pipeline that mixes them with writes.
  */
 export const promptHandlers: LocalHandlers = {
   multi,
@@ -41,7 +40,7 @@ export const promptHandlers: LocalHandlers = {
   ...promptConnectionHandlers,
 };
 
-/** HELP of every command that has subcommands. */
+/** The HELP handlers of all commands that have subcommands. */
 const helpHandlers: LocalHandlers = Object.fromEntries(
   topLevelCommands
     .filter(({ children }) => children.length > 0)

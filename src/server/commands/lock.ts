@@ -13,7 +13,8 @@ export const lockHandlers: Readonly<Record<string, LocalHandler>> = { "lock|acqu
 
 /** LOCK ACQUIRE name lease [TIMEOUT milliseconds]: returns the fencing token, or null on timeout. */
 function acquire(client: ClientContext, args: Arguments): void {
-  // A local command is not admitted as a write, so ACQUIRE is checked as TRY here: a user with -@write gets neither.
+  // Admission does not treat local commands as writes, so check ACQUIRE as LOCK TRY. A user with -@write may
+  // run neither.
   const refusal = problemOf(args) || client.server.admission.refusalOfWrite(client, tryLock, args);
   if (refusal !== "") {
     client.out.error(refusal);
@@ -41,7 +42,8 @@ async function block(client: ClientContext, name: Buffer, lease: Buffer, timeout
   };
   const waiting = new AbortController();
   const stop = (): void => waiting.abort(unblocked);
-  // The timeout is not passed to `late.block`, since its reply has to wait until the lease has left the queue.
+  // The timeout is not passed to `late.block`, because the timeout reply must wait until the lease has left
+  // the lock's queue.
   const timer = timeoutMs > 0 ? longTimer(server.clock, timeoutMs, stop) : undefined;
   late.block(0, answer, () => {
     timer?.cancel();
@@ -52,8 +54,9 @@ async function block(client: ClientContext, name: Buffer, lease: Buffer, timeout
 }
 
 /**
- * Queues the lease for the lock, and resolves with the reply. The queue entry is a key, so the wait survives a change of leader. If
- * this member fails, the entry stays, and the client finds it again at another member.
+ * Adds the lease to the lock's wait queue, and resolves with the reply. The queue entry is a key, so it
+ * survives a leader change. If this member fails, the client can retry at another member and keep its
+ * position.
  */
 async function wait(client: ClientContext, name: Buffer, lease: Buffer, signal: AbortSignal): Promise<Reply> {
   const { admission, watches } = client.server;

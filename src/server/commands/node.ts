@@ -10,7 +10,7 @@ export const nodeHandlers: Readonly<Record<string, LocalHandler>> = {
   pfselftest,
 };
 
-/** TIME: in microseconds, as in Redis, but with the precision of the clock, which is 1 ms. */
+/** TIME: returns seconds and microseconds as in Redis, but with a resolution of 1 ms. */
 function time({ out, server }: ClientContext): void {
   const now = server.clock.wallMs();
   out.array(2);

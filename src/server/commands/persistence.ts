@@ -7,7 +7,9 @@ export const persistenceHandlers: Readonly<Record<string, LocalHandler>> = { las
 
 const noDisk = "ERR there is no disk to save to: the node was started with --memory";
 
-/** LASTSAVE: Unix time of the last snapshot, or of the start if there is none, as in Redis. */
+/**
+ * LASTSAVE: returns the Unix time of the last snapshot or, as in Redis, the startup time if there is none.
+ */
 function lastsave({ out, server }: ClientContext): void {
   out.integer(Math.floor(lastSaveMs(server) / 1000));
 }
@@ -32,7 +34,7 @@ function save(connection: ClientContext): void {
   }
 }
 
-/** BGSAVE [SCHEDULE]: SCHEDULE changes nothing, since a snapshot can always begin at once. */
+/** BGSAVE [SCHEDULE]: SCHEDULE has no effect, since a snapshot can always start immediately. */
 function bgsave({ out, server }: ClientContext, args: Arguments): void {
   const { persistence } = server.replica;
   if (args.count > 2 || (args.count === 2 && !args.is(1, "schedule"))) {

@@ -150,9 +150,10 @@ function counting(kind: TopicKind): LocalHandler {
 }
 
 /**
- * Whether this member reports no subscribers. Every member knows the subscribers of all, but Redis Cluster
- * clients sum the replies of all nodes, and some ask only masters. The leader therefore reports everything,
- * and followers report nothing to clients that have sent READONLY or are redirected with MOVED.
+ * Whether PUBSUB must report no subscribers to this client, to avoid double counting. Every member knows all
+ * subscribers in the cluster, but Redis Cluster clients sum the replies of all nodes, and some ask only
+ * masters. So the leader reports all, and followers report none to clients that have sent READONLY or are
+ * redirected with MOVED.
  */
 function isCountedElsewhere({ state, server }: ClientContext): boolean {
   return !server.replica.leads && (state.isReadonly || server.settings.redirect === "moved");

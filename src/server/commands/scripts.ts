@@ -1,8 +1,8 @@
 import type { LocalHandler } from "../context.ts";
 
-/** The scripting commands that the connection answers itself. The engine runs the scripts. */
+/** The scripting commands that are handled locally. All others are executed by the engine. */
 export const scriptHandlers: Readonly<Record<string, LocalHandler>> = {
-  // A script always finishes before another command is read.
+  // There is never a script to kill, because a script finishes before another command is read.
   "script|kill": ({ out }) => out.error("NOTBUSY No scripts in execution right now."),
   "function|kill": ({ out }) => out.error("NOTBUSY No scripts in execution right now."),
   "script|debug": ({ out }, args) => {

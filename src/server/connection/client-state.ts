@@ -16,7 +16,7 @@ export class ClientState {
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly connectedMs: number;
-  /** When the client last sent something, to a tenth of a second. */
+  /** When the client last sent data, in monotonic ms with a resolution of 100 ms. */
   lastActiveMs: number;
   /** The selected database. */
   db = 0;
@@ -28,20 +28,20 @@ export class ClientState {
   user: string = defaultUser;
   /** Full name of the last command. */
   lastCommand = "NULL";
-  /** The client has sent READONLY, as clients of Redis Cluster do on connections to replicas. */
+  /** Whether the client has sent READONLY, as Redis Cluster clients do on connections to replicas. */
   isReadonly = false;
   noEvict = false;
   noTouch = false;
-  /** The client has sent MONITOR. */
+  /** Whether the client has sent MONITOR. */
   isMonitor = false;
   /**
    * Set by CLIENT REPLY. "skip" suppresses the reply to the next command, and "skipping" that of the running
    * one.
    */
   replyMode: "on" | "off" | "skip" | "skipping" = "on";
-  /** Set between MULTI and EXEC. */
+  /** The open transaction between MULTI and EXEC, otherwise undefined. */
   transaction: Transaction | undefined;
-  /** The keys of WATCH. EXEC executes nothing if one of them has changed. */
+  /** The keys watched with WATCH. EXEC aborts if one of them has changed. */
   readonly watched: Watches = new Watches();
   /** The client's WATCHKEYS subscriptions. */
   keyWatches: KeyWatches | undefined;
@@ -87,15 +87,15 @@ export class Transaction {
   db: number;
   /** Cluster slot of the first key in the queued commands; -1 if they name no key. */
   slot = -1;
-  /** Some queued commands, such as SELECT, are executed by the connection and may change its state. */
+  /** Whether any queued command, such as SELECT, is executed by the connection and may change its state. */
   hasLocalCommands = false;
-  /** Some queued commands may write, so CLIENT PAUSE WRITE holds EXEC. */
+  /** Whether any queued command may write. If so, CLIENT PAUSE WRITE delays EXEC. */
   mayWrite = false;
-  /** Some queued commands are refused while memory is over maxmemory, and so is this transaction. */
+  /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
   denyOom = false;
   /** The branch that the next queued command belongs to; "" before IF. */
   branch: "" | "if" | "else" = "";
-  /** A command was refused when it was queued: EXEC will answer EXECABORT. */
+  /** Whether a command was rejected while being queued. If so, EXEC replies EXECABORT. */
   isBroken = false;
 
   constructor(db: number) {
@@ -117,13 +117,13 @@ export class Transaction {
   }
 
   /**
-   * Applies a queued SELECT to the commands queued after it. A string is the error with which SELECT will
-   * fail.
+   * Applies a queued SELECT to the commands queued after it. If `database` is an error string, the SELECT is
+   * invalid and changes nothing.
    */
   select(database: number | string): void {
     if (typeof database === "number") this.db = database;
   }
 }
 
-/** The overhead of a queued command: two objects, and often a separate buffer. */
+/** Memory overhead per queued command: two objects, and often a separate buffer. */
 const queuedBytes = 256;

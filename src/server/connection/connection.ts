@@ -22,19 +22,20 @@ import { ReplyQueue } from "./reply-queue.ts";
 import { TextProtocol } from "./text-protocol.ts";
 
 /**
- * What the connection waits for before it decodes the next command. Every wait ends through "turn", so that
- * buffered input is processed exactly once and in order:
+ * Why decoding is paused. It always resumes in a later event loop iteration (state "turn"), so that buffered
+ * input is processed exactly once and in order.
  *
- *   nothing ─► replies   the next command is answered locally, and earlier replies are outstanding
- *           ─► replica   the replica is full or admission holds the command; `drain` will be called
- *           ─► client    the client is not reading its replies
- *           ─► turn      the next event loop iteration, so that other connections are served first
+ *   nothing   decoding is not paused
+ *   replies   the next command is answered locally, and earlier replies are outstanding
+ *   replica   backpressure from the replication layer or admission control, until `drain` is called
+ *   client    the client is not reading its replies
+ *   turn      yielding until the next event loop iteration, so that other connections are served
  */
 type Wait = "nothing" | "replies" | "replica" | "client" | "turn";
 
-/** What differs between the ports that speak RESP. */
+/** The behavior that differs between the RESP ports (Redis and Sentinel). */
 export interface Port {
-  /** The protocol of inline commands. Absent: the setting `inline-protocol` decides. */
+  /** The protocol of inline commands. Defaults to the setting `inline-protocol`. */
   readonly inlineProtocol?: "redis";
   /** Handles one command. Returns false if it has to wait; it is then decoded again later. */
   dispatch(connection: Connection, args: Arguments): boolean;
@@ -43,7 +44,10 @@ export interface Port {
 
 /** A protocol error reported by the decoder. */
 interface ProtocolError {
-  /** The decoder cannot find the start of the next command, so the connection must close. */
+  /**
+   * Whether the error is fatal: the decoder cannot find the start of the next command, so the connection must
+   * close.
+   */
   readonly isBroken: boolean;
   readonly error: string;
 }
@@ -64,15 +68,15 @@ const GONE = 4;
 type LifecycleState = typeof OPEN | typeof ENDING | typeof CLOSING | typeof CLOSED | typeof GONE;
 
 /**
- * The connection of one client. It decodes the input, passes commands to dispatch, and sends the replies in
- * order.
+ * The connection of one client. It decodes the input, dispatches the commands, and sends the replies in
+ * order. Data flows as follows:
  *
- *   received ─► [input buffer] ─► decoder ─► dispatch ─► replica ─► out ─► one write per event loop iteration
- *                     ▲                         │
- *                     └── stays here while ─────┘ FULL, or while too many replies are unsent
+ *   socket ─► input buffer ─► decoder ─► dispatch ─► replica ─► out ─► one write per event loop iteration
  *
- * Invariant: replies arrive in command order. A local command either waits until the replica has answered all
- * earlier commands, or runs early and has its reply held (reply-queue.ts).
+ * Commands stay in the input buffer while the replica applies backpressure or too many replies are unsent.
+ *
+ * Invariant: replies are sent in command order. A local command either waits until the replica has answered
+ * all earlier commands, or runs early and has its reply held back (see reply-queue.ts).
  */
 export class Connection implements StreamHandler, Origin, ClientContext {
   readonly out: ClientReplies;
@@ -84,7 +88,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   readonly memory: HeldMemory;
   /** Memory that `server.clientMemory` has counted for this client. */
   countedBytes = 0;
-  /** Plain commands may bypass admission, except for the ACL and memory checks: see `refreshFastPath`. */
+  /**
+   * Whether simple single-key commands may bypass admission control, except for the ACL and memory checks.
+   * Set by `refreshFastPath`.
+   */
   canUseFastPath = false;
   /** The client's user if it has restricted permissions, otherwise undefined. */
   restrictedUser: User | undefined = undefined;
@@ -93,7 +100,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   readonly #port: Port;
   readonly #input: Input;
-  /** Set if the client speaks the text protocol. */
+  /** The text protocol handler; undefined unless the client uses that protocol. */
   #text: TextProtocol | undefined;
   readonly #replies: ReplyQueue;
   readonly #outputWatch = new OutputWatch();
@@ -101,13 +108,13 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   /** A protocol error that is held until the earlier commands are answered. */
   #heldError: ProtocolError | undefined;
   #lifecycle: LifecycleState = OPEN;
-  /** The last command may block on a key indefinitely. */
+  /** Whether the last command may block on a key indefinitely, as BLPOP does. */
   #mayWait = false;
-  /** The server will call `flush` at the end of this event loop iteration. */
+  /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
-  /** Commands are being decoded and executed. */
+  /** Whether commands are being decoded and executed right now. */
   #isWorking = false;
-  /** The time that timed commands have taken in this event loop iteration. */
+  /** Total execution time of the commands that were timed in this event loop iteration. */
   #spentMs = 0;
   /** The bytes read in this event loop iteration. With TLS they arrive in many small reads. */
   #turnBytes = 0;
@@ -306,9 +313,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   /**
-   * Writes the pending replies to the stream, at the end of an event loop iteration or earlier if there are
-   * many. While the stream has unsent bytes, replies accumulate in `out`: written one by one, even a short
-   * reply would pin a whole buffer.
+   * Writes the pending replies to the stream. Called at the end of an event loop iteration, or earlier if
+   * there are many. While the stream has unsent bytes, replies accumulate in `out`, because each separate
+   * write would pin a whole buffer, even for a short reply.
    */
   sendReplies(): void {
     const { length, heldBytes, overflowed } = this.out;
@@ -345,7 +352,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
   }
 
-  /** Closes at once, discards pending replies, and logs the reason. */
+  /** Closes immediately, discards pending replies, and logs the reason. */
   cutOff(reason: string): void {
     this.#become(GONE);
     this.#input.clear();
@@ -384,7 +391,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.server.replica.waiting.leave(this);
   }
 
-  /** CLIENT KILL: closes at once. */
+  /** Closes the connection immediately, for CLIENT KILL. */
   kill(): void {
     this.#become(GONE);
     this.stream.destroy();
@@ -422,8 +429,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   /**
-   * Submits `request` to the replica. Returns false if the replica is full; the command is then decoded again
-   * later.
+   * Submits `request` to the replica. Returns false on backpressure; the command is then decoded again later.
    */
   submit(): boolean {
     const verdict: Verdict = this.server.replica.submit(this.request);
@@ -474,15 +480,15 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     const { decoder } = input;
     if (decoder === undefined) return p;
     const from = p;
-    // Lines buffered during protocol detection can far exceed one read. Process them in parts, so that other
+    // Lines buffered during protocol detection can far exceed one read. Process them in chunks, so that other
     // clients are served.
     let stop = Math.min(end, from + 2 * limits.turnBytesMax);
     while (this.#waitsFor === "nothing" && !this.isClosing) {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
         if (!this.#execute(decoder.args)) {
-          // Unless the command waits for `drain`, it is answered locally and has to follow the outstanding
-          // replies.
+          // Unless the command is waiting for `drain`, it is a local command that must wait for the
+          // outstanding replies.
           if (this.#waitsFor === "nothing") this.#waitsFor = "replies";
           return p;
         }
@@ -490,8 +496,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
         if (!this.canUseFastPath && this.#affectsNextCommand) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
           this.sendReplies();
-          // Many clients with large replies would block the event loop, so each sends one such chunk per
-          // iteration.
+          // Yield after each large chunk of output, so that many clients with large replies do not block the
+          // event loop.
           if (this.#waitsFor === "nothing" && p < end) this.#continueSoon();
         }
         continue;
@@ -564,7 +570,10 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (done > start) this.#input.kept.drop(done - start);
   }
 
-  /** Continues with the error, command or close that waited until all accepted commands were answered. */
+  /**
+   * Called when no replies are outstanding. Resumes the protocol error, command or close that was waiting for
+   * them.
+   */
   #afterReplies(): void {
     if (this.#heldError !== undefined) {
       const fault = this.#heldError;
@@ -595,7 +604,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   #continue(): void {
-    // Since this call was scheduled, the connection has closed or started waiting for something else.
+    // Do nothing if the connection has closed or started waiting for something else since this call was
+    // scheduled.
     if (this.isGone || this.#waitsFor !== "turn") return;
     if (this.stream.unsentBytes > 0 && this.memory.waitingBytes > limits.outputHighWaterBytes) {
       this.#waitsFor = "client";

@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import { longTimer } from "../long-timer.ts";
 
-/** What a late reply needs from its connection. */
+/** The part of a connection that `DeferredReply` uses. */
 interface Connection {
   readonly isGone: boolean;
   answersLater(): void;
@@ -28,7 +28,7 @@ export class DeferredReply {
     this.#connection = connection;
   }
 
-  /** Whether a command is blocked that CLIENT UNBLOCK can end. */
+  /** Whether the client is in a blocking command that CLIENT UNBLOCK can end. */
   get isBlocked(): boolean {
     return this.#onUnblock !== undefined;
   }

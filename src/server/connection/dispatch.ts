@@ -35,8 +35,8 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
 }
 
 /**
- * Caches whether the next plain commands may take the fast path. Called before each batch of received bytes and after each command
- * on the slow path, since nothing else can change the rules in between.
+ * Recomputes whether simple single-key commands may skip admission control. Called before each batch of
+ * received bytes and after each slow-path command, since nothing else can change the result in between.
  */
 export function refreshFastPath(connection: Connection): void {
   const { state, server } = connection;
@@ -78,8 +78,8 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return connection.local.performInOrder(command, args);
   }
   if (command.route === "transaction") return executeTransactionCommand(connection, command, args);
-  // A script may turn out only to read or delete, so its commands are refused individually as it runs. A
-  // cache evicts for it now.
+  // A script may only read or delete, so maxmemory rejects its commands individually as it runs, not the
+  // whole script. With an eviction policy, keys are evicted for it now.
   const carried =
     command.wrappedCommandAt === undefined ? command : findCommand(args, command.wrappedCommandAt)!;
   const isMemoryFull = isScript(carried) && server.admission.isOverMemory(carried, args);
@@ -120,7 +120,8 @@ function refuse(
     command === execCommand ||
     (command?.wrappedCommandAt && args.is(command.wrappedCommandAt, execCommand.name))
   ) {
-    // EXECABORT would claim that nothing was applied, and hide where or whether to retry.
+    // Keep these errors as they are. EXECABORT would claim that nothing was applied, and hide where or
+    // whether to retry.
     if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
     else abort(connection, refusal);
     return;

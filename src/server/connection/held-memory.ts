@@ -24,7 +24,7 @@ export class HeldMemory {
     this.#replies = replies;
   }
 
-  /** Received bytes of commands that are not executed yet. */
+  /** Number of buffered input bytes that have not been processed yet. */
   get keptBytes(): number {
     return this.#input.kept.length;
   }

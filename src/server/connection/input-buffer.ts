@@ -16,8 +16,8 @@ export class InputBuffer {
   }
 
   /**
-   * Appends bytes [from, to). `announced` is the length from the command's header, or 0. Returns true if the
-   * buffer had to grow.
+   * Appends bytes [from, to). `announced` is the command length declared in its header, or 0 if unknown.
+   * Returns true if the buffer had to grow.
    */
   add(buffer: Buffer, from: number, to: number, announced: number): boolean {
     const length = this.length + to - from;
@@ -54,8 +54,8 @@ export class InputBuffer {
   }
 
   /**
-   * The next capacity: twice the current one, or the announced length once an eighth of it has arrived, which
-   * saves copies.
+   * Returns the next capacity: twice the current one or, to save copies, the command's declared length once
+   * an eighth of it has arrived.
    */
   #capacityFor(length: number, announced: number): number {
     if (announced >= length && announced <= length * 8) return announced;

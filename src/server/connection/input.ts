@@ -71,8 +71,8 @@ export class Input {
   }
 
   /**
-   * Ends detection because the client is waiting or has closed its side. Lines that are valid in both
-   * protocols are read as text.
+   * Ends protocol detection because the client is waiting for a reply or has closed its side. Lines that are
+   * valid in both protocols are treated as the text protocol.
    */
   endDetection(): void {
     if (this.decoder !== undefined || this.kept.length === 0) return;

@@ -117,7 +117,10 @@ class PushedWatch implements Watcher {
   }
 }
 
-/** Encodes a batch once for all clients whose watches have the same ID and range. */
+/**
+ * Returns the push message for a batch. It is encoded once and shared by all watches with the same ID and
+ * range.
+ */
 function messageFor(id: number, batch: ChangeBatch): PushMessage {
   const made = messages.get(batch) ?? new Map<number, PushMessage>();
   messages.set(batch, made);
@@ -162,7 +165,7 @@ export function writeChanges(out: ReplyWriter, changes: ChangeBatch["changes"]):
   }
 }
 
-/** The error for a watch that has ended by itself, which says how the client can continue. */
+/** Returns the error for a watch that the server has ended. It tells the client how to resume. */
 export function endText(end: WatchEnd): string {
   if (end.reason === "compacted")
     return `COMPACTED the changes behind revision ${end.next - 1} are forgotten, up to ${end.oldest - 1}: read the keys, then go on from there`;

@@ -10,13 +10,13 @@ import type { ReplyQueue } from "./reply-queue.ts";
  */
 export class LocalCommands {
   /**
-   * A local command is running as part of EXEC. It must reply at once, since the reply to EXEC is being
-   * written.
+   * Whether a local command is running as part of EXEC. It must then reply immediately, since the reply to
+   * EXEC is being written.
    */
   isWithinExec = false;
   readonly #connection: Connection;
   readonly #replies: ReplyQueue;
-  /** Completes the statistics of a command that replies later. */
+  /** Records the statistics of a command with a deferred reply, once that reply is written. */
   #onAnswer: (() => void) | undefined;
 
   constructor(connection: Connection, replies: ReplyQueue) {
@@ -25,12 +25,13 @@ export class LocalCommands {
   }
 
   /**
-   * Executes a command when the replica calls for it: as part of EXEC, or WATCH once the state may be read.
+   * Executes a local command at the replica's request: as part of EXEC, or for WATCH once the data is ready
+   * to be read.
    */
   perform(command: Command, args: Arguments): void {
     const { out, server } = this.#connection;
-    // Replies to prompt commands (PING, SELECT) are no longer than the request. INFO or COMMAND may return
-    // far more.
+    // Only large replies count toward the limit. Those of PING or SELECT are no longer than the request, but
+    // INFO or COMMAND may return far more.
     const isLong = command.route === "local" && !server.isPrompt(command);
     if (isLong && out.ownReplyBytes > limits.transactionOwnReplyBytesMax) {
       out.error(repliesTooLarge);

@@ -3,9 +3,9 @@ import { likelyProtocol, type Protocol, ProtocolDetector } from "../../protocol/
 
 /**
  * Detects the protocol of a connection that starts with inline commands. After 50 ms without input, the
- * client is assumed to be waiting for a reply. Several lines at once come from a program, which may pause
- * between them, so the timeout is 50 ms per line, up to half a second. If lines keep arriving, the protocol
- * is decided after one second.
+ * client is assumed to be waiting for a reply. Multiple lines suggest a program, which may pause between
+ * them, so the timeout is 50 ms per line, up to 500 ms. If lines keep arriving, the protocol is decided after
+ * one second.
  */
 export class BufferingDetector {
   readonly #detector: ProtocolDetector;
@@ -48,8 +48,8 @@ export class BufferingDetector {
   }
 
   /**
-   * Waits two ticks per line: if the event loop was blocked, input that arrived meanwhile is read between the
-   * two.
+   * Checks the idle timeout. It spans two ticks per line, so that input that arrived while the event loop was
+   * blocked is read before it expires.
    */
   #tick(): void {
     this.#ticks++;

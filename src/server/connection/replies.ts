@@ -13,8 +13,8 @@ import type { Connection } from "./connection.ts";
 
 /**
  * The reply buffer of a client. It also records command statistics: calls, errors, and the duration of
- * commands that may be slow. Every executed command passes through here, whether it runs at once, later or in
- * a transaction.
+ * commands that may be slow. Every executed command passes through here, whether it runs immediately, later
+ * or in a transaction.
  */
 export class ClientReplies extends ReplyWriter {
   readonly #server: Server;
@@ -24,17 +24,23 @@ export class ClientReplies extends ReplyWriter {
   /** The reply bytes of local commands such as INFO in the running transaction. */
   ownReplyBytes = 0;
   #isInTransaction = false;
-  /** The running command does not count as an access to its keys (CLIENT NO-TOUCH). */
+  /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
   #mutesUses = false;
   /** The nesting depth of running commands, whose replies may be incomplete. */
   #depth = 0;
-  /** A long read is writing its reply in slices. Short commands of the same client may run in between. */
+  /**
+   * Whether a long-running read is writing its reply in time slices. Short commands of the same client may
+   * run in between.
+   */
   #isInSlices = false;
   /** Push messages and other output that wait until the current reply is complete. */
   #held: (PushMessage | (() => void))[] = [];
   /** Bytes of the held push messages. */
   heldBytes = 0;
-  /** The number of commands that the running command's duration represents; 0 if it is not timed. */
+  /**
+   * The sampling weight of the running command's duration (how many commands it represents); 0 if it is not
+   * timed.
+   */
   #timing = 0;
   #startMs = 0;
   #errorsBefore = 0;
@@ -64,7 +70,7 @@ export class ClientReplies extends ReplyWriter {
     this.#stats.noteError(text);
   }
 
-  /** Sends a push message, at once or after the reply that is being written. */
+  /** Sends a push message, immediately or after the reply that is being written. */
   override pushMessage(message: PushMessage): void {
     if (this.#depth === 0 && !this.#isInTransaction && !this.#isInSlices) {
       super.pushMessage(message);
@@ -74,7 +80,7 @@ export class ClientReplies extends ReplyWriter {
     this.heldBytes += message.body.length;
   }
 
-  /** Writes output that is not a reply, at once or after the reply that is being written. */
+  /** Writes output that is not a reply, immediately or after the reply that is being written. */
   between(write: () => void): void {
     if (this.#depth === 0 && !this.#isInTransaction && !this.#isInSlices) write();
     else this.#held.push(write);
@@ -175,8 +181,8 @@ export class ClientReplies extends ReplyWriter {
     const spentMs = clock.monotonicMs() - this.#startMs;
     return () => {
       this.#depth++;
-      // The wait blocks no other client, so it is not timed. DEBUG SLEEP is, since it simulates a slow
-      // command.
+      // Exclude the wait from the duration, because it blocks no other client. DEBUG SLEEP is the exception,
+      // since it simulates a slow command.
       if (!command.fullName.startsWith("debug")) this.#startMs = clock.monotonicMs() - spentMs;
       this.ends(command, kept);
     };
@@ -214,7 +220,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   #muteUses(isMuted: boolean): void {
-    // Stay muted inside a script, which continues after each of its commands.
+    // Keep access tracking off while an enclosing script is still running.
     this.#mutesUses = isMuted || this.#depth > 0;
     this.#server.replica.store.eviction.accesses.isMuted = this.#mutesUses;
   }

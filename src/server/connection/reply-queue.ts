@@ -4,13 +4,15 @@ import { limits } from "../../base/limits.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 
 /**
- * Keeps a client's replies in command order. The replica writes its replies into `out`, at once or later.
- * When the connection answers a command earlier than that, the reply is held until the replica has answered
- * the preceding commands:
+ * Keeps a client's replies in command order. The replica writes its replies into `out`, immediately or later.
+ * If the connection answers a command locally while earlier replies are outstanding ("owed"), that reply is
+ * held until they are written. For example:
  *
- *   commands   SET a 1   MULTI     INCR a   EXEC     PING
- *   replica    owes 1                       owes 2
- *   held                 after 1   …                 after 2
+ *   SET a 1   owed reply 1
+ *   MULTI     held until after reply 1
+ *   INCR a    held until after reply 1 (QUEUED)
+ *   EXEC      owed reply 2
+ *   PING      held until after reply 2
  */
 export class ReplyQueue {
   /** The number of accepted commands whose replies are outstanding. */
@@ -19,7 +21,7 @@ export class ReplyQueue {
   heldBytes = 0;
   readonly #out: ReplyWriter;
   readonly #held: Fifo<HeldReply> = new Fifo();
-  /** The number of owed replies written since the connection opened. */
+  /** Number of replies that were outstanding and have been written, since the connection opened. */
   #given = 0;
 
   constructor(out: ReplyWriter) {
@@ -39,7 +41,9 @@ export class ReplyQueue {
     this.owed++;
   }
 
-  /** The oldest owed reply is complete in `out`: appends the held replies that follow it. */
+  /**
+   * Called when the oldest outstanding reply is complete in `out`. Appends the held replies that follow it.
+   */
   answered(): void {
     assert(this.owed > 0, "only a command that awaits its reply is answered");
     this.owed--;
@@ -52,8 +56,8 @@ export class ReplyQueue {
   }
 
   /**
-   * Removes the latest reply, which starts at offset `before`, from `out` and holds it until all owed replies
-   * are written.
+   * Removes the latest reply, which starts at offset `before`, from `out` and holds it until all outstanding
+   * replies are written.
    */
   hold(before: number): void {
     assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
@@ -64,7 +68,7 @@ export class ReplyQueue {
 }
 
 interface HeldReply {
-  /** The sequence number of the owed reply that this one follows. */
+  /** The sequence number of the outstanding reply that must be written before this one. */
   readonly after: number;
   readonly reply: Buffer;
 }

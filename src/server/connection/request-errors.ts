@@ -2,12 +2,18 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, findSubcommand } from "../../protocol/commands/table.ts";
 
-/** The subcommand that the client named, or the command itself if it has none. Undefined for an unknown subcommand. */
+/**
+ * Returns the requested subcommand, or the command itself if it has none. Returns undefined for an unknown
+ * subcommand.
+ */
 export function subcommandOf(top: Command | undefined, args: Arguments): Command | undefined {
   return top !== undefined && top.children.length > 0 && args.count > 1 ? findSubcommand(top, args) : top;
 }
 
-/** The error for an unknown command or subcommand, or for a wrong number of arguments; "" if the request is well formed. */
+/**
+ * Returns the error for an unknown command or subcommand or a wrong number of arguments, or "" if the request
+ * is well formed.
+ */
 export function malformedRequest(
   top: Command | undefined,
   command: Command | undefined,

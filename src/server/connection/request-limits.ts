@@ -9,7 +9,7 @@ export function isShort(args: Arguments): boolean {
   return args.to - args.from <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax;
 }
 
-/** The error for a request with too many or too long arguments; "" if it is within all limits. */
+/** Returns the error for a request with too many or too long arguments, or "" if it is within all limits. */
 export function oversizedRequest(command: Command, args: Arguments, isInTransaction: boolean): string {
   if (args.count > limits.quickArgumentsMax && requestWork(command, args) > limits.commandWorkMax)
     return tooMany(command, args);
@@ -17,13 +17,20 @@ export function oversizedRequest(command: Command, args: Arguments, isInTransact
   return args.to - args.from > limits.elementBytesMax ? refusalOfLong(command, args, isInTransaction) : "";
 }
 
-/** The error for a command with too many arguments: commands are atomic, so all other clients would wait for this one. */
+/**
+ * Returns the error for a command with too many arguments. Commands are atomic, so it would block all other
+ * clients.
+ */
 function tooMany({ fullName }: Command, { count }: Arguments): string {
   const ms = limits.commandWorkMax / 1e6;
   return `TOO_LARGE '${fullName}' with ${count} arguments would take longer than ${ms} ms: split it`;
 }
 
-/** Only a string or a payload may be longer than limits.elementBytesMax, and only outside of a transaction, where it comes in parts. */
+/**
+ * Checks the argument sizes of a large request, and returns the error or "". Only string values and payloads
+ * may exceed `limits.elementBytesMax`, and only outside a transaction, where they can be replicated in
+ * chunks.
+ */
 function refusalOfLong(
   { group, isWrite, takesLongArgument }: Command,
   args: Arguments,
@@ -47,7 +54,10 @@ function refusalOfLong(
     : "";
 }
 
-/** Commands of strings; RESTORE is generic. */
+/**
+ * Command groups whose writes may have an argument over `limits.elementBytesMax`. "generic" is listed for
+ * RESTORE.
+ */
 const groupsOfLong: readonly string[] = ["string", "bitmap", "generic"];
 
 const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;

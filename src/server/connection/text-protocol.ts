@@ -23,7 +23,8 @@ export class TextProtocol {
   /** Position in `out` of the RESP reply to translate next. */
   #mark = 0;
   /**
-   * The verb that the reply belongs to. The decoder may be at the next line by the time the reply arrives.
+   * The command whose reply is pending. It is saved because the decoder may be at the next line when the
+   * reply arrives.
    */
   #verb: TextVerb = "PING";
   #isTranslating = false;
@@ -55,7 +56,10 @@ export class TextProtocol {
     return true;
   }
 
-  /** Everything after AUTH is the password, including spaces, unless its first word is a user name. */
+  /**
+   * Splits the argument of AUTH into user and password if its first word is a user name. Otherwise all of it
+   * is the password, including spaces.
+   */
   #withUser(args: Arguments): Arguments {
     const { access, settings } = this.#connection.server;
     const [, user = "", password = ""] = /^([^ ]+) (.+)$/s.exec(args.text(1)) ?? [];
@@ -126,7 +130,7 @@ export class TextProtocol {
     } else if (server.mustAuthenticate(state)) {
       out.raw(textLine("ERROR NOAUTH Authentication required."));
     } else if (verb === "PING") {
-      // Redis clients probe with an inline PING, and expect Redis' line end.
+      // Redis clients probe with an inline PING, and expect a RESP reply ending in CRLF.
       out.simple("PONG");
     } else if (verb === "STATUS") {
       out.raw(textLine(statusLine(server)));

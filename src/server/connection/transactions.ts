@@ -21,7 +21,8 @@ export function executeTransactionCommand(
   args: Arguments,
 ): boolean {
   if (command === execCommand) return exec(connection, command, args);
-  // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is refused at once.
+  // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is rejected
+  // immediately.
   if (command.firstKey > 0 && connection.state.transaction === undefined)
     return submitWatch(connection, command, args);
   return connection.local.performInOrder(command, args);
@@ -51,7 +52,7 @@ export function queueCommand(
     transaction.isBroken = true;
     out.error(refusal);
   } else {
-    // EXEC will refuse a broken transaction, so its commands need not be kept.
+    // EXEC will abort after a queuing error, so later commands need not be stored.
     if (!transaction.isBroken)
       transaction.queue(command, args, isSeenByOthers(connection.server.replica.store, command, args));
     if (command.insideMulti === "select") transaction.select(databaseAt(args, 1));
@@ -73,7 +74,10 @@ function queueRefusal(transaction: Transaction, command: Command, args: Argument
   return command.insideMulti === undefined ? "" : branchRefusal(transaction, command, args);
 }
 
-/** The error for a misplaced IF or ELSE, or for SELECT after them; "" if there is none. */
+/**
+ * Records an IF or ELSE in the transaction. Returns the error if it is invalid or misplaced, or for a SELECT
+ * after IF; otherwise "".
+ */
 function branchRefusal(transaction: Transaction, { name, insideMulti }: Command, args: Arguments): string {
   const { branch } = transaction;
   if (insideMulti === "select")
@@ -136,7 +140,8 @@ function propose(
     state.transaction = transaction;
     return false;
   }
-  // A SELECT in the transaction affects the next command, but only if the transaction is executed.
+  // Later commands wait for the reply, because a SELECT in the transaction affects them only if the
+  // transaction is executed.
   if (transaction.hasLocalCommands) connection.waitForReplies();
   return true;
 }
@@ -153,7 +158,10 @@ export function discardWithError({ state, out }: Connection, answer: string): vo
   out.error(answer);
 }
 
-/** Answers EXEC without MULTI, whose watched keys stay watched, or EXEC of a transaction with a refused command. */
+/**
+ * Replies with an error to EXEC without MULTI (watched keys stay watched), or to EXEC after a command was
+ * rejected while being queued.
+ */
 export function refuseExec({ state, out }: ClientContext): void {
   if (state.transaction === undefined) out.error("ERR EXEC without MULTI");
   else out.error("EXECABORT Transaction discarded because of previous errors.");
@@ -183,7 +191,10 @@ function submitWatch(connection: Connection, command: Command, args: Arguments):
   return true;
 }
 
-/** Records the revisions of the keys. The replica calls this once they may be read. */
+/**
+ * Executes WATCH: records the keys' current revisions. The replica calls this once the data is ready to be
+ * read.
+ */
 export function watch({ state, out, server }: ClientContext, args: Arguments): void {
   if (state.transaction !== undefined) {
     out.error("ERR WATCH inside MULTI is not allowed");

@@ -10,7 +10,7 @@ export class Watches {
   /** The watched keys by "DB KEY". */
   #keys: Map<string, Watched> = new Map();
 
-  /** Memory of the watched keys: each is held twice, with a few objects around it. */
+  /** Estimated memory use: each key is stored twice, plus a few objects. */
   get heldBytes(): number {
     return 2 * this.bytes + this.#keys.size * watchedBytes;
   }

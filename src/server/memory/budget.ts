@@ -9,7 +9,7 @@ import type { Stats } from "../stats/stats.ts";
  * have a separate limit.
  */
 export class MemoryBudget {
-  /** The node was started with --cache, whose size limits only the data. */
+  /** Whether the node was started with --cache, in which case the limit applies only to the data. */
   isCache = false;
   readonly #replica: Replica;
   readonly #settings: Settings;
@@ -22,8 +22,9 @@ export class MemoryBudget {
   }
 
   /**
-   * The memory of the process itself that counts towards the limit. A cache whose limit is smaller than that,
-   * such as the 64mb common with Redis, would have to evict every key, so its limit applies only to the data.
+   * The process' baseline memory that counts toward maxmemory. It is 0 with --cache, and for an evicting node
+   * whose limit is below the baseline (such as the 64mb common with Redis), which would otherwise evict every
+   * key.
    */
   get programBytes(): number {
     const { maxmemoryBytes, maxmemoryPolicy } = this.#settings;
@@ -37,8 +38,8 @@ export class MemoryBudget {
   }
 
   /**
-   * The free bytes below maxmemory. Spare empty pages are released before they would cause a write to be
-   * refused.
+   * Returns the free bytes below maxmemory, negative if it is exceeded. In that case, spare empty pages are
+   * released first.
    */
   freeBytes(): number {
     const freeBytes = this.#settings.maxmemoryBytes - this.countedBytes;
@@ -69,8 +70,9 @@ export class MemoryBudget {
 }
 
 /**
- * Below this limit, Redis has no space for data either. Its users set `maxmemory 1` to refuse every write.
+ * Limits below this always include the process' baseline memory. Redis has no space for data at such limits
+ * either, and its users set `maxmemory 1` to reject every write.
  */
 const smallestCacheBytes = 1_048_576;
-/** The fraction of the data's memory that the history may use. */
+/** Maximum fraction of the memory available for data that the history may use. */
 const historyShare = 0.1;

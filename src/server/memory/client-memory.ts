@@ -51,7 +51,10 @@ export class ClientMemory {
     }
   }
 
-  /** The client to disconnect: the one that holds the most. Clients with CLIENT NO-EVICT come last. */
+  /**
+   * Returns the client to disconnect: the one that uses the most memory. Clients with CLIENT NO-EVICT come
+   * last.
+   */
   #largest(): Connection | undefined {
     let found: Connection | undefined;
     for (const client of this.#clients) {

@@ -4,8 +4,9 @@ import { Call, encodeCall } from "../../replica/caller.ts";
 import { FULL, LATER, type Replica } from "../../replica/contract.ts";
 
 /**
- * Submits the evictor's commands to the replica, and tracks how much memory the commands in flight will allocate and free. A member's
- * writes are applied in order, so the reply to an eviction command confirms that all earlier writes are applied:
+ * Submits the evictor's commands to the replica, and tracks how much memory the commands in flight will
+ * allocate and free. A member's writes are applied in order, so each eviction command acts as a marker: its
+ * reply confirms that all earlier writes are applied. Writes after the last marker are "unmarked":
  *
  *     applied ◄─ write write EVICT write write write EVICT write write ◄─ submitted
  *                                                          └ unmarked ┘
@@ -15,14 +16,17 @@ export class EvictionQueue {
   unmarkedBytes = 0;
   /** Bytes of the keys whose eviction is in flight. */
   goingBytes = 0;
-  /** The replica has no capacity for another command. `onProgress` is called when it has. */
+  /** Whether the replica is applying backpressure. `onProgress` is called when that ends. */
   isFull = false;
-  /** The result of the last command. "refused": a member of an older release cannot evict. "lost": the cluster has a fault. */
+  /**
+   * The result of the last command. "refused" means that a member of an older release does not support
+   * eviction; "lost" means that a cluster or disk fault made it fail.
+   */
   outcome: "applied" | "refused" | "lost" = "applied";
   readonly #replica: Replica;
   readonly #onProgress: () => void;
   #inFlight = 0;
-  /** Bytes of the writes that precede a command in flight. */
+  /** Bytes of the writes that precede an eviction command that is still in flight. */
   #markedBytes = 0;
 
   /** `onProgress` is called when a command in flight gets its reply, or the replica has capacity again. */
@@ -40,7 +44,7 @@ export class EvictionQueue {
     return this.#inFlight > 0;
   }
 
-  /** Submits a subcommand of KVORUM that frees about `goingBytes`. The command is dropped if the replica is full. */
+  /** Submits a KVORUM subcommand that frees about `goingBytes`. The command is dropped under backpressure. */
   offer(name: "evict" | "used" | "forget", db: number, args: readonly Buffer[], goingBytes: number): void {
     if (this.isFull) return;
     const comingBytes = this.unmarkedBytes;
@@ -48,7 +52,7 @@ export class EvictionQueue {
     const options = { db, writeQuorum: majority };
     const call = new Call(this.#replica, encodeCall(["kvorum", name, ...args]), options, (reply) => {
       const { trouble } = this.#replica;
-      // A failed disk refuses the client's write as well, and with a more accurate error than OOM.
+      // A disk failure counts as "lost", so that the client's write gets the disk error instead of OOM.
       const isLost = isInFlight || (trouble?.everything ?? trouble?.everyWrite) !== undefined;
       if (reply instanceof ReplyError) this.outcome = isLost ? "lost" : "refused";
       else this.outcome = "applied";
@@ -79,5 +83,8 @@ export class EvictionQueue {
   }
 }
 
-/** Eviction needs only the majority that commits it. The configured write quorum may be out of reach while clients still write. */
+/**
+ * The write quorum for eviction commands; 1 is raised to a majority. The configured quorum may be unreachable
+ * while clients with a lower one still write.
+ */
 const majority = 1;

@@ -23,7 +23,7 @@ type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChang
  *
  *   a write ─► admits ─► Eviction.choose ─► KVORUM EVICT key …, the write ─► log ─► all members
  *
- * A member cannot see the other members' writes in flight, so each has a window: a small fraction of the
+ * A member cannot see the other members' writes in flight, so each has a window, a small fraction of the
  * limit. Its clients' writes wait while more than that is in flight, or while the data exceeds the limit by
  * more than that.
  *
@@ -31,11 +31,14 @@ type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChang
  * settings of one follower therefore cannot empty a store that is not a cache.
  */
 export class Evictor {
-  /** Eviction is behind, so writes that may allocate memory have to wait: see `hold`. */
+  /** Whether eviction is lagging, so that writes that may allocate memory have to wait (see `hold`). */
   isBehind = false;
   /** Whether the policy of the leader evicts; undefined until this member has heard from a leader. */
   leaderEvicts: boolean | undefined;
-  /** This member has not caught up since its start or its last snapshot install, so the cluster may have changed its policy. */
+  /**
+   * Whether this member has yet to catch up after startup or a snapshot install. Until then, its eviction
+   * policy may be outdated.
+   */
   isCatchingUp = false;
   readonly #replica: Replica;
   readonly #clock: Clock;
@@ -43,12 +46,12 @@ export class Evictor {
   readonly #budget: Budget;
   readonly #queue: EvictionQueue;
   #held = new Set<Waiter>();
-  /** The bytes of writes that are admitted before memory use is computed again. */
+  /** Bytes of writes that can still be admitted before memory use is recomputed. */
   #creditBytes = 0;
-  /** The excess over a limit that was lowered. Writes do not wait for all of it to be evicted. */
+  /** Bytes still to be evicted after the limit was lowered. Writes do not wait for this backlog. */
   #backlogBytes = 0;
   #members = 1;
-  /** The last search found no evictable key. */
+  /** Whether the last search found no evictable key. */
   #isExhausted = false;
   /** Monotonic time at which this member first knew a leader. */
   #leaderKnownMs: number | undefined;
@@ -70,13 +73,16 @@ export class Evictor {
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
     this.#tighten();
-    // This can run while a log entry is applied, when held clients must not submit commands. Until they are released, new writes
-    // wait too.
+    // This can run while a log entry is being applied, when clients must not submit commands. So waiting
+    // clients are released in the next event loop iteration, and new writes wait until then too.
     this.isBehind = this.#held.size > 0;
     if (this.isBehind) this.#clock.nextTurn(() => this.#release());
   }
 
-  /** Whether there is a limit, and a policy that evicts, here and at the leader. */
+  /**
+   * Whether eviction is enabled: maxmemory is set, and both this member and the leader have an evicting
+   * policy.
+   */
   get isOn(): boolean {
     const { eviction } = this.#replica.store;
     const evicts =
@@ -85,8 +91,8 @@ export class Evictor {
   }
 
   /**
-   * Whether this member is configured as a cache but has just started, and does not know yet if the leader evicts. A full cache is
-   * always at its limit, so writes must not be refused for that meanwhile.
+   * Whether this member has an evicting policy but has just started, and does not know yet if the leader
+   * evicts. Writes are not rejected with OOM meanwhile, because a full cache is always at its limit.
    */
   get awaitsLeader(): boolean {
     if (this.leaderEvicts !== undefined || this.#replica.store.eviction.policy === undefined) return false;
@@ -102,8 +108,9 @@ export class Evictor {
   }
 
   /**
-   * Evicts for a write. Returns false if the data is over the limit and no key can be evicted; the write must
-   * then be refused. `isBounded` means that the write stores no more than its request size.
+   * Evicts keys to free memory for a write. Returns false if the data is over the limit and no key can be
+   * evicted; the write must then be rejected. `isBounded` means that the write stores no more than its
+   * request size.
    */
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
@@ -122,7 +129,7 @@ export class Evictor {
     return true;
   }
 
-  /** Calls `drain` of a client when `isBehind` has ended. */
+  /** Makes a client wait until eviction has caught up, then calls its `drain`. */
   hold(client: Waiter): void {
     this.#held.add(client);
   }
@@ -155,7 +162,10 @@ export class Evictor {
     this.#isOpen = false;
   }
 
-  /** A new leader may not have applied its whole log yet. A single node has, as soon as it serves. */
+  /**
+   * Whether this member is the leader and its policy is up to date. A new leader may not have applied its
+   * whole log yet; a single node has as soon as it serves.
+   */
   get #leadsWithCurrentPolicy(): boolean {
     const replica = this.#replica;
     return replica.leads && (!this.isCatchingUp || replica.status?.configuration.members.length === 1);
@@ -180,18 +190,19 @@ export class Evictor {
     return this.#overBytes > this.#backlogBytes + this.#windowBytes;
   }
 
-  /** Evicts for the writes in flight and for some future ones, and grants those their credit. */
+  /** Evicts enough for the writes in flight and some future ones, and sets `#creditBytes` for the latter. */
   #evictForWrites(): void {
     this.#trimHistory();
     const { comingBytes, goingBytes } = this.#queue;
     const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
     const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
-    // While memory is short, writes get half of what is freed.
+    // While memory is over the limit, new writes may use half of the freed bytes.
     this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
   }
 
   /**
-   * Trims the history, which evicted and overwritten keys fill faster than the leader's tick would trim it.
+   * Trims the change history, because evictions and overwrites can fill it faster than the leader's periodic
+   * trimming.
    */
   #trimHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
@@ -199,12 +210,13 @@ export class Evictor {
       this.#queue.offer("forget", db, [Buffer.from(String(revision))], 0);
   }
 
-  /** Takes one short step towards freeing `bytes`. Returns the size of the keys chosen for eviction. */
+  /** Runs one bounded eviction step toward freeing `bytes`. Returns the total size of the keys chosen. */
   #evict(bytes: number): number {
     const { eviction } = this.#replica.store;
     this.#isExhausted = false;
     if (this.#queue.isFull) return 0;
-    // A large collection is freed incrementally. Evicting for its memory meanwhile would empty the cache.
+    // Deleted large collections are freed incrementally. Evicting more keys before that memory is freed would
+    // empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
     this.#tighten();
@@ -224,7 +236,7 @@ export class Evictor {
     if (queue.unmarkedBytes > this.#windowBytes / 2) queue.offer("used", 0, [Buffer.alloc(0)], 0);
     const isEvicting = this.#isFarOver && (!this.#isExhausted || queue.isWaiting);
     const isBehind = queue.isFull || queue.comingBytes + nextBytes > this.#windowBytes || isEvicting;
-    // While the log accepts nothing, writes proceed so that they get its error.
+    // While the log is failing, let writes proceed so that clients get its error.
     if (isBehind && queue.outcome === "applied") this.isBehind = true;
     else this.#release();
   }
@@ -251,7 +263,8 @@ export class Evictor {
       this.#release();
       return;
     }
-    // A small excess is left to the leader; otherwise all members would evict for it.
+    // Followers leave a small excess to the leader; otherwise all members would evict keys for the same
+    // excess.
     const lackingBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
     const isAsked = leads || this.#held.size > 0;
     if (isAsked && lackingBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
@@ -272,7 +285,7 @@ export class Evictor {
     });
   }
 
-  /** Defragments sooner near the limit, and releases spare memory above it. */
+  /** Makes defragmentation more aggressive near the limit, and releases spare memory above it. */
   #tighten(): void {
     const { eviction } = this.#replica.store;
     const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
@@ -290,14 +303,17 @@ export class Evictor {
   }
 }
 
-/** Added to the length of each request: a record has a header and an entry in the index. */
+/** Estimated per-record overhead (header and index entry), added to the size of each request. */
 const recordOverheadBytes = 16;
 /**
- * The most bytes that one step evicts, not counting its last key. Defragmenting afterwards may move many
- * times as much.
+ * Maximum bytes evicted in one step, not counting its last key. Defragmenting afterwards may move many times
+ * as much.
  */
 const stepBytesMax = 262_144;
-/** A leader announces its policy within a tick. One of release 0.1.0 says nothing if it does not evict. */
+/**
+ * How long to wait for the leader to announce its eviction policy, which normally takes one tick. A leader of
+ * release 0.1.0 announces nothing if it does not evict.
+ */
 const policyMsMax = 1_000;
-/** The fraction of maxmemory above which memory counts as tight. */
+/** The fraction of maxmemory above which defragmentation becomes more aggressive. */
 const tightShare = 0.9;

@@ -3,16 +3,16 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 
 /**
- * Checks whether memory is over maxmemory. Computing the memory in use takes longer than a small write, so
- * one computation grants a credit for requests that are certain to fit. It is repeated when the credit is
- * used up or the event loop iteration ends. At most one command therefore exceeds the limit, as if memory
- * were computed before each.
+ * Checks whether memory is over maxmemory. Computing memory use takes longer than a small write, so each
+ * computation grants a credit: a number of request bytes that are certain to fit. It is recomputed when the
+ * credit is used up or the event loop iteration ends. At most one command exceeds the limit, the same as with
+ * a check before every command.
  */
 export class MemoryLimit {
   readonly #freeBytes: () => number;
-  /** The bytes of requests that are certain to fit. */
+  /** Remaining request bytes that are certain to fit without recomputing memory use. */
   #credit = 0;
-  /** The limit for which the credit was given: CONFIG SET may change it. */
+  /** The maxmemory value for which the credit was computed. CONFIG SET may change the limit. */
   #limitBytes = 0;
 
   constructor(roomBytes: () => number) {
@@ -38,11 +38,11 @@ export class MemoryLimit {
   }
 }
 
-/** Added to the length of each request, so that the shortest ones count for enough. */
+/** Fixed overhead added to the size of each request, so that tiny requests are not underestimated. */
 const smallBytes = 64;
 /**
- * A request that stores its own bytes takes at most this many times its counted length: records have headers and fixed
- * sizes, and each has an entry in the index.
+ * Maximum ratio of allocated memory to counted request size. It covers record headers, rounding to fixed
+ * record sizes, and the index entry.
  */
 const growthMax = 4;
 

@@ -15,13 +15,17 @@ export interface LegacyBridgeParts {
   onLeaderEvicts(evicts: boolean): void;
 }
 
-/** The "cache" message holds these values, separated by spaces. `maxmemory` is empty if the sender does not specify it. */
+/**
+ * The settings in the "cache" message, in the order of its space-separated values. `maxmemory` is empty if
+ * the sender does not specify it.
+ */
 const cacheNames = ["maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"];
 const eventsName = "notify-keyspace-events";
 
 /**
- * Exchanges cluster settings with members of releases before engine version 8, which relay them as Pub/Sub messages and keep them
- * in memory only. Of two messages with the same name, the later one wins. The bridge is silent once all members are upgraded.
+ * Exchanges cluster settings with members of releases before engine version 8, which relay them as Pub/Sub
+ * messages and keep them in memory only. Of two messages with the same name, the later one wins. The bridge
+ * is inactive once all members are upgraded.
  */
 export class LegacyBridge {
   readonly #parts: LegacyBridgeParts;
@@ -48,7 +52,7 @@ export class LegacyBridge {
   }
 
   #send(name: string, value: string): void {
-    // The message must win against all known ones, even if this member's clock is behind.
+    // The timestamp must be later than that of any known message, even if this member's clock is behind.
     const setAtMs = Math.max(
       Math.floor(this.#parts.clock.wallMs()),
       (this.#latest.get(name)?.setAtMs ?? 0) + 1,
@@ -74,7 +78,7 @@ function cacheValues(text: string): SettingTexts {
   return Object.fromEntries(cacheNames.flatMap((name, i) => (values[i] ? [[name, values[i]]] : [])));
 }
 
-/** Orders two messages. Ties are broken by value, so that all members choose the same one. */
+/** Whether `a` supersedes `b`. Ties are broken by value, so that all members choose the same message. */
 function isLater(a: SettingMessage, b: SettingMessage): boolean {
   return a.setAtMs === b.setAtMs ? a.value > b.value : a.setAtMs > b.setAtMs;
 }

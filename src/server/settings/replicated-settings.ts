@@ -28,31 +28,46 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
 }
 
 const clusterSettings = settings.filter(({ scope }) => scope === "cluster");
-/** These are replicated together, because a policy is useless without its limit. */
+/**
+ * The memory limit and eviction settings. They are replicated together, because a policy is useless without
+ * its limit.
+ */
 const cacheSettings = sections.get("Memory")!.filter(({ scope }) => scope === "cluster");
 const limit = settingWithKey("maxmemoryBytes");
 const policy = settingWithKey("maxmemoryPolicy");
-/** The row in which the leader records whether its policy evicts, if the stored policy does not already say so. */
+/**
+ * The name of the stored record in which the leader reports whether it evicts, if that differs from the
+ * stored policy.
+ */
 const leaderEvictsRow = "leader-evicts";
-/** CONFIG SET waits this long for its write. After that it replies, and the write continues in the background. */
+/**
+ * Maximum time that CONFIG SET waits for its write to commit. It then replies, and the write continues in the
+ * background.
+ */
 const commitWaitMs = 1_000;
-/** After an upgrade, the leader has this long to record that it evicts before members assume that it does not. */
+/**
+ * Time after an upgrade for the leader to record that it evicts. After that, members assume that it does not.
+ */
 const upgradeGraceMs = 5_000;
 
 /**
- * Keeps the settings of scope `cluster` equal on all members by storing them in the log. See README.md in this folder for the
- * stored rows and for the precedence between them and a member's own configuration.
+ * Keeps the settings of scope `cluster` equal on all members by storing them in the log as name-value records
+ * ("rows"). README.md in this folder describes the rows, and their precedence over a member's own
+ * configuration.
  */
 export class ReplicatedSettings {
   readonly #parts: ReplicatedSettingsParts;
   readonly #writer: SettingsWriter;
   readonly #bridge: LegacyBridge;
-  /** For settings that were changed on this node only: the time of the cluster's value that they replaced. */
+  /**
+   * For each setting that CONFIG SET changed on this node only, the timestamp of the cluster-wide value that
+   * it overrides.
+   */
   readonly #replacedAtMs = new Map<Setting, number>();
   /** The last line that was logged about each setting. */
   readonly #logged = new Map<Setting, string>();
   #upgradeGraceEndMs = Number.NEGATIVE_INFINITY;
-  /** The value of `snapshotLoads` with which this member last caught up. */
+  /** The store's count of snapshot loads (`snapshotLoads`) when this member last caught up. */
   #caughtUpAtLoad: number | undefined;
   #isReadInFlight = false;
 
@@ -102,7 +117,10 @@ export class ReplicatedSettings {
     });
   }
 
-  /** Writes what is pending or missing in the log. The server calls this periodically. */
+  /**
+   * Applies the stored settings, and writes pending or missing ones to the log. The server calls this
+   * periodically.
+   */
   tick(): void {
     const { replica, clock } = this.#parts;
     if (replica.persistence === undefined || replica.trouble?.everything !== undefined) return;
@@ -123,7 +141,10 @@ export class ReplicatedSettings {
     return this.#parts.settings.maxmemoryPolicy !== noEviction;
   }
 
-  /** Whether this member has caught up since its start or its last snapshot install. Until then, its rows may be arbitrarily old. */
+  /**
+   * Whether this member has caught up since startup or its last snapshot install. Until then, its stored
+   * settings may be arbitrarily stale.
+   */
   get #isCaughtUp(): boolean {
     return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
   }
@@ -158,7 +179,10 @@ export class ReplicatedSettings {
     return undefined;
   }
 
-  /** Applies values from the legacy bridge. They stay pending, so that they reach the log when the upgrade is complete. */
+  /**
+   * Applies values received from a member of an older release. They stay pending, so that they are written to
+   * the log once the upgrade is complete.
+   */
   #adopt(values: SettingTexts, changedAtMs: number): void {
     const current = this.#parts.settings;
     const changes = clusterSettings
@@ -171,7 +195,10 @@ export class ReplicatedSettings {
     if (lacksLimit && this.#evicts && current.maxmemoryBytes > 0) void this.#replicate(cacheSettings);
   }
 
-  /** Makes the current settings match the stored rows. This runs while an entry is applied, so it writes nothing. */
+  /**
+   * Updates the current settings to the stored values. This runs while a log entry is being applied, so it
+   * must not submit writes.
+   */
   #applyStored(): void {
     const { settings: current, replica, clock } = this.#parts;
     if (!replica.store.settings.isSupported) return;
@@ -191,12 +218,15 @@ export class ReplicatedSettings {
     else this.#setLeaderEvicts(this.#parts.evictor.leaderEvicts);
   }
 
-  /** Returns the stored row of a setting, unless this node has a change of it pending. */
+  /**
+   * Returns the stored value of a setting, or undefined if there is none or this node has a pending change to
+   * it.
+   */
   #settledRow({ name }: Setting): StoredSetting | undefined {
     return this.#writer.isPending(name) ? undefined : this.#parts.replica.store.settings.get(name);
   }
 
-  /** Whether a CONFIG SET that concerns only this node has replaced the stored value. */
+  /** Whether a CONFIG SET that applied only to this node overrides the stored value. */
   #isReplaced(setting: Setting, { changedAtMs }: StoredSetting): boolean {
     return changedAtMs <= (this.#replacedAtMs.get(setting) ?? -1);
   }
@@ -209,7 +239,10 @@ export class ReplicatedSettings {
     return configured?.changedAtMs === changedAtMs && configured.value !== this.#configuredText(setting);
   }
 
-  /** Stores what `#isOverridden` needs after a restart, and logs which value is in effect if the two differ. */
+  /**
+   * Stores what `#isOverridden` needs after a restart. If the stored and configured values differ, logs which
+   * is in effect.
+   */
   #recordPrecedence(setting: Setting): void {
     const stored = this.#settledRow(setting);
     if (stored === undefined) return;
@@ -227,7 +260,10 @@ export class ReplicatedSettings {
     this.#parts.logger.info(line);
   }
 
-  /** Supplies this node's limit if eviction was enabled on a member that had none. The first offer wins. */
+  /**
+   * Replicates this node's maxmemory if eviction was enabled on a member that had no limit. The first member
+   * to do so wins.
+   */
   #offerLimit(): void {
     const { maxmemoryBytes } = this.#parts.settings;
     const stored = this.#settledRow(policy);
@@ -236,7 +272,9 @@ export class ReplicatedSettings {
       this.#writer.defer({ [limit.name]: textOf(limit, maxmemoryBytes) }, stored.changedAtMs);
   }
 
-  /** Whether the leader evicts, according to the later of the stored policy and the leader's own row. */
+  /**
+   * Whether the leader evicts, according to the stored policy or the leader's own report, whichever is newer.
+   */
   get #storedLeaderEvicts(): boolean | undefined {
     const rows = this.#parts.replica.store.settings;
     const [stored, reported] = [rows.get(policy.name), rows.get(leaderEvictsRow)];
@@ -269,7 +307,10 @@ export class ReplicatedSettings {
     evictor.reconfigure();
   }
 
-  /** Returns the wall time, or a later time if this node's clock is behind a known change of the given rows. */
+  /**
+   * Returns a timestamp for a new change: the wall time, or later if needed to follow all known changes to
+   * `names`.
+   */
   #timeAfter(names: readonly string[]): number {
     return Math.max(
       Math.floor(this.#parts.clock.wallMs()),

@@ -8,8 +8,8 @@ import type { SettingTexts } from "./legacy-bridge.ts";
 const retryMs = 1_000;
 
 /**
- * Writes rows of the stored settings to the log, and keeps each row pending until it is applied. It bypasses the admission rules
- * for clients, so that settings can change while memory is full or writes are paused.
+ * Writes settings to the log as name-value records ("rows"), and keeps each row pending until it is applied.
+ * It bypasses admission control, so that settings can change while memory is full or writes are paused.
  */
 export class SettingsWriter {
   readonly #replica: Replica;
@@ -24,7 +24,7 @@ export class SettingsWriter {
     this.#clock = clock;
   }
 
-  /** Whether a write is likely to succeed now: all members know the command, and there is a leader. */
+  /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
   get canWrite(): boolean {
     const { store, trouble, leads, status } = this.#replica;
     return (

@@ -13,7 +13,7 @@ interface MethodStats {
 export class EtcdStats {
   connections = 0;
   openConnections = 0;
-  /** Metrics by method path, for the existing methods that were called. */
+  /** Metrics by gRPC method path. Contains only valid methods that have been called. */
   readonly #methods = new Map<string, MethodStats>();
 
   /** Records the start of a call. */
@@ -30,7 +30,8 @@ export class EtcdStats {
   }
 
   /**
-   * Records the end of a call. `ms` is undefined if the duration says nothing about the node, as for streams.
+   * Records the end of a call. `ms` is its duration, or undefined if that does not reflect the node's
+   * latency, as for streams.
    */
   ended(path: string, isFailed: boolean, ms: number | undefined): void {
     const known = this.#methods.get(path);

@@ -74,7 +74,7 @@ function shownArgument(args: Arguments, index: number): string {
   return `${head}... (${more} more bytes)`;
 }
 
-/** Whether an argument is a password or its user name. */
+/** Whether an argument must be redacted because it is a password or the accompanying user name. */
 export function isSecret(args: Arguments, index: number, secret: Command["secret"]): boolean {
   if (secret === undefined || secret === "all") return secret === "all" && index > 0;
   const { keyword, count } = secret;

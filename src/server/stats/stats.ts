@@ -10,50 +10,53 @@ import type { EtcdStats } from "./etcd-stats.ts";
 export class Stats {
   readonly startedMs: number;
   readonly startedWallMs: number;
-  /** The memory of the process before it held any data. */
+  /** The process' baseline memory use, measured before any data was loaded. */
   emptyProcessBytes = 0;
   /** The highest memory use of all samples. */
   peakBytes = 0;
   acceptedClients = 0;
   rejectedClients = 0;
-  /** Rejected clients whose host had reached `clients-per-address`. */
+  /** Number of clients rejected because their host had reached `clients-per-address`. */
   rejectedForAddress = 0;
-  /** Clients that were disconnected because they did not log in in time. */
+  /** Number of clients disconnected by `login-timeout`. */
   loginTimeouts = 0;
   /**
-   * Logins at any port with a wrong name or password. `busyLogins` counts those refused because too many
-   * hashes were queued.
+   * Number of logins on any port with a wrong name or password. `busyLogins` counts those rejected because
+   * too many password hashes were queued.
    */
   wrongLogins = 0;
   busyLogins = 0;
-  /** Clients that were disconnected for exceeding their output buffer limit. */
+  /** Number of clients disconnected for exceeding their output buffer limit. */
   overflowedClients = 0;
-  /** Clients that were disconnected because all clients together held too much memory. */
+  /** Number of clients disconnected by `maxmemory-clients`. */
   evictedClients = 0;
   protocolErrors = 0;
   receivedBytes = 0;
   sentBytes = 0;
-  /** Expired keys at the last reset. The store's own counter is never reset, so this is subtracted. */
+  /**
+   * The store's count of expired keys at the last CONFIG RESETSTAT. That counter is never reset, so this is
+   * subtracted from it.
+   */
   expiredKeysBefore = 0;
   expiredFieldsBefore = 0;
   evictedKeysBefore = 0;
-  /** Key reads of clients that have disconnected: hits found a key, misses did not. */
+  /** Keyspace hits (and, below, misses) of clients that have since disconnected. */
   hitsBefore = 0;
   missesBefore = 0;
-  /** Executions by command ID. */
+  /** Number of executions, by command ID. */
   readonly calls: Float64Array = new Float64Array(commands.length);
   /** Durations by command ID. Those of small, fast commands are estimated from samples. */
   readonly durations: (Histogram | undefined)[] = [];
-  /** Executions that returned an error, by command ID. */
+  /** Number of executions that returned an error, by command ID. */
   readonly failed: Float64Array = new Float64Array(commands.length);
   /**
    * Commands refused before execution (wrong number of arguments, not authenticated, out of memory), by
    * command ID.
    */
   readonly rejected: Float64Array = new Float64Array(commands.length);
-  /** Error replies by their code. */
+  /** Number of error replies, by error code. */
   readonly errors: Map<string, number> = new Map();
-  /** Undefined where the node does not serve etcd's API. */
+  /** Metrics of the etcd API; undefined if this node does not serve it. */
   etcd: EtcdStats | undefined;
   readonly commandRate: Rate;
   readonly receivedRate: Rate;
@@ -161,7 +164,7 @@ class Rate {
   }
 }
 
-/** At ten samples a second, the mean covers 1.6 s. */
+/** Number of samples in a rate's moving average. At ten samples per second, they cover 1.6 s. */
 const rateSamples = 16;
 
 function sum(numbers: Iterable<number>): number {

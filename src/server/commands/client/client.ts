@@ -82,7 +82,7 @@ function noEvict({ out, state }: ClientContext, args: Arguments): void {
   answerSwitch(out, wanted);
 }
 
-/** CLIENT NO-TOUCH: this client's commands, except TOUCH, do not keep keys from being evicted. */
+/** CLIENT NO-TOUCH: this client's commands, except TOUCH, do not update the LRU/LFU data of keys. */
 function noTouch({ out, state }: ClientContext, args: Arguments): void {
   const wanted = switchAt(args, 2);
   if (wanted !== undefined) state.noTouch = wanted;

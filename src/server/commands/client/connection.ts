@@ -64,7 +64,7 @@ function reset(connection: ClientContext): void {
   state.noTouch = false;
   state.name = "";
   server.access.assignInitialUser(state);
-  // A CLIENT REPLY SKIP right before RESET still silences the reply to RESET.
+  // A CLIENT REPLY SKIP right before RESET still suppresses the reply to RESET.
   if (state.replyMode !== "skipping") {
     state.replyMode = "on";
     out.muted = false;

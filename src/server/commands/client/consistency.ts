@@ -88,8 +88,8 @@ function awaitRevision(connection: ClientContext, args: Arguments): void {
 }
 
 /**
- * The polling interval. Members learn of a commit with the next entry or heartbeat, a few ms later, so a
- * shorter one would not help.
+ * The interval at which CONSISTENCY AWAIT polls the revision. A shorter one would not help, because followers
+ * learn of a commit only with the next entry or heartbeat, a few ms later.
  */
 const pollMs = 5;
 
@@ -110,7 +110,10 @@ function write({ out, request, server }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-/** CONSISTENCY SHOW: the effective quorums for the current number of voters. */
+/**
+ * CONSISTENCY SHOW: returns the connection's read mode and its effective quorums for the current number of
+ * voters.
+ */
 function show({ out, request, server }: ClientContext): void {
   const voters = votersOf(server);
   const majority = majorityOf(voters);

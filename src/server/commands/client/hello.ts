@@ -5,9 +5,9 @@ import type { ClientContext, LocalHandler, ServerContext } from "../../context.t
 import { errorOf, integerAt, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
 
-/** What differs in AUTH and HELLO between the Redis port and the Sentinel port. */
+/** The parts of AUTH and HELLO that differ between the Redis port and the Sentinel port. */
 export interface LoginDialect {
-  /** The object that ACL LOG shows for a wrong password. Absent: the name of the command. */
+  /** The "object" field of the ACL LOG entry for a wrong password. Defaults to the command name. */
   readonly logObject?: string;
   /** The error of HELLO for a protocol version that is not a number. */
   readonly notANumber: string;
@@ -41,7 +41,7 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
   },
 });
 
-/** The Redis version reported to clients, which choose their commands by it. */
+/** The Redis version reported to clients, which use it to decide which commands are available. */
 export const redisVersion = "7.0.15";
 
 const wrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -62,7 +62,7 @@ function auth(client: ClientContext, args: Arguments, dialect: LoginDialect): vo
     });
 }
 
-/** Calls `write` with the result, at once or when its promise settles. */
+/** Calls `write` with the result, immediately or when its promise settles. */
 function answer(
   { late }: ClientContext,
   result: string | Promise<string>,

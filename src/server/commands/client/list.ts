@@ -50,8 +50,8 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
 }
 
 /**
- * The line of CLIENT LIST for one client, with the fields of Redis 7.0 and the two that 7.2 added. Fields without a counterpart
- * are 0. `fd` is -1, since 0 would be a real file descriptor.
+ * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0 and two from 7.2. Fields that do
+ * not apply to kvorum are 0, except that `fd` is -1, since 0 is a valid file descriptor.
  */
 export function describeClient(connection: ClientContext): string {
   const { server, state, out, memory } = connection;

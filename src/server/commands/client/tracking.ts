@@ -86,7 +86,8 @@ function readOptions({ server }: ClientContext, args: Arguments): Options | stri
 }
 
 /**
- * The error if these options conflict with each other or with the client's current ones; "" if they do not.
+ * Returns the error if these options conflict with each other or with the client's current ones, otherwise
+ * "".
  */
 function problemOf(before: Tracker, { isBroadcast, optsIn, optsOut, prefixes }: Options): string {
   if (!isBroadcast && prefixes.length > 0) return "ERR PREFIX option requires BCAST mode to be enabled";
@@ -96,7 +97,7 @@ function problemOf(before: Tracker, { isBroadcast, optsIn, optsOut, prefixes }: 
   if ((optsIn && before.optsOut) || (optsOut && before.optsIn)) return cannotSwitch("OPTIN/OPTOUT mode");
   if (before.prefixes.size + prefixes.length > limits.trackedPrefixesMax)
     return `TOO_LARGE a client may track ${limits.trackedPrefixesMax} prefixes`;
-  // No key can start with a longer prefix.
+  // A prefix longer than the maximum key length could never match.
   if (prefixes.some(({ length }) => length > limits.keyBytesMax))
     return `TOO_LARGE a prefix may have ${limits.keyBytesMax} bytes`;
   return overlapOf([...before.prefixes.keys()].sort(), prefixes);
@@ -106,7 +107,9 @@ function cannotSwitch(what: string): string {
   return `ERR You can't switch ${what} before disabling tracking for this client, and then re-enabling it with a different mode.`;
 }
 
-/** The error if one prefix starts with another, which would invalidate some keys twice; "" if none does. */
+/**
+ * Returns the error if one prefix starts with another, which would invalidate some keys twice, otherwise "".
+ */
 function overlapOf(existing: readonly string[], added: readonly string[]): string {
   const overlapping = overlappingAmong([...added, ...existing]);
   for (const [i, name] of added.entries()) {
@@ -120,7 +123,10 @@ function overlapOf(existing: readonly string[], added: readonly string[]): strin
   return "";
 }
 
-/** The indexes of the prefixes that overlap with another one. In sorted order, a prefix is followed by all that start with it. */
+/**
+ * Returns the indexes of the prefixes that overlap with another one. After sorting, each prefix is directly
+ * followed by those that start with it.
+ */
 function overlappingAmong(prefixes: readonly string[]): Set<number> {
   const order = [...prefixes.keys()].sort((a, b) => (prefixes[a]! < prefixes[b]! ? -1 : 1));
   const overlapping = new Set<number>();

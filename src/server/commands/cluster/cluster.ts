@@ -36,10 +36,7 @@ type ClusterHandler = (
   ...rest: [Parameters<LocalHandler>[1], Parameters<LocalHandler>[2]]
 ) => void;
 
-/**
- * Wraps a handler to refuse, like a Redis without cluster support, if this node does not present itself as a
- * cluster.
- */
+/** Wraps a handler so that a standalone node replies with Redis' "cluster support disabled" error. */
 export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
     const standing = topologyOf(connection.server);
@@ -163,7 +160,10 @@ function nodesText(standing: Topology): string {
   return known.map((member) => `${nodeLine(member, standing)}\n`).join("");
 }
 
-/** <name> <ip:port@bus-port> <flags> <master> <ping-sent> <pong-received> <epoch> <link> [slots] */
+/**
+ * Formats one line of CLUSTER NODES:
+ * <id> <ip:port@bus-port> <flags> <master> <ping-sent> <pong-received> <epoch> <link> [slots]
+ */
 function nodeLine(member: MemberInfo, { self, leader, term }: Topology): string {
   const { name, client, peerPort, link } = member;
   const leads = member === leader;

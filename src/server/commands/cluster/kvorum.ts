@@ -28,12 +28,12 @@ export const kvorumHandlers: Readonly<Record<string, LocalHandler>> = {
 const aloneInMemory = "ERR this node was started with --memory: it has no other members, and takes none";
 /** The highest client port. Earlier releases expect the peer port to be 10000 above it. */
 const clientPortMax = 55_535;
-/** Duration of one tick, the unit of time in raft. */
+/** Duration of one Raft tick. */
 const tickMs = 10;
 
 /**
- * KVORUM ADD id host:port [LEARNER]: reserves a membership, which the first node that joins with this ID
- * takes.
+ * KVORUM ADD id host:port [LEARNER]: registers a member in advance. The first node that joins with this ID
+ * becomes that member.
  */
 function add(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
@@ -56,7 +56,10 @@ function add(connection: ClientContext, args: Arguments): void {
   }
 }
 
-/** KVORUM REMOVE id. A leader that is to remove itself transfers leadership instead, and the client asks the next leader. */
+/**
+ * KVORUM REMOVE id. A leader asked to remove itself transfers leadership and replies NOT_LEADER, so that the
+ * client retries at the new leader.
+ */
 function remove(connection: ClientContext, args: Arguments): void {
   const id = args.text(2);
   const { replica, parts } = connection.server;
@@ -115,7 +118,7 @@ function errorReplyOf(failure: Error, { server }: ClientContext): string {
   return leader === "" ? "CLUSTERDOWN no leader is known, try again" : `NOT_LEADER leader=${leader}`;
 }
 
-/** KVORUM STATUS: a map, in which `alarms` and `members` are lists of maps. */
+/** KVORUM STATUS: returns the node's status as a map, in which `alarms` and `members` are lists of maps. */
 function status({ out, server }: ClientContext): void {
   const { replica, parts } = server;
   const { persistence, administration, trouble } = replica;

@@ -7,7 +7,7 @@ import { integerAt, notAnInteger, timeoutProblem } from "../parsing.ts";
 /** ROLE, WAIT and WAITAOF. Offsets are indexes of log entries; in Redis they count bytes of the replication stream. */
 export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { role, wait, waitaof: waitAof };
 
-/** ROLE: a leader lists its followers, any other member names its leader. */
+/** ROLE: the leader lists its followers; any other member reports the leader's address. */
 function role({ out, server }: ClientContext): void {
   const standing = topologyOf(server);
   if (isLedBySelf(standing)) writeLeader(out, standing);
@@ -38,7 +38,7 @@ function writeLeader(out: ReplyWriter, standing: Topology): void {
   }
 }
 
-/** Members other than this node that the leader reaches and whose client address is known. */
+/** Returns the other members that are reachable from the leader and have a known client address. */
 export function followersOf({ members, self }: Topology): readonly MemberInfo[] {
   return members.filter((one) => one !== self && one.client !== undefined && one.link !== "lost");
 }
@@ -89,8 +89,8 @@ interface Held {
 }
 
 /**
- * Calls `answer` when `held` reaches `wanted`, or on timeout. Inside EXEC, which cannot wait, calls it at
- * once.
+ * Calls `answer` when the number of disks that have the writes (`held`) reaches `wanted`, or on timeout.
+ * Inside EXEC, which cannot wait, calls it immediately.
  */
 function awaitHolders(
   connection: ClientContext,

@@ -8,7 +8,7 @@ import {
 } from "../../../settings/table.ts";
 import type { ServerContext } from "../../context.ts";
 
-/** A setting under one of the names by which CONFIG knows it. */
+/** A CONFIG parameter: a setting under its name or one of its aliases. */
 export interface Parameter {
   readonly name: string;
   readonly setting: Setting;
@@ -25,7 +25,7 @@ export function parameterNamed(name: string): Parameter | undefined {
   return byName.get(name.toLowerCase());
 }
 
-/** The settings whose current value is held outside `Settings`. */
+/** Getters for the settings whose current value is stored outside `Settings`. */
 const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerContext) => SettingValues[Key] } =
   {
     port: ({ port }) => port,
@@ -36,8 +36,9 @@ const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerConte
   };
 
 /**
- * Returns the value that CONFIG GET reports, as latin1 text. Returns undefined for a startup setting that the server was not
- * given, as with `startNode`: its default might not be what the node uses.
+ * Returns the value that CONFIG GET reports, as latin1 text. Returns undefined for a startup-only setting
+ * that was not passed to the server (possible with `startNode`), because its default might not be the value
+ * in use.
  */
 export function readParameter({ setting }: Parameter, server: ServerContext): string | undefined {
   const { key, scope } = setting;

@@ -15,8 +15,9 @@ export interface Step {
 }
 
 /**
- * Returns the steps for a validated CONFIG SET. The script time limit, and `requirepass` once the user "default" has ACL rules, are
- * part of the replicated state: they cannot take effect on one member first, so they need a quorum. `fsync` waits for the disk.
+ * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit is replicated
+ * state, and so is `requirepass` once the user "default" has ACL rules, so these need a quorum write.
+ * Changing `fsync` waits for the disk.
  */
 export function stepsFor(client: ClientContext, { scriptMsMax, requirepass, fsync }: SettingChanges): Step[] {
   const { server } = client;

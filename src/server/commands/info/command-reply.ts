@@ -119,7 +119,10 @@ function writePair(out: ReplyWriter, name: string, value: string): void {
 class ArgumentWriter {
   readonly #out: ReplyWriter;
   readonly #keySpecs: number;
-  /** Keys written so far: the n-th key refers to the n-th key specification, or to the last one. */
+  /**
+   * Number of key arguments written so far. The n-th refers to the n-th key specification, or to the last if
+   * there are fewer.
+   */
   #keys = 0;
 
   constructor(out: ReplyWriter, keySpecs: number) {

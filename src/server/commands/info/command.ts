@@ -25,8 +25,8 @@ const writeInfoCached = cacheReplies(writeInfo);
 const writeDocsCached = cacheReplies(writeDocs);
 
 /**
- * Caches what `write` writes for each command and protocol. Many clients ask for all commands when they start, and then the
- * replies are only copied.
+ * Caches the output of `write` per command and protocol version, because many clients request all commands
+ * when they connect.
  */
 function cacheReplies(write: (out: ReplyWriter, command: Command) => void): typeof write {
   const kept = new Map<number, Buffer>();

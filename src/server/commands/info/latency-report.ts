@@ -1,7 +1,7 @@
 import type { ServerContext } from "../../context.ts";
 import type { LatencyEvent } from "../../stats/latency.ts";
 
-/** Width of a graph: one column for each of the latest samples. */
+/** Maximum width of LATENCY GRAPH. Each column shows one of the latest samples. */
 const columns = 80;
 const rows = 4;
 

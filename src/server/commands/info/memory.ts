@@ -4,8 +4,7 @@ import type { ClientContext, LocalHandler, ServerContext } from "../../context.t
 /** MEMORY, except for MEMORY USAGE, which concerns a key and is implemented by the engine. */
 export const memoryHandlers: Readonly<Record<string, LocalHandler>> = {
   "memory|doctor": ({ out, server }) => out.verbatim("txt", diagnosis(memoryMetricsOf(server))),
-  // The replies of a Redis built without jemalloc. Node.js manages the memory here, and releases it by
-  // itself.
+  // These replies match a Redis built without jemalloc. Node.js manages and releases memory itself.
   "memory|malloc-stats": ({ out }) => out.bulkText("Stats not supported for the current allocator"),
   "memory|purge": ({ out }) => out.ok(),
   "memory|stats": stats,
@@ -77,7 +76,7 @@ export function diagnosis({ used, peak, empty, resident, clients, most }: Memory
     lines.push(
       `Clients take ${inMiB(clients)}: CLIENT LIST shows by tot-mem which ones, maxmemory-clients limits them.`,
     );
-  // Below this, the fixed overhead of the process dominates the ratios.
+  // With less than 5 MiB in use, the fixed overhead of the process dominates these ratios.
   if (used - empty > 5 * MiB) {
     if (peak > used * 1.5)
       lines.push(

@@ -12,7 +12,7 @@ export type Field = readonly [name: string, value: string | number];
 /** A section of INFO. Its fields have Redis' names; fields without a counterpart are left out. */
 export interface Section {
   readonly title: string;
-  /** Shown when no section is asked for. */
+  /** Whether INFO without arguments includes this section. */
   readonly isDefault: boolean;
   readonly fields: (server: ServerContext) => readonly Field[];
 }
@@ -67,7 +67,7 @@ function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
   ];
 }
 
-/** The largest buffer of all connected clients. */
+/** Returns the maximum of `bytesOf` over all clients. */
 function largest(clients: Iterable<ClientContext>, bytesOf: (client: ClientContext) => number): number {
   let bytes = 0;
   for (const client of clients) bytes = Math.max(bytes, bytesOf(client));
@@ -131,7 +131,10 @@ function percent(part: number, whole: number): string {
   return `${((part * 100) / Math.max(1, whole)).toFixed(2)}%`;
 }
 
-/** Snapshots are shown in Redis' rdb fields, the log in its aof fields. */
+/**
+ * Returns the Persistence section. Redis' rdb_* fields describe snapshots, and its aof_* fields the
+ * write-ahead log.
+ */
 function persistenceFields(server: ServerContext): Field[] {
   const { replica } = server;
   const { persistence, trouble } = replica;
@@ -193,7 +196,7 @@ function statsFields(server: ServerContext): Field[] {
   ];
 }
 
-/** Offsets are indexes of log entries. */
+/** Returns the Replication section. Offsets are log indexes, not byte offsets as in Redis. */
 function replicationFields(server: ServerContext): Field[] {
   const standing = topologyOf(server);
   return [
@@ -258,7 +261,7 @@ function cpuFields({ parts }: ServerContext): Field[] {
   ];
 }
 
-/** The `usec` of small, fast commands is estimated from samples. */
+/** Returns the Commandstats section. For small, fast commands, `usec` is estimated by sampling. */
 function commandFields({ stats }: ServerContext): Field[] {
   const { calls, rejected, failed } = stats;
   return commands
@@ -274,7 +277,7 @@ function commandFields({ stats }: ServerContext): Field[] {
     });
 }
 
-/** Percentiles are rounded up to powers of two. */
+/** Returns the Latencystats section. Percentiles are rounded up to powers of two. */
 function latencyFields({ stats }: ServerContext): Field[] {
   return commands.flatMap(({ id, fullName }): Field[] => {
     const times = stats.durations[id];
@@ -293,7 +296,7 @@ function keyspaceFields({ replica }: ServerContext): Field[] {
   const found: Field[] = [];
   for (let db = 0; db < limits.databases; db++) {
     const { keys, expires, expiringHashes } = store.keyspace(db);
-    // Redis 7.2 and the programs that read it do not know the last field.
+    // `subexpiry` is omitted when it is 0, because parsers written for Redis 7.2 do not know it.
     const more = expiringHashes === 0 ? "" : `,subexpiry=${expiringHashes}`;
     if (keys > 0) found.push([`db${db}`, `keys=${keys},expires=${expires},avg_ttl=0${more}`]);
   }
