@@ -1,6 +1,6 @@
 /** An address at which a node listens or to which a client connects. */
 export interface Address {
-  /** A name, an IPv4 address, or an IPv6 address without brackets. */
+  /** A host name, an IPv4 address, or an IPv6 address without brackets. */
   readonly host: string;
   readonly port: number;
 }
@@ -13,7 +13,7 @@ export const ephemeralPortsStart = 32_768;
 
 const pattern = /^(?:\[([0-9a-f:.]+(?:%[\w.-]+)?)\]|([a-z0-9._-]+)):(\d{1,5})$/i;
 
-/** Reads HOST:PORT or [IPV6]:PORT. Undefined if the text is neither. */
+/** Parses HOST:PORT or [IPV6]:PORT. Returns undefined if the text is neither. */
 export function parseAddress(text: string): Address | undefined {
   const match = pattern.exec(text);
   if (match === null) return undefined;

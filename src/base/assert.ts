@@ -1,6 +1,6 @@
 /**
- * Thrown when an assertion fails. Assertions stay on in production. A failed one is a bug in kvorum, never bad input or an
- * error of disk or network: the process stops, since it might otherwise damage data.
+ * Thrown when an assertion fails. Assertions stay enabled in production. A failure means a bug in kvorum,
+ * never bad input or an I/O error. The process exits, because continuing could corrupt data.
  */
 class AssertionError extends Error {
   override readonly name = "AssertionError";

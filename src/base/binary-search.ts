@@ -1,4 +1,7 @@
-/** The index of the first item that passes a test, or the length if none does. All items after one that passes must pass, too. */
+/**
+ * Binary search: returns the index of the first item for which `passes` is true, or `items.length` if there
+ * is none. `passes` must also be true for all later items.
+ */
 export function firstIndexWhere<T>(items: readonly T[], passes: (item: T) => boolean): number {
   let low = 0;
   for (let high = items.length; low < high; ) {

@@ -23,7 +23,7 @@ export function readField(
   return joinInt64(isSigned ? withSign(high, upper) : high, low);
 }
 
-/** Writes the lowest `width` bits of a number. */
+/** Writes the lowest `width` bits of `value` at bit `offset`, counted from byte `start`. */
 export function writeField(
   bytes: Uint8Array,
   start: number,

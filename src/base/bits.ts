@@ -3,7 +3,9 @@
  * an aligned 32-bit view of the same memory as `bytes`, which is several times faster for long values.
  */
 
-/** Counts the bits that are 1 from bit `first` to bit `last` of the value that begins at byte `start`. */
+/**
+ * Counts the set bits from bit `first` to bit `last`, inclusive, of the value that starts at byte `start`.
+ */
 export function countBits(
   bytes: Uint8Array,
   words: Int32Array,
@@ -32,8 +34,8 @@ function countInBytes(bytes: Uint8Array, words: Int32Array, from: number, to: nu
 }
 
 /**
- * Population count of a word range. Sums three words at a time in 4-bit lanes, then in 8-bit lanes, and
- * finally adds the lanes.
+ * Counts the set bits in words[from, to). For three words at a time, it sums the counts per nibble, then per
+ * byte, and then adds the four bytes.
  */
 function countInWords(words: Int32Array, from: number, to: number): number {
   let at = from;

@@ -1,5 +1,6 @@
 /**
- * A queue that adds and removes items at constant cost. Array.shift would move all waiting items.
+ * A queue with amortized O(1) push and shift, unlike Array.shift, which moves all remaining items. Removed
+ * items leave empty slots before `head`:
  *
  *     items  [ -  -  -  c  d  e ]
  *                       ^head
@@ -12,7 +13,7 @@ export class Fifo<T> {
     return this.#items.length - this.#head;
   }
 
-  /** The item that `shift` would take, which stays in the queue. */
+  /** Returns the first item without removing it. */
   peek(): T | undefined {
     return this.#items[this.#head];
   }

@@ -17,7 +17,7 @@ import { limits } from "./limits.ts";
 export class Glob {
   /** Total steps taken by all matches so far. Callers use it to limit their CPU time. */
   steps = 0;
-  /** Whether a match was given up because it took too many steps. Its result is then meaningless. */
+  /** Whether a match was aborted because it exceeded its step limit. Its result is then meaningless. */
   gaveUp = false;
   /** Whether the pattern has no special characters, and so matches only itself. */
   readonly isPlain: boolean;
@@ -26,7 +26,7 @@ export class Glob {
 
   readonly #pattern: Uint8Array;
 
-  /** Keeps the bytes of the pattern without a copy: the caller must not change them. */
+  /** `pattern` is not copied, so the caller must not modify it. */
   constructor(pattern: Uint8Array) {
     this.#pattern = pattern;
     this.isPlain = !pattern.some((byte) => byte === STAR || byte === ANY || byte === OPEN || byte === ESCAPE);

@@ -1,6 +1,6 @@
 /** A condition of one member that needs an operator's attention. Members report their alarms to each other. */
 export interface Alarm {
-  /** "critical": the member refuses commands, or may answer wrongly, because of it. */
+  /** "critical" means that the condition makes the member reject commands, or may make its replies wrong. */
   readonly severity: "warning" | "critical";
   /** A few words in lower case, shown after the member's id: "backups are failing". */
   readonly summary: string;
@@ -8,7 +8,7 @@ export interface Alarm {
   readonly detail: string;
 }
 
-/** What an observer has found out about one member. */
+/** The health of one member, as seen by an observer such as `kvorum status` or the dashboard. */
 export interface MemberHealth {
   readonly id: string;
   readonly isVoter: boolean;
@@ -26,7 +26,7 @@ export interface Problem {
 export interface Health {
   /** The highest severity among the problems. */
   readonly severity: "ok" | Alarm["severity"];
-  /** Critical problems come first. */
+  /** All problems found, with the critical ones first. */
   readonly problems: readonly Problem[];
 }
 
@@ -34,9 +34,9 @@ export interface Health {
 export interface VoterCounts {
   readonly voters: number;
   readonly majority: number;
-  /** Voters that must store a write before it is acknowledged. */
+  /** Number of voters that must store a write before it is acknowledged. */
   readonly writes: number;
-  /** Voters that are not known to be down. */
+  /** Number of voters that are not known to be down. */
   readonly alive: number;
   /** How many more voters can fail before writes stop; negative if they have stopped. */
   readonly spare: number;
@@ -50,7 +50,7 @@ export function countVoters(members: readonly MemberHealth[], writeQuorum: numbe
   return { voters: voters.length, majority, writes, alive, spare: alive - writes };
 }
 
-/** The health assessment that `kvorum status` and the dashboard both show. */
+/** Assesses the cluster's health. Both `kvorum status` and the dashboard show the result. */
 export function assessHealth(
   members: readonly MemberHealth[],
   leader: string | undefined,

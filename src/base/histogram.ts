@@ -23,7 +23,7 @@ export class Histogram {
     return count;
   }
 
-  /** The count in each bucket. Bucket i covers durations above 2 ** (i - 1) µs, up to 2 ** i µs. */
+  /** Returns the count in each bucket. Bucket i covers durations above 2 ** (i - 1) µs, up to 2 ** i µs. */
   classes(): number[] {
     return [...this.#counts];
   }

@@ -1,4 +1,4 @@
-/** The name that a mistyped word most likely means; undefined if no name is similar. */
+/** Returns the name closest to a mistyped `word`, or undefined if no name is similar. */
 export function nearestName(word: string, names: readonly string[]): string | undefined {
   const typed = word.toLowerCase();
   let nearest: string | undefined;
@@ -13,8 +13,8 @@ export function nearestName(word: string, names: readonly string[]): string | un
 }
 
 /**
- * How many letters must be inserted, deleted, replaced, or swapped with their neighbour to turn one word into the other
- * (optimal string alignment).
+ * Returns the number of insertions, deletions, substitutions and adjacent swaps needed to turn `from` into
+ * `to` (the optimal string alignment distance).
  */
 export function editDistance(from: string, to: string): number {
   let before: number[] = [];

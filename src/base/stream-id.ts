@@ -78,14 +78,14 @@ export class StreamId {
     return !isZero;
   }
 
-  /** Adds to the time, modulo 2^64. */
+  /** Adds a 64-bit integer, given as two 32-bit halves, to the time part, modulo 2^64. */
   addTime(high: number, low: number): void {
     const sum = (this.msLow + low) | 0;
     this.msHigh = (this.msHigh + high + (sum >>> 0 < this.msLow >>> 0 ? 1 : 0)) | 0;
     this.msLow = sum;
   }
 
-  /** Adds to the sequence, modulo 2^64. */
+  /** Adds a 64-bit integer, given as two 32-bit halves, to the sequence number, modulo 2^64. */
   addSequence(high: number, low: number): void {
     const sum = (this.low + low) | 0;
     this.high = (this.high + high + (sum >>> 0 < this.low >>> 0 ? 1 : 0)) | 0;

@@ -1,2 +1,2 @@
-/** The version of kvorum. A test checks that package.json has the same. */
+/** The kvorum version. A test checks that it matches package.json. */
 export const version = "0.2.0";

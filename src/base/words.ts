@@ -22,20 +22,22 @@ function otherView(bytes: Uint8Array): DataView {
 }
 
 /**
- * Up to this length, a word-by-word copy is faster than a native copy, which allocates a view of the range.
- * Measured in ns per copy (Node.js 20, x64):
+ * Up to this length, copying 32-bit words in a loop is faster than a native copy, which allocates a view of
+ * the range. The table shows ns per copy for each method (Node.js 20, x64):
  *
- *     bytes   one word a loop   four words a loop   set(subarray)   copy   set(new Uint8Array)
- *        64                42                  21              59     56                    52
- *       128                79                  39              60     57                    54
- *       256               164                  67              62     59                    56
- *      1024               642                 261              79     76                    71
+ *     bytes   1 word/iteration   4 words/iteration   set(subarray)   copy   set(new Uint8Array)
+ *        64                 42                  21              59     56                    52
+ *       128                 79                  39              60     57                    54
+ *       256                164                  67              62     59                    56
+ *      1024                642                 261              79     76                    71
  *
  * 64-bit words are not an option: doubles may change the bits of a NaN, and each BigInt is a heap object.
  */
 const wordCopyBytesMax = 192;
 
-/** Copies from[start, end) to `to`, from `at` on. The views are those of the two buffers. */
+/**
+ * Copies from[start, end) into `to` at offset `at`. `fromView` and `toView` are DataViews of the two buffers.
+ */
 export function copyRange(
   from: Uint8Array,
   fromView: DataView,

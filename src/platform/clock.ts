@@ -6,7 +6,7 @@ import { SteadyTime } from "./steady-time.ts";
  * timers.
  */
 export interface Clock {
-  /** Wall time in whole ms since 1970. May jump. */
+  /** Returns the wall-clock time as a Unix time in whole ms. It may jump. */
   wallMs(): number;
   /**
    * Monotonic time in fractional ms, for measuring durations. It keeps advancing while the machine is
@@ -14,9 +14,9 @@ export interface Clock {
    */
   monotonicMs(): number;
   /**
-   * Monotonic time in ms at which a wall-clock jump was last detected; absent if never. Information from
-   * before then may be older than the monotonic clock suggests, because a paused virtual machine looks like
-   * one whose wall clock was set.
+   * Monotonic time in ms at which a wall-clock jump was last detected; absent if never. The jump may really
+   * have been a virtual machine pause, so anything observed before it may be older than the monotonic clock
+   * suggests.
    */
   readonly movedMs?: number;
   /** Runs `task` once after `delayMs`. The timer does not keep the process alive. */
@@ -58,7 +58,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** Time since the machine was started; NaN in a sandbox that hides it. */
+/** Returns the system uptime in ms, or NaN in a sandbox that hides it. */
 function machineUpMs(): number {
   try {
     return uptime() * 1000;

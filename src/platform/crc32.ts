@@ -2,7 +2,7 @@ import { crc32 as zlibCrc32 } from "node:zlib";
 
 /**
  * Computes the CRC-32 (as in zlib and Ethernet) of bytes[from, to), starting from `seed`. Short ranges are
- * computed in JavaScript, because the overhead of a zlib call equals about 400 bytes.
+ * computed in JavaScript, because a zlib call costs as much as processing about 400 bytes.
  */
 export function crc32(bytes: Uint8Array, from: number, to: number, seed = 0): number {
   if (to - from > shortBytesMax) return zlibCrc32(bytes.subarray(from, to), seed);

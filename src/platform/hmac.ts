@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 
-/** HMAC-SHA-256 (RFC 2104), as 64 hexadecimal digits. */
+/** Returns the HMAC-SHA-256 (RFC 2104) of `text` as 64 hexadecimal digits. */
 export function hmac(secret: string, text: string): string {
   return createHmac("sha256", secret).update(text).digest("hex");
 }

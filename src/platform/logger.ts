@@ -12,13 +12,14 @@ export interface Logger {
   setLevel?(level: LogLevel): void;
 }
 
-/** "silent" is meant for tests and benchmarks. */
+/** The log verbosity. "silent" is meant for tests and benchmarks. */
 export type LogLevel = "error" | "info" | "debug" | "silent";
 
 export const silentLogger: Logger = { error() {}, info() {}, debug() {} };
 
 /**
- * Wraps a logger that an embedding program has provided. Errors that it throws are dropped, so that logging never stops a node.
+ * Wraps a logger supplied by an embedding program and ignores its exceptions, so that logging cannot crash a
+ * node.
  */
 export function unfailing(logger: Logger): Logger {
   const guarded =

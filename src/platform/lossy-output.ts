@@ -4,7 +4,7 @@ import { limits } from "../base/limits.ts";
 
 /** Delay before retrying to write buffered output. */
 const retryMs = 100;
-/** How long an exiting process waits for a slow reader. */
+/** How long an exiting process waits for buffered output to be read. */
 const endMsMax = 500;
 
 /**
@@ -69,7 +69,10 @@ export class LossyOutput {
     this.#waiting = this.#waitingBytes > 0 ? [bytes.subarray(written)] : [];
   }
 
-  /** Gives a slow reader some time at the end of the process, since the last lines often say why it ended. */
+  /**
+   * Flushes at process exit, waiting up to `endMsMax` for a slow reader. The last lines often explain the
+   * exit.
+   */
   #end(): void {
     clearTimeout(this.#timer);
     const endMs = performance.now() + endMsMax;
@@ -82,9 +85,10 @@ export class LossyOutput {
 }
 
 /**
- * Makes writes to a pipe without a reader, or to a terminal stopped with Ctrl-S, fail instead of blocking the node. Node.js
- * makes pipes non-blocking when it creates `process.stderr`, but other processes that share them may undo that; terminals stay
- * blocking. So both are opened once more, if the system allows it.
+ * Reopens a pipe or terminal as non-blocking, if the system allows it. Writes then fail instead of blocking
+ * the node when nobody reads the pipe or the terminal is stopped with Ctrl-S. Node.js makes pipes
+ * non-blocking when it creates `process.stderr`, but other processes that share them may undo that, and
+ * terminals stay blocking.
  */
 function reopenNonBlocking(descriptor: number): number {
   if (process.platform === "win32") return descriptor;

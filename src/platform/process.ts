@@ -5,26 +5,28 @@ import { monitorEventLoopDelay } from "node:perf_hooks";
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
 export interface HostProcess {
   readonly id: number;
-  /** The operating system: "Linux 6.1.0 x86_64". */
+  /** The operating system name, release and architecture, such as "Linux 6.1.0 x86_64". */
   readonly system: string;
-  /** Memory of the machine. */
+  /** Total physical memory of the machine. */
   readonly systemBytes: number;
-  /** Memory that the process may use: that of its container, or of the machine. */
+  /**
+   * Memory available to the process: the container's limit if there is one, otherwise the machine's total.
+   */
   readonly memoryBytes: number;
-  /** Number of files and connections that the process may have open (`ulimit -n`); absent: no limit. */
+  /** Maximum number of open files and connections (`ulimit -n`); absent if there is no limit. */
   readonly openFilesMax?: number;
   /** Resident set size (RSS) of the process. */
   residentBytes(): number;
   /** CPU time that the process has used. */
   cpuSeconds(): { readonly user: number; readonly system: number };
-  /** Begins to measure how long the event loop is blocked. */
+  /** Starts measuring event loop delay. */
   watchLoop(): LoopWatch;
 }
 
 export interface LoopWatch {
-  /** The longest delay since the start or the last reset. */
+  /** The longest event loop delay since measuring started or was last reset. */
   readonly delayMsMax: number;
-  /** The longest delay of the last 60 to 90 seconds. */
+  /** The longest event loop delay in the last 60 to 90 seconds. */
   readonly recentDelayMsMax: number;
   reset(): void;
   stop(): void;
@@ -34,7 +36,7 @@ export const systemProcess: HostProcess = {
   id: process.pid,
   system: `${type()} ${release()} ${machine()}`,
   systemBytes: totalmem(),
-  // Without a container, the value is 0 or more than the machine has.
+  // Outside a container, constrainedMemory() returns 0 or more than the machine has.
   memoryBytes: Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()),
   get openFilesMax() {
     return readOpenFilesMax();
@@ -54,7 +56,7 @@ function readOpenFilesMax(): number {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"));
     return Number(limit?.[1] ?? Number.POSITIVE_INFINITY);
   }
-  // Without this flag the report would look up the names of all connected hosts.
+  // Without `excludeNetwork`, generating the report does a reverse DNS lookup for every connected host.
   const report = process.report as NodeJS.ProcessReport & { excludeNetwork: boolean };
   const { excludeNetwork } = report;
   report.excludeNetwork = true;

@@ -1,6 +1,6 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 
-/** Random numbers of the operating system, for seeds, identities and jitter. */
+/** A source of operating system randomness, for seeds, IDs and jitter. */
 export interface Random {
   bytes(count: number): Buffer;
   /** Returns a random integer in [0, 2^32). */

@@ -2,7 +2,7 @@ import { limits } from "../base/limits.ts";
 
 /** The clocks of a machine, in ms. */
 export interface MachineClocks {
-  /** Time since 1970. Operators and time services set it. */
+  /** Unix time. It jumps when an operator or NTP sets the clock. */
   wallMs(): number;
   /** Monotonic time. On Linux it stops while the machine is suspended. */
   runningMs(): number;
@@ -42,9 +42,7 @@ export class SteadyTime {
     this.#nextCheckMs = runningMs + checkIntervalMs;
   }
 
-  /**
-   * Returns the current monotonic time. A suspend is detected within a millisecond of running time after it.
-   */
+  /** Returns the current monotonic time. A suspend is detected within 1 ms after the machine resumes. */
   monotonicMs(): number {
     const runningMs = this.#clocks.runningMs();
     if (runningMs >= this.#nextCheckMs) this.#checkWallClock(runningMs);

@@ -17,7 +17,7 @@ const ports = /:\d+(?![\w\]%]|:[\w:])/g;
 
 /** Repetition state of one distinct log line. */
 interface Kind {
-  /** The latest line. */
+  /** The text of the most recent occurrence. */
   text: string;
   logged: number;
   /** Number of repetitions that were not logged. */
@@ -61,7 +61,7 @@ export class SummedLogger implements Logger {
     this.#logger.debug(message);
   }
 
-  /** Logs the summaries that are due. */
+  /** Logs all pending summaries and cancels their timers. */
   close(): void {
     for (const [name, kind] of this.#kinds) {
       kind.timer.cancel();

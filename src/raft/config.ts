@@ -22,12 +22,12 @@ export interface Config {
   /** Maximum random delay before a pre-vote when the leader's process is known to have exited. */
   readonly refusedTicksMax: number;
 
-  /** Bytes of entries in one message. A single larger entry is sent alone. */
+  /** Maximum bytes of entries in one message. A single larger entry is sent alone. */
   readonly appendBytesMax: number;
-  /** Messages, and their bytes, that a leader may send before the follower acknowledges them. */
+  /** Maximum number and total size of the unacknowledged append messages to one follower. */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Bytes of proposals that are not committed yet. Beyond that, new ones are refused. */
+  /** Maximum total size of uncommitted proposals. Above this, new proposals are rejected. */
   readonly uncommittedBytesMax: number;
 
   /**

@@ -9,7 +9,7 @@ export interface Member {
   readonly about: string;
 }
 
-/** The members of a cluster, ordered by id. Empty while a node does not know them yet. */
+/** The members of a cluster, sorted by ID. The list is empty until a node has learned the membership. */
 export interface Configuration {
   readonly members: readonly Member[];
 }
@@ -22,7 +22,7 @@ export type Change =
   | { readonly type: "addLearner"; readonly id: NodeId; readonly about: string }
   /** Makes a learner a voter. */
   | { readonly type: "promote"; readonly id: NodeId }
-  /** Makes a voter a learner. With a new `about`, it may be a new incarnation with an empty disk. */
+  /** Makes a voter a learner. If `about` changes, the member may have been recreated with an empty disk. */
   | { readonly type: "demote"; readonly id: NodeId; readonly about: string }
   | { readonly type: "remove"; readonly id: NodeId }
   /** Updates a member's metadata (`about`). */
@@ -74,7 +74,7 @@ function withMember(configuration: Configuration, member: Member): Configuration
   return { members: [...others, member].sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }
 
-/** The payload of a configuration entry: JSON, so that people can read it in a log. */
+/** Encodes the payload of a configuration entry. It is JSON, so that it is human-readable in the log. */
 export function encodeConfiguration(configuration: Configuration): Buffer {
   return Buffer.from(JSON.stringify({ members: configuration.members }));
 }

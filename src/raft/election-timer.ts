@@ -38,7 +38,7 @@ export class ElectionTimer {
     this.#begin(this.#usual());
   }
 
-  /** Restarts the timeout when an attempt begins. The next attempt follows if no leader is elected by then. */
+  /** Restarts the timer when a campaign begins. The next campaign starts if no leader is elected in time. */
   restartForAttempt(): void {
     if (this.#shortTimeoutMax === 0) {
       this.restart();
@@ -68,7 +68,7 @@ export class ElectionTimer {
     return electionTicksMin - 1 + this.#below(electionTicksMax - electionTicksMin);
   }
 
-  /** A random number from 1 to `most`. */
+  /** Returns a random integer from 1 to `most`, inclusive. */
   #below(most: number): number {
     return 1 + this.#config.random(most);
   }

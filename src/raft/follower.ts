@@ -79,7 +79,10 @@ export class Follower implements RoleState {
     else this.#raft.diverged(message.previous.index + 1);
   }
 
-  /** Acknowledges entries up to the last one of the message. Later entries of this log may differ from the leader's. */
+  /**
+   * Commits and acknowledges only up to the message's last entry, because later local entries may differ from
+   * the leader's.
+   */
   #appended({ from, previous, entries, commitIndex }: AppendEntries): void {
     const last = previous.index + entries.length;
     this.#raft.log.commitTo(Math.min(commitIndex, last));
@@ -96,8 +99,8 @@ export class Follower implements RoleState {
     if (isConfirmed) raft.heardConfirmation();
     else reached("leader-unconfirmed");
     this.#countedIndex = Math.max(this.#countedIndex, commitIndex);
-    // A write lost before the last restart may have resurrected entries that the leader had overwritten.
-    // Those must not be committed.
+    // If a write was lost before the last restart, this log may again hold entries that the leader had
+    // overwritten. Those must not be committed.
     const isLeadersEntry =
       commitIndex <= this.#acknowledgedIndex || raft.log.termOf(commitIndex) === raft.term;
     if (isLeadersEntry) raft.log.commitTo(commitIndex);
@@ -108,8 +111,9 @@ export class Follower implements RoleState {
   }
 
   /**
-   * Makes the leader check this log by rejecting the entry after `countedIndex`. An idle leader that counts all of its entries for
-   * this member sends only heartbeats, which neither confirm those entries nor reveal that they are lost.
+   * Makes the leader probe this log, by sending a rejection for the index after `countedIndex`. An idle
+   * leader that believes this member has all its entries sends only heartbeats, which neither confirm those
+   * entries nor reveal that they are lost.
    */
   #requestProbe(to: NodeId, countedIndex: LogIndex): void {
     const { id, term, log } = this.#raft;
@@ -122,7 +126,7 @@ export class Follower implements RoleState {
     this.#raft.heardLeader(from);
     if (snapshot.index <= log.commitIndex) reached("snapshot-outdated");
     else if (log.has(snapshot)) reached("snapshot-of-known-entries");
-    // If the log has the last entry of the snapshot, it has all entries before it, too: keep the log.
+    // If the log contains the snapshot's last entry, it also matches all earlier ones, so keep the log.
     if (log.has(snapshot)) log.commitTo(snapshot.index);
     else if (snapshot.index > log.commitIndex) log.restore(snapshot);
     this.#acknowledge(from, Math.min(snapshot.index, log.commitIndex));

@@ -32,12 +32,18 @@ export class Inflights {
     return this.#count;
   }
 
-  /** Whether no more items may be added. The last item may exceed the limit of bytes, since a large one must fit, too. */
+  /**
+   * Whether no more items may be added. The last item may exceed the byte limit, so that an oversized item
+   * can still be sent.
+   */
   get isFull(): boolean {
     return this.#count >= this.#countMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** Whether another item of this size would exceed the limit. An empty queue takes any item. */
+  /**
+   * Whether adding an item of this size would exceed the byte limit. An empty queue accepts an item of any
+   * size.
+   */
   wouldOverflow(bytes: number): boolean {
     return this.#count > 0 && this.#bytes + bytes > this.#bytesMax;
   }
@@ -52,7 +58,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Removes all items up to this index. */
+  /** Removes all items up to and including `index`. */
   freeTo(index: LogIndex): void {
     while (this.#count > 0 && this.#indexes[this.#head]! <= index) {
       this.#bytes -= this.#sizes[this.#head]!;

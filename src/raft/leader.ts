@@ -27,7 +27,7 @@ export class Leader implements RoleState {
   readonly name = "leader";
   readonly peers: Peers;
   readonly #raft: Raft;
-  /** Proposals of this term that are not committed yet. */
+  /** Tracks the size of this term's uncommitted proposals. */
   readonly #uncommitted: Inflights;
   readonly #reads: LeaderReads = new LeaderReads();
   /**
@@ -44,7 +44,10 @@ export class Leader implements RoleState {
     this.#ticksToHeartbeat = raft.config.heartbeatTicks;
   }
 
-  /** Appends the first entry of the term. Its commit also commits all entries before it (paper 5.4.2, 8). */
+  /**
+   * Appends the no-op entry that starts the term. Committing it also commits all earlier entries (Raft paper
+   * 5.4.2, 8).
+   */
   begin(): void {
     this.#append(NOOP, noBytes);
   }
@@ -137,7 +140,7 @@ export class Leader implements RoleState {
     }
     const index = this.#append(CONFIGURATION, encodeConfiguration(configuration));
     this.peers.updateMembers(change);
-    // With fewer voters, a majority may hold more entries and may have confirmed a read round.
+    // With fewer voters, the new majority may already store more entries or have confirmed a ReadIndex round.
     this.#advanceCommit();
     this.#confirmReads();
     if (this.#raft.log.commitIndex > commitIndex) reached("fewer-voters-hold-more");
@@ -219,7 +222,8 @@ export class Leader implements RoleState {
   #sendHeartbeats(): void {
     this.#ticksToHeartbeat = this.#raft.config.heartbeatTicks;
     this.peers.sendHeartbeats(this.#reads.round);
-    // Repeat TimeoutNow, since it may be lost and clients wait meanwhile. A late copy has an old term and does no harm.
+    // Resend TimeoutNow in case it was lost, since clients wait during a transfer. A late duplicate has an
+    // old term and is harmless.
     if (this.#transfer?.isSent) this.#sendTimeoutNow(this.#transfer.to);
   }
 
@@ -293,7 +297,9 @@ export class Leader implements RoleState {
     this.#raft.send({ type: "timeoutNow", from: this.#raft.id, to, term: this.#raft.term });
   }
 
-  /** Transfers leadership after the commit of a change that removes or demotes this leader (thesis 4.2.2). */
+  /**
+   * Transfers leadership once a change that removes or demotes this leader is committed (Raft thesis 4.2.2).
+   */
   #handOver(): void {
     reached("leader-removed");
     this.peers.sendEntries();

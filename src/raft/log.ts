@@ -57,11 +57,11 @@ export class Log {
   #tail: Entry[] = [];
   #tailStart: LogIndex;
   #givenIndex: LogIndex;
-  /** The snapshot that is being installed. */
+  /** The snapshot received from the leader, until the host reports it as durable. */
   #installing: Snapshot | undefined;
   #isSnapshotGiven = false;
   readonly #writes: PendingWrite[] = [];
-  /** Highest index that the engine was allowed to apply. */
+  /** The highest index that the state machine has been allowed to apply. */
   #applyIndex: LogIndex;
 
   constructor({ log, configurations, commitIndex = 0, appliedIndex = 0 }: Restored) {
@@ -99,7 +99,7 @@ export class Log {
     return this.#installing ?? this.#view.snapshot;
   }
 
-  /** The term of an entry. Undefined if the entry is compacted or after the end. */
+  /** Returns the term of the entry at `index`, or undefined if it is compacted or past the end of the log. */
   termOf(index: LogIndex): Term | undefined {
     if (index >= this.#tailStart) return this.#tail[index - this.#tailStart]?.term;
     if (index === 0) return 0;
@@ -128,7 +128,8 @@ export class Log {
     const kept = this.#view.entries(from, bytesMax);
     if (kept === undefined) return undefined;
     assert(kept[0]?.index === from, "LogView.entries must start at the requested index");
-    // Where the view overlaps the tail, its entries were truncated, or are not reported as durable yet.
+    // Drop the host's entries that overlap the in-memory tail. They were truncated, or are not yet reported
+    // as durable.
     return kept.at(-1)!.index < this.#tailStart ? kept : kept.slice(0, this.#tailStart - from);
   }
 
@@ -143,7 +144,7 @@ export class Log {
     return { index: at, term: there ?? 0 };
   }
 
-  /** Appends one entry: a new one of this leader, or one that the leader sent. */
+  /** Appends one entry, either proposed locally or received from the leader. */
   append(entry: Entry): void {
     assert(entry.index === this.lastIndex + 1, "entry indexes must be consecutive");
     assert(entry.term >= this.lastTerm, "terms must not decrease along the log");
@@ -167,7 +168,7 @@ export class Log {
     return true;
   }
 
-  /** Whether an entry of the leader differs from the committed one at its index. */
+  /** Whether the leader's entry conflicts with the entry committed at the same index. */
   #contradictsCommitted({ index, term }: EntryId): boolean {
     if (index > this.commitIndex) return false;
     const there = this.termOf(index);
@@ -192,7 +193,7 @@ export class Log {
     this.membership.commitTo(index);
   }
 
-  /** Replaces the whole log by a snapshot. */
+  /** Replaces the whole log with a snapshot. */
   restore(snapshot: Snapshot): void {
     assert(snapshot.index > this.commitIndex, "a snapshot must be ahead of the commit index");
     if (this.lastIndex >= snapshot.index) reached("snapshot-installed-over-conflict");
@@ -207,7 +208,7 @@ export class Log {
     this.membership.restore(snapshot);
   }
 
-  /** Whether entries or a snapshot wait for the next write. */
+  /** Whether there are entries or a snapshot that have not yet been passed to the host for writing. */
   get isDirty(): boolean {
     return this.lastIndex > this.#givenIndex || (this.#installing !== undefined && !this.#isSnapshotGiven);
   }
@@ -248,7 +249,7 @@ export class Log {
   }
 
   #installed(snapshot: Snapshot): void {
-    // A newer snapshot may have come meanwhile, and is still to be written.
+    // A newer snapshot may have arrived meanwhile and still needs to be written.
     if (snapshot === this.#installing) this.#installing = undefined;
     else reached("newer-snapshot-while-installing");
     this.#applyIndex = Math.max(this.#applyIndex, snapshot.index);

@@ -51,7 +51,7 @@ export class Membership {
     return this.#voters.includes(id);
   }
 
-  /** Whether a member is the only voter. Then every entry on its disk is committed. */
+  /** Whether `id` is the only voter. If so, every entry on its disk is committed. */
   isOnlyVoter(id: NodeId): boolean {
     return this.#voters.length === 1 && this.#voters[0] === id;
   }
@@ -72,7 +72,7 @@ export class Membership {
     this.#refresh();
   }
 
-  /** Drops the configurations of entries from `index` on, which were truncated. */
+  /** Drops the configurations at or after `index`, because their entries were truncated. */
   truncateFrom(index: LogIndex): void {
     if (this.index < index) return;
     reached("members-undone");

@@ -1,7 +1,10 @@
 import type { AppendEntries, Message } from "./message.ts";
 import type { EntryId } from "./types.ts";
 
-/** Prints a message for logs and transcripts: `HEARTBEAT term=5 leader=n1`. Entries are printed as index/term. */
+/**
+ * Formats a message for logs and transcripts, such as `HEARTBEAT term=5 leader=n1`. Entries appear as
+ * index/term.
+ */
 export function messageText(message: Message): string {
   return [wordOf(message), `term=${message.term}`, ...detailsOf(message)].join(" ");
 }

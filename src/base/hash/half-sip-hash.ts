@@ -1,7 +1,8 @@
 /**
- * HalfSipHash-1-3, a hash with a secret key: the 32-bit form of SipHash (Aumasson and Bernstein, "SipHash: a fast
- * short-input PRF") that the Linux kernel uses for hash tables. A client that does not know the key cannot choose names that
- * collide; faster hashes have names that collide for every seed. Returns 31 bits, which V8 stores as a small integer.
+ * Computes HalfSipHash-1-3, a keyed hash. It is the 32-bit variant of SipHash (Aumasson and Bernstein,
+ * "SipHash: a fast short-input PRF") that the Linux kernel uses for hash tables. A client that does not know
+ * the secret key cannot choose colliding inputs, whereas faster hashes have inputs that collide for every
+ * seed. Returns 31 bits, which V8 stores as a small integer.
  */
 export function halfSipHash(key0: number, key1: number, bytes: DataView, start: number, end: number): number {
   let a = key0;
@@ -27,7 +28,7 @@ export function halfSipHash(key0: number, key1: number, bytes: DataView, start: 
   let last = (end - start) << 24;
   for (let shift = 0; at < end; at++, shift += 8) last |= bytes.getUint8(at) << shift;
   d ^= last;
-  // One round for the last word, then three to finish.
+  // Run one compression round for the last word, then three finalization rounds.
   for (let round = 0; round < 4; round++) {
     a = (a + b) | 0;
     b = ((b << 5) | (b >>> 27)) ^ a;

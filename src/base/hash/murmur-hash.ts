@@ -1,6 +1,7 @@
 /**
- * MurmurHash64A, as Redis computes it for HyperLogLogs. The 64-bit numbers are pairs of 32-bit words, the lower one first:
- * BigInt would be fifty times slower. Writes the hash of `length` bytes from `start` on to `hash`.
+ * Computes MurmurHash64A of `length` bytes at `start`, as Redis does for HyperLogLogs, and writes it to
+ * `hash`. Each 64-bit number is a pair of 32-bit words, low word first, because BigInt would be 50 times
+ * slower.
  */
 export function murmurHash64(
   bytes: DataView,
@@ -36,7 +37,7 @@ export function murmurHash64(
   shift(hash);
 }
 
-/** Eight bytes of the input. */
+/** Scratch buffer for the current 8-byte input block. */
 const block = new Int32Array(2);
 
 /** Computes `number ^= number >> 47` on a 64-bit value. */

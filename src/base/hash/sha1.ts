@@ -6,7 +6,7 @@ export class Sha1 {
   readonly #words = new Int32Array(80);
   readonly #last: Buffer = Buffer.alloc(2 * blockBytes);
 
-  /** Writes the 20 bytes of the hash of bytes[from, to) to `into`, which may be the same buffer. */
+  /** Writes the 20-byte digest of bytes[from, to) to `into`, which may be the same buffer. */
   digest(bytes: Buffer, from: number, to: number, into: Buffer): void {
     this.#state.set(start);
     const view = viewOf(bytes);

@@ -2,27 +2,28 @@
  * Size limits for commands (keys, values, arguments, scripts and transactions) and for the protocol parsers.
  */
 export const commandLimits = {
-  /** Key length, which is stored in 16 bits of the record header. */
+  /** Maximum key length. The length is stored in 16 bits of the record header. */
   keyBytesMax: 65_535,
   /**
-   * Size of a string value: enough for an image or a report. Reading a larger one would delay other clients,
-   * because the reply is a copy.
+   * Maximum size of a string value, enough for a picture or a document. Reading a larger one would delay
+   * other clients, because it is copied into the reply.
    */
   valueBytesMax: 67_108_864, // 64 MiB
   /**
-   * Size of a collection element, and of a value in a transaction. Copying it into newly allocated memory
-   * takes up to 12 ms on a slow virtual machine (1.4 ms per MiB).
+   * Maximum size of a collection element, or of a value in a transaction. Copying this much into newly
+   * allocated memory takes up to 12 ms on a slow virtual machine (1.4 ms per MiB).
    */
   elementBytesMax: 8_388_608, // 8 MiB
-  /** Total size of the values in one MGET reply: the same as the largest value. */
+  /** Maximum total size of the values in one MGET reply. It equals `valueBytesMax`. */
   mgetBytesMax: 67_108_864, // 64 MiB
   /**
-   * Size above which a HyperLogLog switches to the dense encoding: the default hll-sparse-max-bytes of Redis.
+   * A HyperLogLog larger than this switches to the dense encoding. It is the default hll-sparse-max-bytes of
+   * Redis.
    */
   sparseSketchBytesMax: 3_000,
   /**
-   * Total size of the values that one BITOP reads: about 20 ms of work. Enforced while applying log entries,
-   * so a change needs a new engine version.
+   * Maximum total size of the values that one BITOP reads (about 20 ms of work). Enforced while applying log
+   * entries, so a change needs a new engine version.
    */
   bitopBytesMax: 33_554_432, // 32 MiB
   /**
@@ -30,11 +31,11 @@ export const commandLimits = {
    * connection is closed. Between `valueBytesMax` and this, the bytes are skipped and the reply is TOO_LARGE.
    */
   bulkBytesMax: 536_870_912, // 512 MiB
-  /** Size of one command with all its arguments: enough for the largest value. */
+  /** Maximum size of one command with all its arguments. It leaves space for the largest value. */
   commandBytesMax: 75_497_472, // 72 MiB
   /**
-   * Size of one command in a log entry, or excluding its longest argument: as much as can be copied in the
-   * time allowed for one command.
+   * Maximum size of one command in a log entry, not counting an argument that is split across entries (see
+   * `wholeArgumentBytesMax`). This much can be copied within one command's time budget.
    */
   itemBytesMax: 25_165_824, // 24 MiB
   /**
@@ -43,31 +44,34 @@ export const commandLimits = {
    */
   wholeArgumentBytesMax: 1_048_576, // 1 MiB
   /**
-   * Size of one part of a split argument. Parts from several clients share a log entry of about
-   * `batchBytesMax`.
+   * Size of one part of a split argument (see `wholeArgumentBytesMax`). Parts from several clients share a
+   * log entry of about `batchBytesMax`.
    */
   partBytes: 262_144, // 256 KiB
   /**
-   * Parts of one split argument that may be in flight, so that the next is ready when the disk has written
-   * the previous one.
+   * Maximum number of in-flight parts of one split argument. Pipelining them means that the next part is
+   * ready when the disk has written the previous one.
    */
   partsInFlight: 4,
-  /** Split arguments that a node sends concurrently. Others wait in their connections' buffers. */
+  /**
+   * Maximum number of split arguments that a node replicates concurrently. Others wait in their connections'
+   * buffers.
+   */
   longWritesMax: 2,
   /**
-   * Memory on each member for partially received split arguments: two of the largest values from each of
-   * eight nodes. This and `longArgumentMsMax` are enforced while applying log entries, so a change needs a
-   * new engine version.
+   * Maximum memory on each member for partially received split arguments. It is enough for two of the largest
+   * values from each of eight nodes. This and `longArgumentMsMax` are enforced while applying log entries, so
+   * a change needs a new engine version.
    */
   longArgumentsBytesMax: 1_107_296_256, // 1056 MiB
   /**
-   * A partially received argument is dropped if no new part arrives for this long, because its client or node
-   * is gone.
+   * A partially received split argument is dropped if no part arrives for this long. Its client or node is
+   * then assumed to be gone.
    */
   longArgumentMsMax: 30_000,
   /**
-   * Work budget for one command, estimated from the request alone, in steps of about 1 ns (see
-   * engine/costs.ts). No other client is served during that time.
+   * Work budget for one command, in steps of about 1 ns (see src/engine/costs.ts). The work is estimated from
+   * the request alone. It is limited because a running command blocks all other clients.
    */
   commandWorkMax: 20_000_000,
   /**
@@ -88,52 +92,63 @@ export const commandLimits = {
    */
   scriptMsMax: 150,
   /**
-   * The reduced budget of a script that was stopped for exceeding its budget, and how long the reduction
-   * lasts. A client that keeps retrying an endless script then uses less than 1% of the time, while normal
-   * runs of the same script still fit.
+   * After a script is stopped for exceeding its budget, its budget is reduced to `stoppedScriptMs` for
+   * `stoppedScriptForMs`. A client that keeps retrying an endless script then uses less than 1% of the
+   * server's time, while normal runs of the same script still finish.
    */
   stoppedScriptMs: 2,
   stoppedScriptForMs: 10_000,
   /**
-   * Maximum for `stoppedScriptForMs`, which doubles each time the script is stopped again. Its long runs then
-   * use about 0.1% of the time.
+   * Maximum duration of a script's budget reduction, which starts at `stoppedScriptForMs` and doubles each
+   * time the script is stopped again. At this value, its full-budget runs use about 0.1% of the server's
+   * time.
    */
   stoppedScriptForMsMax: 80_000,
   /**
-   * Number of stopped scripts remembered: as many as can exhaust the default budget within
-   * `stoppedScriptForMs`.
+   * Maximum number of scripts with a reduced budget that are remembered. It is the number of scripts that can
+   * exhaust the default budget within `stoppedScriptForMs`.
    */
   stoppedScriptsMax: 100,
   /**
-   * Lines that one script run may write with redis.log. Every member writes them within one event loop
-   * iteration.
+   * Maximum number of lines that one script run may write with redis.log. Every member writes them within one
+   * event loop iteration.
    */
   scriptLogLinesMax: 100,
   /**
-   * Pending entries that one XREADGROUP redelivers, and items of all kinds in one XINFO STREAM FULL reply:
-   * about the time budget of a script. This and the next limit are enforced while applying log entries.
+   * Maximum number of pending entries that one XREADGROUP redelivers, and of items of all kinds in one XINFO
+   * STREAM FULL reply. This takes about `scriptMs`. This and the next limit are enforced while applying log
+   * entries.
    */
   streamListingMax: 50_000,
-  /** Entries × consumer groups that one trim with DELREF or ACKED checks individually: about 20 ms. */
+  /**
+   * Maximum number of (entry, consumer group) pairs that one stream trim with DELREF or ACKED checks
+   * individually (about 20 ms of work).
+   */
   trimmedReferencesMax: 10_000,
-  /** Bytes of one script, or of one library of functions: compiling it takes some 20 ms. */
+  /** Maximum source size of one script or function library. Compiling this much takes about 20 ms. */
   scriptBytesMax: 262_144, // 256 KiB
   /**
-   * Number and total size of the scripts that EVAL caches for EVALSHA, as in Redis 7.4. The oldest are
-   * evicted first.
+   * Maximum number and total size of the scripts that EVAL caches for EVALSHA, as in Redis 7.4. The oldest
+   * are evicted first.
    */
   scriptsEvaluatedMax: 500,
   scriptsEvaluatedBytesMax: 16_777_216, // 16 MiB
   /**
-   * Total size of the scripts added with SCRIPT LOAD, which are never evicted: far more than applications
-   * need.
+   * Maximum total size of the scripts added with SCRIPT LOAD, which are never evicted. Applications need far
+   * less.
    */
   scriptsBytesMax: 67_108_864, // 64 MiB
-  /** Arguments of one command: even the quickest command could not handle more in its time. */
+  /**
+   * Maximum number of arguments in one command. With more, even the fastest command would exceed its time
+   * budget.
+   */
   argumentsMax: 65_536, // 64 Ki
-  /** Argument array capacity that a connection retains between commands. */
+  /** Maximum capacity of the argument array that a connection retains between commands. */
   argumentsKept: 16_384,
-  /** Arguments of a whole transaction as encoded in a log entry, counting its commands and watched keys. */
+  /**
+   * Maximum number of arguments in the log encoding of a transaction, including all its commands and watched
+   * keys.
+   */
   itemArgumentsMax: 32_768,
   /**
    * The largest argument count that a request may declare (2^31 in Redis). Above it the connection is closed.
@@ -141,31 +156,43 @@ export const commandLimits = {
    */
   argumentsAnnouncedMax: 1_048_576,
   /**
-   * Argument count and size for an unauthenticated client, as in Redis: enough for AUTH and HELLO, but too
-   * little to exhaust memory.
+   * Maximum argument count and argument size for an unauthenticated client, as in Redis. They allow AUTH and
+   * HELLO, but are too small to exhaust memory.
    */
   unauthenticatedArgumentsMax: 10,
   unauthenticatedBulkBytesMax: 16_384, // 16 KiB
-  /** One line of the inline and of the text protocol, as Redis' PROTO_INLINE_MAX_SIZE. */
+  /** Maximum line length for inline commands and the text protocol, like PROTO_INLINE_MAX_SIZE in Redis. */
   textLineBytesMax: 65_536, // 64 KiB
-  /** Bytes buffered from a new connection until its protocol is detected: far more than anyone types. */
+  /**
+   * Maximum bytes buffered from a new connection before its protocol is detected, and maximum bytes of an
+   * overlong text protocol line that are skipped. Interactive input is far shorter.
+   */
   openingBytesMax: 8_388_608, // 8 MiB
-  /** Nesting depth of a reply that the client decodes: far more than any command returns. */
+  /** Maximum nesting depth of a reply that the client decodes. No command's reply comes close to it. */
   replyDepthMax: 32,
-  /** One line of a reply: simple strings, errors, numbers and headers. */
+  /** Maximum length of one RESP reply line (a simple string, error, number or header). */
   replyLineBytesMax: 65_536, // 64 KiB
-  /** One whole reply, and any bulk in it: JavaScript's longest string is just short of 512 MiB. */
+  /**
+   * Maximum size of a whole reply, and of any bulk string in it. JavaScript strings are limited to just under
+   * 512 MiB.
+   */
   replyBytesMax: 535_822_336, // 511 MiB
 
   /**
-   * Total reply size of server commands such as INFO, COMMAND and CLIENT LIST in one transaction, not
-   * counting the last one: about 10 ms.
+   * Maximum total reply size of server commands such as INFO, COMMAND and CLIENT LIST in one transaction, not
+   * counting the last one. Building this much takes about 10 ms.
    */
   transactionOwnReplyBytesMax: 1_048_576, // 1 MiB
-  /** Commands queued by one MULTI, and their bytes. Programs often send 10,000 at a time, which just fit into itemArgumentsMax. */
+  /**
+   * Maximum number and total size of the commands queued by one MULTI. Applications often send 10,000 at a
+   * time, which just fit into `itemArgumentsMax`.
+   */
   transactionCommandsMax: 10_000,
   transactionBytesMax: 12_582_912, // 12 MiB
-  /** Keys watched by one connection, and their bytes: EXEC carries and compares all of them. */
+  /**
+   * Maximum number and total size of the keys that one connection may WATCH. EXEC includes and checks all of
+   * them.
+   */
   watchedKeysMax: 4_096,
   watchedBytesMax: 4_194_304, // 4 MiB
 } as const;

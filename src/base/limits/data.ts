@@ -3,15 +3,15 @@
  * processes.
  */
 export const dataLimits = {
-  /** Databases, as in Redis' default configuration: SELECT 0 to 15. */
+  /** Number of databases (SELECT 0 to 15), as in the default Redis configuration. */
   databases: 16,
-  /** The latest expiry time in ms since 1970: the largest integer that a double holds exactly. */
+  /** Maximum expiry time, as a Unix time in ms. It is the largest safe integer of a double. */
   deadlineMsMax: 9_007_199_254_740_991,
-  /** The latest expiry time of a hash field, as in Redis: in the year 4199. */
+  /** Maximum expiry time of a hash field, as in Redis. It is a Unix time in ms, in the year 4199. */
   fieldDeadlineMsMax: 70_368_744_177_663, // 2^46 − 1
   /**
-   * A wall clock that jumps by more than this was set manually or by a time service. Smaller differences are
-   * drift, which cluster time follows gradually.
+   * A wall clock change larger than this is treated as a jump (set manually or by NTP). A smaller one is
+   * treated as drift, which the cluster's shared clock (cluster time) follows gradually.
    */
   wallClockOffMsMax: 1_000,
   /**
@@ -20,50 +20,57 @@ export const dataLimits = {
    */
   clusterTimeSlew: 0.1,
   /**
-   * How long the leader's wall clock must be stable after a jump before absolute expiry times follow it. A
-   * time service that started with a wrong time has corrected it by then, and keys expire at most a few
-   * seconds late.
+   * How long the leader's wall clock must be stable after a jump before absolute expiry times follow it. This
+   * lets NTP correct a wrong initial time, and keys expire at most a few seconds late.
    */
   wallClockSteadyMs: 3_000,
   /**
    * If the wall clock moves by more than this relative to the monotonic clock, it was set or the machine was
-   * suspended. No time service slews that much within seconds.
+   * suspended. NTP never slews that much within seconds.
    */
   wallClockUnsteadyMs: 100,
   /**
-   * The shortest machine suspend that is detected, because some systems report uptime only in whole seconds.
+   * Minimum duration of a system suspend that is detected. Some systems report uptime only in whole seconds.
    */
   sleepMsMin: 1_500,
   /**
-   * Expired keys removed before the commands of each event loop iteration: a few microseconds. The periodic
-   * tick removes the rest.
+   * Maximum number of expired keys removed before the commands of each event loop iteration (a few
+   * microseconds of work). The periodic tick removes the rest.
    */
   expiredPerTurn: 16,
-  /** Expired keys removed by one tick: under 5 ms. */
+  /** Maximum number of expired keys removed per periodic tick (under 5 ms of work). */
   expiredPerTick: 2_000,
-  /** Hash table entries rehashed with each write while the table grows or shrinks. */
+  /** Number of hash table entries rehashed on each write while the table is being resized. */
   migratedPerWrite: 32,
-  /** Cells of an LCS matrix: about 10 ms. */
-  lcsCellsMax: 4_194_304, // 4 MiB
-  /** Keys scanned in one time slice of KEYS, or in total by KEYS inside a transaction: about 2 ms. */
+  /** Maximum number of cells in the matrix that the LCS command computes (about 10 ms of work). */
+  lcsCellsMax: 4_194_304, // 4 Mi
+  /**
+   * Maximum number of keys that KEYS scans per time slice, or in total inside a transaction (about 2 ms of
+   * work).
+   */
   keysPerSlice: 10_000,
-  /** Bytes of a pattern of KEYS, SCAN and COMMAND LIST. Comparing all names of commands with the worst pattern of this length
-   * takes under 10 ms. */
+  /**
+   * Maximum length of a glob pattern in KEYS, SCAN and COMMAND LIST. Matching all command names against a
+   * worst-case pattern of this length takes under 10 ms.
+   */
   patternBytesMax: 1_024,
   /**
-   * Glob matching steps allowed for one key (beyond which the pattern is rejected) and for one time slice:
-   * about 2 ms. A 16-byte pattern never needs more, even on the longest key.
+   * Maximum glob matching steps per key and per time slice (about 2 ms of work). A pattern that needs more
+   * for one key is rejected. A 16-byte pattern never does, even on the longest key.
    */
   globStepsMax: 1_048_576,
-  /** The COUNT of SCAN is capped at this: about 5 ms. */
+  /** The COUNT option of SCAN is capped at this value (about 5 ms of work). */
   scanCountMax: 20_000,
 
   /**
-   * Tree nodes of deleted collections freed per write. This is more than a write can add, so that all are
-   * eventually freed.
+   * Number of tree nodes of deleted collections that are lazily freed on each write. This is more than a
+   * write can add, so all are eventually freed.
    */
   nodesFreedPerWrite: 16,
-  /** Tree nodes of deleted collections freed per periodic tick: about 0.5 ms. */
+  /**
+   * Number of tree nodes of deleted collections that are lazily freed per periodic tick (about 0.5 ms of
+   * work).
+   */
   nodesFreedPerTick: 4_096,
   /** Maximum lease TTL, the same as in etcd. */
   leaseMsMax: 9_000_000_000_000,
@@ -72,7 +79,10 @@ export const dataLimits = {
    * resume them on another member.
    */
   watchAloneMsMax: 3_000,
-  /** Watches of one connection (WATCHKEYS): a proxy may have one for each of its clients. */
+  /**
+   * Maximum number of WATCHKEYS watches per connection. It is high because a proxy may open one for each of
+   * its clients.
+   */
   clientWatchesMax: 10_000,
   /**
    * Interval at which an idle watch reports the revision to resume from. It is well below the history-age
@@ -80,81 +90,96 @@ export const dataLimits = {
    */
   watchNoteMs: 60_000,
   /**
-   * The largest overwritten value that a database's key history retains. A larger one resets the history,
-   * because copying it would cost more than the write itself.
+   * Maximum size of an overwritten value that a database's key history retains. A larger one resets the
+   * history, because copying it would cost more than the write itself.
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**
-   * Size up to which a collection is stored inline in its key's record; a larger one becomes a tree. Redis
-   * searches the same amount linearly.
+   * Maximum size of a collection that is stored inline in its key's record. A larger one is converted to a
+   * tree. Redis also uses linear search up to this size.
    */
   smallCollectionBytesMax: 4_096,
   /**
-   * Size of a reply that lists a whole collection, such as HGETALL or HKEYS: half of a connection's output
-   * buffer limit.
+   * Maximum size of a reply that lists a whole collection, such as HGETALL or HKEYS. It is half of a
+   * connection's output buffer limit.
    */
   listingBytesMax: 134_217_728, // 128 MiB
-  /** Elements that SINTER, ZUNION and similar commands process without yielding: 2 to 5 ms. */
+  /**
+   * Maximum number of elements that SINTER, ZUNION and similar commands process without yielding (2 to 5 ms
+   * of work).
+   */
   elementsAtOnce: 5_000,
   /**
-   * Bytes of elements that SINTER, ZUNION and similar commands copy without yielding, regardless of their
-   * number: 2 to 5 ms.
+   * Maximum total size of the elements that SINTER, ZUNION and similar commands copy without yielding (2 to 5
+   * ms of work).
    */
   elementBytesAtOnce: 1_048_576, // 1 MiB
   /**
-   * Elements per time slice for commands that exceed `elementsAtOnce`: about 0.5 ms. Fewer if the elements
-   * are long.
+   * Maximum number of elements per time slice (about 0.5 ms of work) for commands that exceed
+   * `elementsAtOnce`. A slice processes fewer if the elements are long.
    */
   elementsPerSlice: 1_000,
-  /** Time that one long-running read may use per event loop iteration before it yields. */
+  /** Maximum time that one long-running read may use per event loop iteration before it yields. */
   readMsPerTurn: 2,
   /**
-   * Set members that SINTERSTORE, ZUNIONSTORE and similar commands may read, summed over all inputs. This,
-   * and `listingBytesMax` for LPOP and SPOP, are enforced while applying log entries, so a change needs a new
-   * engine version.
+   * Maximum number of set members that SINTERSTORE, ZUNIONSTORE and similar commands may read, summed over
+   * all inputs. This, and `listingBytesMax` for LPOP and SPOP, are enforced while applying log entries, so a
+   * change needs a new engine version.
    */
   setMembersMax: 1_000_000,
   /**
-   * Work budget in steps (see engine/costs.ts) for a SORT_RO that reads other keys, which it must do without
-   * yielding: about 30,000 elements, and far less than an election timeout.
+   * Work budget in steps (see src/engine/costs.ts) for a SORT_RO that reads other keys and therefore cannot
+   * yield. It covers about 30,000 elements, and takes far less than an election timeout.
    */
   sortAtOnceWorkMax: 50_000_000,
   /**
-   * Elements × BY and GET patterns in one SORT (about 10 s, time-sliced), and the bytes that it may fetch
-   * through those patterns. These and `repeatedBytesMax` are enforced while applying log entries, so a change
-   * needs a new engine version.
+   * Maximum number of lookups (elements × BY and GET patterns) in one SORT, and maximum bytes that they may
+   * fetch. That many lookups take about 10 s, in time slices. These and `repeatedBytesMax` are enforced while
+   * applying log entries, so a change needs a new engine version.
    */
   sortLookupsMax: 10_000_000,
   sortBytesMax: 536_870_912, // 512 MiB
-  /** Bytes that SUNION, ZINTER and similar commands may read again because they name the same keys many times: about 50 ms. */
+  /**
+   * Maximum bytes that SUNION, ZINTER and similar commands may reread because the same key is listed more
+   * than once (about 50 ms of work).
+   */
   repeatedBytesMax: 268_435_456, // 256 MiB
   /**
-   * Elements popped by one BLMPOP or BZMPOP, since blocking commands are not time-sliced: about 20 ms.
-   * Clients call again for the rest. Enforced while applying log entries, so a change needs a new engine
-   * version.
+   * Maximum number of elements popped by one BLMPOP or BZMPOP (about 20 ms of work), since blocking commands
+   * are not time-sliced. Clients call again for the rest. Enforced while applying log entries, so a change
+   * needs a new engine version.
    */
   waitingPopMax: 10_000,
-  /** Random elements that one command returns when repeats are allowed (a negative count): under 20 ms. */
+  /**
+   * Maximum number of random elements that a command such as SRANDMEMBER returns for a negative count, which
+   * allows repeats (under 20 ms of work).
+   */
   drawsMax: 65_536,
   /**
-   * Number and size of the stream entries that one XREADGROUP or XAUTOCLAIM delivers: about 20 ms. Clients
-   * call again until none are left. These and `claimedMax` are enforced while applying log entries, so a
-   * change needs a new engine version.
+   * Maximum number and total size of the stream entries that one XREADGROUP or XAUTOCLAIM delivers (about 20
+   * ms of work). Clients call again for the rest. These and `claimedMax` are enforced while applying log
+   * entries, so a change needs a new engine version.
    */
   deliveredMax: 10_000,
   deliveredBytesMax: 33_554_432, // 32 MiB
-  /** Pending entries that one XAUTOCLAIM scans: about 20 ms. Its reply has the cursor to continue from. */
+  /**
+   * Maximum number of pending entries that one XAUTOCLAIM scans (about 20 ms of work). The client continues
+   * from the returned cursor.
+   */
   claimedMax: 20_000,
 
   /** Maximum for maxmemory-samples. More samples would make eviction slow. */
   evictionSamplesMax: 64,
-  /** Keys that one command may evict when memory is full: under 1 ms. */
+  /** Maximum number of keys that one command may evict when memory is full (under 1 ms of work). */
   evictedPerCommand: 128,
-  /** Keys that one command samples for eviction, regardless of maxmemory-samples: under 1 ms. */
+  /**
+   * Maximum number of keys that one command samples for eviction, regardless of maxmemory-samples (under 1 ms
+   * of work).
+   */
   evictionCandidatesMax: 2_048,
   /**
-   * The fraction of maxmemory that in-flight writes from all members may use when eviction is enabled. It is
-   * half of the 2% by which a cache may exceed its limit; the other half is for fragmentation.
+   * The fraction of maxmemory that in-flight writes from all members may use when eviction is enabled. Memory
+   * usage may then exceed maxmemory by 2%: half for these writes, and half for fragmentation.
    */
   cacheWritesShare: 0.01,
 } as const;

@@ -1,16 +1,19 @@
-/** Locks and elections. */
+/** Limits for distributed locks and client leader elections. */
 export const lockLimits = {
   /**
-   * Leased keys under one lock's name (its holder and waiters). Every LOCK subcommand scans all of them,
-   * which takes about 20 ms at this limit. Enforced while applying log entries, so a change needs a new
-   * engine version.
+   * Maximum number of keys in one lock's queue: one leased key for the holder and one per waiter. Every LOCK
+   * subcommand scans all of them, which takes about 20 ms at this limit. Enforced while applying log entries,
+   * so a change needs a new engine version.
    */
   lockQueueLengthMax: 10_000,
   /**
-   * Length of a lock name. It is part of every key in the lock's queue, and every LOCK subcommand copies them
-   * all. A change needs a new engine version.
+   * Maximum length of a lock name. The name is part of every key in the lock's queue, and every LOCK
+   * subcommand copies all those keys. A change needs a new engine version.
    */
   lockNameBytesMax: 1_024,
-  /** The holder of a lock reads its key at least this often, to notice a deletion: a thousand locks cost a thousand reads a second. */
+  /**
+   * Maximum interval at which a lock holder polls its key to detect that it was deleted. At this interval,
+   * 1,000 held locks cost 1,000 reads per second.
+   */
   lockCheckMsMax: 1_000,
 } as const;

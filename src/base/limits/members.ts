@@ -1,74 +1,97 @@
 /** Size limits and timeouts for traffic between members, and for the HTTP monitoring port. */
 export const memberLimits = {
-  /** Size of one chunk of a snapshot transfer. It delays other messages by a few milliseconds at most. */
+  /**
+   * Size of one chunk of a snapshot transfer. Sending a chunk delays other messages by a few milliseconds at
+   * most.
+   */
   snapshotPieceBytes: 262_144, // 256 KiB
   /**
    * Combined rate limit for all outgoing snapshot transfers, which leaves much of a 1 Gbit/s network for log
    * entries.
    */
   snapshotSendBytesPerSecond: 67_108_864, // 64 MiB
-  /** Unconfirmed bytes of all snapshot transfers together, which the sender holds in memory: the full rate at a 250 ms round trip. */
+  /**
+   * Maximum unacknowledged bytes across all snapshot transfers. The sender holds them in memory. This
+   * sustains `snapshotSendBytesPerSecond` at a round-trip time of 250 ms.
+   */
   snapshotWindowBytes: 16_777_216, // 16 MiB
-  /** A transfer is abandoned when its receiver has not answered for this long: enough for a few attempts to reconnect. */
+  /**
+   * A snapshot transfer is aborted if the receiver does not reply for this long. It allows a few reconnection
+   * attempts.
+   */
   snapshotSilenceMsMax: 10_000,
 
-  /** The time between two state checks is at least this multiple of the CPU time of one, so they use about 1 % of a core. */
+  /**
+   * Minimum ratio of the interval between state checks (comparisons of the members' data hashes) to the CPU
+   * time of one check. This limits the checks to about 1% of a core.
+   */
   stateCheckIntervalPerCost: 100,
-  /** Pause after each millisecond of hashing while there are few writes: even the check itself stays below 2 % of a core. */
+  /**
+   * Pause after each 1 ms of state hashing under light write load. It keeps a running check below 2% of a
+   * core.
+   */
   stateHashQuietPauseMs: 80,
-  /** Pause after each millisecond of hashing under many writes, which keep old data in memory until the hash is done. */
+  /**
+   * Pause after each 1 ms of state hashing under heavy write load. It is shorter because overwritten data
+   * stays in memory until hashing ends.
+   */
   stateHashBusyPauseMs: 10,
   /**
-   * Bytes of overwritten data kept alive only for the state hash. Above this, hashing runs without pauses to
-   * free that memory.
+   * Maximum bytes of overwritten data retained only for a state hash in progress. Above this, hashing runs
+   * without pauses to free that memory sooner.
    */
   stateHashHeldBytes: 8_388_608, // 8 MiB
 
   /**
-   * Bytes of entries in one append message, unless a single entry is larger. Sending it takes far less than a
-   * heartbeat interval on any network.
+   * Maximum bytes of entries in one Raft append message, unless a single entry is larger. Sending this much
+   * takes far less than a heartbeat interval on any network.
    */
   appendBytesMax: 1_048_576, // 1 MiB
   /**
-   * Number and size of the unacknowledged messages that a leader may send to one member: enough to keep a
-   * fast network and a slow disk busy. A stalled member uses no more of the leader's memory than this.
+   * Maximum number and total size of the unacknowledged append messages from the leader to one member. They
+   * keep a fast network and a slow disk busy, and cap the leader's memory use for a stalled member.
    */
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216, // 16 MiB
-  /** Total size of uncommitted proposals, so that a stalled majority cannot exhaust the leader's memory. */
+  /**
+   * Maximum total size of uncommitted proposals, so that a stalled majority cannot exhaust the leader's
+   * memory.
+   */
   uncommittedBytesMax: 134_217_728, // 128 MiB
 
-  /** Size of an encoded cluster configuration: a few hundred members with their metadata. */
+  /**
+   * Maximum size of an encoded cluster configuration, enough for a few hundred members with their metadata.
+   */
   configurationBytesMax: 65_536, // 64 KiB
-  /** Body size of a peer frame: the largest log entry plus its framing. */
+  /** Maximum body size of a peer frame, enough for the largest log entry plus its framing. */
   peerBodyBytesMax: 67_174_400, // 64 MiB + 64 KiB
   /**
-   * The largest snapshot chunk in one frame: small enough not to delay heartbeats, and large enough for one
-   * disk read.
+   * Maximum size of a snapshot chunk in one frame. It is small enough not to delay heartbeats, and large
+   * enough for one disk read.
    */
   snapshotPieceBytesMax: 1_048_576, // 1 MiB
-  /** Bytes of one line of the handshake between members: far more than names and addresses take. */
+  /** Maximum line length in the peer handshake. Names and addresses need far less. */
   peerLineBytesMax: 4_096,
-  /** Size of a certificate file: far more than a system's whole CA bundle. */
+  /** Maximum size of a certificate file. Even a system's whole CA bundle is far smaller. */
   certificateBytesMax: 4_194_304,
   /** Maximum validity of the certificates created by `kvorum cert`: ten years. */
   certificateDaysMax: 3_650,
-  /** Time for a TLS handshake, and for its first byte. */
+  /** Timeout for a TLS handshake, and for receiving its first byte. */
   tlsHandshakeMsMax: 10_000,
   /**
-   * HTTP connections. Each monitoring tool needs one or two, and the remaining file descriptors are left for
-   * clients.
+   * Maximum number of HTTP connections. Each monitoring tool needs only one or two, and the remaining file
+   * descriptors are left for clients.
    */
   httpConnectionsMax: 100,
   /** Timeout for receiving an HTTP monitoring request, which has one line and a few headers. */
   httpRequestMsMax: 10_000,
   /**
-   * Body size and command count of one dashboard request: enough for an edited value, or the queries for the
-   * keys in one view.
+   * Maximum body size and command count of one dashboard request. They are enough for an edited value, or for
+   * the queries about all keys in one view.
    */
   httpBodyBytesMax: 4_194_304, // 4 MiB
   httpCommandsMax: 1_000,
-  /** Total size of the replies to one dashboard request: more than the dashboard can display. */
+  /** Maximum total size of the replies to one dashboard request. The dashboard cannot display that much. */
   httpReplyBytesMax: 16_777_216, // 16 MiB
   /**
    * Timeout for the commands of one dashboard request. An operator will not wait longer, and blocking
@@ -76,15 +99,18 @@ export const memberLimits = {
    */
   httpCommandMsMax: 10_000,
   /**
-   * Bytes of streamed messages that a dashboard has not read. Above this it is disconnected, and resumes from
-   * its last position.
+   * Maximum bytes of streamed messages that a dashboard has not read yet. Above this it is disconnected, and
+   * resumes from its last position.
    */
   httpUnreadBytesMax: 4_194_304, // 4 MiB
-  /** Trace spans buffered for the collector: twice as many as are produced between two exports. */
+  /**
+   * Maximum number of trace spans buffered for the collector. It is twice the number produced between two
+   * exports.
+   */
   traceSpansMax: 200,
   /**
-   * History that a node keeps for the dashboard: one metrics sample per second for 15 minutes, and a few days
-   * of events.
+   * Maximum number of metrics samples (one per second for 15 minutes) and of events (a few days' worth) that
+   * a node keeps for the dashboard.
    */
   httpSamplesMax: 900,
   httpEventsMax: 200,
@@ -95,46 +121,56 @@ export const memberLimits = {
    * other members are also stopping.
    */
   handOverMsMax: 300,
-  /** Connections to the members' port that have not finished their handshake. */
+  /** Maximum number of connections to the peer port that have not finished their handshake. */
   peerGreetingsMax: 64,
   /**
-   * Size of one request or reply line between nodes, such as a join request. It may contain the metadata of
-   * all members.
+   * Maximum length of one request or reply line between nodes, such as a join request. A line may contain the
+   * metadata of all members.
    */
   peerAnswerBytesMax: 262_144, // 256 KiB
   /**
-   * Send buffer per peer for urgent messages (votes, heartbeats, replies), which are a few dozen bytes each.
+   * Maximum send buffer size per peer for urgent messages (votes, heartbeats, replies), which are a few dozen
+   * bytes each.
    */
   peerUrgentBytesMax: 1_048_576, // 1 MiB
-  /** Bytes of entries that wait to be sent to a member: inflightBytesMax and one of the largest entries. */
+  /**
+   * Maximum send buffer size per peer for log entries. It holds `inflightBytesMax` plus one maximum-size
+   * entry.
+   */
   peerBulkBytesMax: 100_663_296, // 96 MiB
   /**
-   * Size of one batch of Pub/Sub messages relayed to a peer: the largest client message plus others queued
-   * before it.
+   * Maximum size of one batch of Pub/Sub messages relayed to a peer. It holds the largest client message plus
+   * others queued before it.
    */
   relayedBytesMax: 16_777_216, // 16 MiB
   /**
-   * Send buffer per peer for Pub/Sub messages. Beyond it the connection is reset, and the peer's subscribers
-   * miss the queued messages.
+   * Maximum send buffer size per peer for Pub/Sub messages. Above this the connection is reset, and the
+   * peer's subscribers miss the queued messages.
    */
   peerRelayBytesMax: 67_108_864, // 64 MiB
-  /** How long published messages are held for a member that is not connected: longer than a retry and two handshakes take. */
+  /**
+   * How long Pub/Sub messages are buffered for a disconnected member. It is longer than a connection retry
+   * plus two handshakes.
+   */
   heldMessageMsMax: 10_000,
-  /** Bytes of published messages held for members that are not connected: the largest fits, and all fit into a new connection. */
+  /**
+   * Maximum bytes of Pub/Sub messages buffered for disconnected members. It exceeds the largest message, and
+   * fits into the send buffer of a new connection.
+   */
   heldMessageBytesMax: 33_554_432, // 32 MiB
   /**
-   * Keepalive interval between members. A connection is closed after `peerSilentTicksMax` intervals of
-   * silence.
+   * Keepalive interval between members. A connection is closed if nothing is received for more than
+   * `peerSilentTicksMax` intervals.
    */
   peerAliveMs: 500,
   peerSilentTicksMax: 6,
   /**
-   * Time allowed for the target of a leadership transfer to catch up: enough for recent writes, and short
-   * enough that a restart is not held up by a dead node.
+   * Time allowed for the target of a leadership transfer to catch up. It is long enough to replicate recent
+   * writes, and short enough that a dead target does not delay a restart.
    */
   transferCatchUpMs: 1_000,
-  /** Number of (log index, time) samples kept to compute replication lag: enough for days. */
+  /** Number of (log index, time) samples kept to compute replication lag. They are enough to cover days. */
   lagMarks: 512,
-  /** Bytes of the error with which a member refuses a forwarded batch. */
+  /** Maximum length of the error message with which a member rejects a forwarded batch of writes. */
   refusalBytesMax: 65_536, // 64 KiB
 } as const;

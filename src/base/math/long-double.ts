@@ -1,10 +1,10 @@
 /**
- * An 80-bit floating point number of x86 (`long double` in C), with which INCRBYFLOAT of Redis computes:
+ * An x86 80-bit floating-point number (`long double` in C), which Redis uses for INCRBYFLOAT:
  *
  *     value = mantissa × 2^exponent     |mantissa| < 2^64, -16445 <= exponent <= 16320
  *
- * Each operation is exact in BigInt and then rounded once, to nearest, ties to even, as x86 and the C library do. Sources:
- * Intel's manual, volume 1, chapter 4; strtold and printf of the C standard.
+ * Each operation is computed exactly with BigInt and then rounded once, to nearest with ties to even, as x86
+ * and the C library do. Sources: Intel's manual, volume 1, chapter 4; strtold and printf in the C standard.
  */
 export interface LongDouble {
   readonly mantissa: bigint;
@@ -45,7 +45,7 @@ export function addLongDouble(a: LongDouble, b: LongDouble): LongDouble | undefi
   return round(sum, exponent, false);
 }
 
-/** Prints a finite number as `%.17Lf` of C does, without zeros at the end. */
+/** Formats a finite number like `%.17Lf` in C, without trailing zeros. */
 export function formatLongDouble(value: LongDouble): string {
   const digits = decimals(value, 17).toString().padStart(18, "0");
   const fraction = digits.slice(-17).replace(/0+$/, "");
@@ -75,7 +75,7 @@ function parseHexadecimal(text: string): LongDouble | undefined {
   const digits = BigInt(`0x${whole}${fraction}`);
   if (digits === 0n) return zeroLongDouble;
   const exponent = clamp(Number(power)) - 4 * fraction.length;
-  // Rounds to zero. Computing that would shift by up to a million bits.
+  // The value underflows to zero. Return early, because rounding it would shift by up to a million bits.
   if (exponent + bitLength(digits) < exponentMin - 1) return undefined;
   return withSign(sign, nonZero(round(digits, exponent, false)));
 }
@@ -102,7 +102,7 @@ function nonZero(value: LongDouble | undefined): LongDouble | undefined {
 function timesPowerOfTen(digits: bigint, tens: number): LongDouble | undefined {
   if (tens >= 0) return round(digits * 10n ** BigInt(tens), 0, false);
   const divisor = 10n ** BigInt(-tens);
-  // Shift so far that the quotient has more bits than the mantissa. The remainder then only decides ties.
+  // Shift left until the quotient has more bits than the mantissa. The remainder then only breaks ties.
   const shift = Math.max(0, bitLength(divisor) - bitLength(digits) + mantissaBits + 2);
   const shifted = digits << BigInt(shift);
   return nonZero(round(shifted / divisor, -shift, shifted % divisor !== 0n));

@@ -13,7 +13,7 @@ const steps = 203;
 const halfPi: number = Math.PI / 2;
 /** The exact value of π minus `Math.PI`. */
 const piRest = 1.2246467991473532e-16;
-/** Smaller angles need no table. */
+/** Sines of angles below this (in radians) are computed from a series, without the table. */
 const smallAngle = 0.126;
 
 /** The table of sines and cosines, each stored as a double plus its rounding error. */
@@ -55,7 +55,7 @@ function fillTable(): void {
 /** Rounding error of the last `sineOf` result (exact value minus returned value). */
 let rest = 0;
 
-/** The sine of `angle` + `more`, where 0 <= angle <= π/2 and `more` is tiny. */
+/** Returns sin(`angle` + `more`), where 0 <= angle <= π/2 and `more` is a tiny correction. Sets `rest`. */
 function sineOf(angle: number, more: number): number {
   let base = angle;
   let correction: number;
@@ -124,7 +124,10 @@ function improved(sine: number, angle: number): number {
   return angle + (more + (more * more * sine) / (2 * cosine));
 }
 
-/** The first terms of the arc sine's series. The error is below 10^-7 for sines up to 1/2. */
+/**
+ * Approximates asin(`sine`) with the first terms of its Taylor series. The error is below 10^-7 for inputs up
+ * to 1/2.
+ */
 function seriesOfArc(sine: number): number {
   const x = sine * sine;
   const tail = 35 / 1152 + x * (63 / 2816 + x * (231 / 13312 + x * (143 / 10240)));

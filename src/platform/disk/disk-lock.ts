@@ -58,8 +58,8 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
 }
 
 /**
- * Takes the socket lock if `isSeen`, and otherwise only checks for it. A node that has the `flock` program
- * must still detect nodes that lack it.
+ * Acquires the socket lock if `createsSocket` is true, and otherwise only checks whether another process
+ * holds it. A node that has the `flock` program must still detect nodes that lack it.
  */
 async function socketLock(directory: string, createsSocket: boolean): Promise<KernelLock> {
   if (process.platform === "linux") return lockBySocket(directory, createsSocket);

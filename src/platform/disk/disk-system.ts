@@ -14,7 +14,7 @@ import {
 } from "./disk.ts";
 import { lockDirectory } from "./disk-lock.ts";
 
-/** Files of the operating system. */
+/** The Disk that uses the real file system. */
 export const systemDisk: Disk = {
   list: (directory) => attempt("list", directory, list(directory)),
   makeDirectory: (path) => attempt("makeDirectory", path, makeDirectory(resolve(path))),
@@ -29,7 +29,9 @@ export const systemDisk: Disk = {
 const fileMode = 0o600;
 const directoryMode = 0o700;
 
-/** Only Linux promises that a write with O_DSYNC reaches the medium. On other systems each write is followed by a sync. */
+/**
+ * Only Linux guarantees that an O_DSYNC write is durable. On other systems each write is followed by a sync.
+ */
 const synchronousFlag = process.platform === "linux" ? constants.O_DSYNC : 0;
 
 const openFlags = {
@@ -49,8 +51,8 @@ async function list(directory: string): Promise<string[]> {
 }
 
 /**
- * Creates missing directories from the top down, and syncs each into its parent before the next one. So only the deepest
- * existing directory may be one that a dead process had not synced yet.
+ * Creates missing directories from the top down, and syncs each one's parent before creating the next. After
+ * a process crash, only the deepest existing directory can therefore be unsynced.
  */
 async function makeDirectory(path: string): Promise<void> {
   const missing: string[] = [];
@@ -109,7 +111,7 @@ async function openDirectory(path: string): Promise<promises.FileHandle> {
 
 async function freeBytes(directory: string): Promise<number> {
   const { blocks, bfree, bsize } = await promises.statfs(directory);
-  // Some file systems in user space report zeros only.
+  // Some user-space (FUSE) file systems report all zeros, so the free space is unknown.
   return blocks === 0 ? Number.POSITIVE_INFINITY : bfree * bsize;
 }
 

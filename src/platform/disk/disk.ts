@@ -18,26 +18,26 @@ export interface Disk {
    */
   list(directory: string): Promise<string[]>;
   /**
-   * Creates a directory and its missing parents. Each is durable in its parent before the next is created. If a process dies
-   * during this, a second call makes the rest durable too.
+   * Creates a directory and its missing parents. Each is made durable before the next is created. If the
+   * process crashes meanwhile, calling this again completes the work durably.
    */
   makeDirectory(path: string): Promise<void>;
-  /** Opens a file. New files and directories can be read by their owner alone. */
+  /** Opens a file. New files and directories are readable only by their owner. */
   open(path: string, options: OpenOptions): Promise<DiskFile>;
-  /** Renames a file, and replaces a file that had the new name. */
+  /** Renames a file, replacing any existing file at `to`. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Rejects with ENOENT if there is no such file. */
   remove(path: string): Promise<void>;
   /** Makes the creation, renaming and removal of files in this directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Free bytes of the file system, an upper limit: some may be reserved for root, and a quota may allow fewer. Infinity: not
-   * known.
+   * Returns the free bytes of the file system, or Infinity if unknown. This is an upper bound, because some
+   * space may be reserved for root or excluded by a quota.
    */
   freeBytes(directory: string): Promise<number>;
   /**
-   * Locks the directory for this process until `release`, or until the process ends in any way. Rejects with KvorumError, which
-   * names the process that has the lock.
+   * Locks the directory until `release` is called or the process exits in any way. If it is already locked,
+   * rejects with a KvorumError that identifies the holder.
    */
   lock(directory: string, options?: LockOptions): Promise<DiskLock>;
 }
@@ -57,29 +57,31 @@ const foldersOfVolumes: ReadonlySet<string> = new Set([
 ]);
 
 export interface LockOptions {
-  /** Writes no LOCK file, for a caller that only reads the directory. */
+  /** If true, no LOCK file is written. For callers that only read the directory. */
   readonly isReadOnly?: boolean;
 }
 
 export interface OpenOptions {
   /**
-   * "create": a new file (else EEXIST). "write": an existing file (else ENOENT), for reading and writing. "read": for reading.
+   * "create" creates a new file (EEXIST if it exists). "write" opens an existing file for reading and writing
+   * (ENOENT if it is missing). "read" opens it read-only.
    */
   readonly mode: "create" | "write" | "read";
-  /** Makes each write durable when it is done (O_DSYNC). */
+  /** If true, each write is durable when it completes (O_DSYNC). */
   readonly isSynchronous?: boolean;
 }
 
 /**
- * An open file. After a failed write or sync it is unknown what is on the disk. Do not try again: a second sync may succeed
- * without having written anything.
+ * An open file. After a failed write or sync, its contents on disk are unknown. Do not retry a sync: the
+ * second one may succeed without having written anything.
  */
 export interface DiskFile {
   readonly path: string;
   size(): Promise<number>;
   /**
-   * Reads `length` bytes from `position` into `into` at `at`, or fewer at the end of the file. Resolves with their number.
-   * Bytes that are being written meanwhile may be old or new.
+   * Reads `length` bytes at file offset `position` into `into` at offset `at`. Resolves with the number of
+   * bytes read, which is smaller at the end of the file. Bytes that are written concurrently may be old or
+   * new.
    */
   read(into: Buffer, at: number, length: number, position: number): Promise<number>;
   /**
@@ -95,7 +97,7 @@ export interface DiskFile {
   sync(done: DiskDone): void;
   /** Truncates the file or extends it with zeros; durable after `sync`. Must not be called during a write. */
   truncate(size: number): Promise<void>;
-  /** Closes the file without a sync. Not during a write or a sync. */
+  /** Closes the file without syncing. Must not be called during a write or sync. */
   close(): Promise<void>;
 }
 
@@ -110,7 +112,9 @@ export interface FileSource {
 export type DiskDone = (error: DiskError | undefined) => void;
 
 export interface DiskLock {
-  /** Why the lock does not keep out processes in other containers; absent if it does. */
+  /**
+   * Explains why this lock does not exclude processes in other containers; absent if it does exclude them.
+   */
   readonly weakness?: string;
   release(): Promise<void>;
 }
@@ -118,7 +122,9 @@ export interface DiskLock {
 /** The name of a Disk or DiskFile method, for error reporting. */
 export type DiskCall = keyof Disk | Exclude<keyof DiskFile, "path">;
 
-/** A call to the disk has failed. `code` is the operating system's: ENOENT, EEXIST, EIO, ENOSPC, EROFS, EACCES … */
+/**
+ * A failed disk call. `code` is the system error code, such as ENOENT, EEXIST, EIO, ENOSPC, EROFS or EACCES.
+ */
 export class DiskError extends Error {
   override readonly name = "DiskError";
   readonly code: string;

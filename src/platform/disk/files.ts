@@ -3,22 +3,25 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 
-/** Small text files of the command line: configuration and history. Data that must survive a crash goes through disk.ts. */
+/**
+ * Reads and writes the CLI's small text files (configuration and history). Use disk.ts for data that must
+ * survive a crash.
+ */
 export interface Files {
-  /** Reads a text file of at most `bytesMax`. Throws KvorumError with the reason. */
+  /** Reads a UTF-8 text file. Throws KvorumError if it is unreadable or larger than `bytesMax`. */
   readText(path: string, bytesMax: number): string;
   /** Reads a text file in UTF-8 or UTF-16, as editors save it. Throws KvorumError for other encodings. */
   readSavedText(path: string, bytesMax: number): string;
   /** Writes a file that only its owner can read. Replaces an existing one. */
   writePrivate(path: string, text: string): void;
-  /** Appends to a file, and creates it so that only its owner can read it. */
+  /** Appends to a file. If the file is missing, it is created with owner-only permissions. */
   appendPrivate(path: string, text: string): void;
 }
 
 /**
- * Normalizes a path from a setting: expands a leading `~`, which settings files and most environment
- * definitions do not do, and trims stray whitespace such as a carriage return. A path that exists as written
- * is left unchanged.
+ * Normalizes a path from a setting. Expands a leading `~`, since no shell does that for configuration files
+ * and most environment definitions, and trims stray whitespace such as a carriage return. A path that exists
+ * as written is left unchanged.
  */
 export function expandPath(written: string): string {
   if (existsSync(written)) return written;
@@ -61,7 +64,7 @@ function readBounded(path: string, bytesMax: number, decode: (bytes: Buffer) => 
   }
 }
 
-/** Reads to the end without asking for the size, since a pipe or a device has none. */
+/** Reads until end of file instead of querying the size, since a pipe or device has none. */
 function readBytes(path: string, bytesMax: number): Buffer {
   const file = openSync(path, "r");
   try {
@@ -78,8 +81,9 @@ function readBytes(path: string, bytesMax: number): Buffer {
 }
 
 /**
- * Decodes UTF-8, or UTF-16 as PowerShell and Notepad write it. UTF-16 is recognised by its byte order mark, or by the zero
- * beside the first character, which is always ASCII here. Other encodings are refused: they would silently change a password.
+ * Decodes UTF-8, or UTF-16 as PowerShell and Notepad write it. UTF-16 is detected by its byte order mark, or
+ * by a zero byte in the first character, which is always ASCII in these files. Other encodings are rejected,
+ * because misreading them would silently change a password.
  */
 function decodeText(bytes: Buffer): string {
   const [first, second] = bytes;

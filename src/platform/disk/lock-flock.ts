@@ -7,12 +7,12 @@ import { limits } from "../../base/limits.ts";
 export type KernelLock =
   | { readonly state: "held"; release(): Promise<void> }
   | { readonly state: "taken" }
-  /** The system or the file system has no such lock. */
+  /** The operating system or file system does not support this kind of lock. */
   | { readonly state: "missing"; readonly reason: string };
 
 /**
- * Takes the lock (flock) of the directory itself. All processes on one kernel see it, in any container and under any mount. It
- * needs no file and no disk space, and ends with the process.
+ * Acquires a flock on the directory itself. It is visible to all processes on the same kernel, in any
+ * container and under any mount. It needs no file or disk space, and is released when the process exits.
  */
 export async function flockDirectory(directory: string): Promise<KernelLock> {
   if (process.platform === "linux") return flockByProgram(directory);
@@ -25,7 +25,10 @@ export async function flockDirectory(directory: string): Promise<KernelLock> {
 const open = promisify(fs.open);
 const close = promisify(fs.close);
 
-/** Takes the lock with the flag O_EXLOCK of BSD systems. Node.js passes the flag on, but has no name for it. */
+/**
+ * Acquires the lock by opening with the BSD flag O_EXLOCK. Node.js passes the flag through, but has no
+ * constant for it.
+ */
 async function flockByOpen(directory: string): Promise<KernelLock> {
   try {
     const descriptor = await open(directory, constants.O_RDONLY | constants.O_NONBLOCK | exclusiveLock);
@@ -79,13 +82,14 @@ function runFlock(descriptor: number): Promise<KernelLock> {
       );
       child.once("close", (code) => {
         if (code === 0) resolve({ state: "held", release: () => close(descriptor) });
-        // Exit code 1 without a message means that the lock is taken. Other failures print one.
+        // Exit code 1 without a message means that another process holds the lock. Other failures print a
+        // message.
         else if (code === 1 && stderr === "") resolve({ state: "taken" });
         else if (code === null) reject(new Error(`flock has not ended within ${limits.flockMsMax} ms`));
         else missing(stderr.trim() || `flock ended with exit code ${code}`);
       });
     } catch (error) {
-      // The permission model of Node.js may forbid other programs.
+      // The Node.js permission model may forbid spawning child processes.
       missing((error as Error).message);
     }
   });

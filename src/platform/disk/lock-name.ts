@@ -30,8 +30,8 @@ export async function takeName(directory: string): Promise<(() => Promise<void>)
 function nameOf(id: string): string | undefined {
   if (process.platform === "win32") return `\\\\.\\pipe\\${id}`;
   if (process.platform !== "linux") return undefined;
-  // The name has the greatest possible length, so that all versions of Node.js use the same one: older ones pad shorter names
-  // with zeros, newer ones do not.
+  // Pad the name to the maximum length so that all Node.js versions bind the same address. Older versions pad
+  // shorter names with zeros, and newer ones do not.
   return `\0${`${id}-`.padEnd(socketNameBytes - 1, "x")}`;
 }
 

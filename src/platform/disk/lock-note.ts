@@ -3,7 +3,7 @@ import { readFile, unlink, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 
-/** The process that is named in the LOCK file of a data directory. */
+/** The lock holder, as recorded in the LOCK file of a data directory. */
 export interface Holder {
   readonly pid: number;
   /** Process start time in clock ticks since boot, which detects PID reuse; "0" if unknown. */
@@ -18,7 +18,10 @@ export interface Holder {
   readonly hasDirectory: boolean;
 }
 
-/** Writes the LOCK file, for operators and older releases. The lock also holds without it, on a full or read-only disk. */
+/**
+ * Writes the LOCK file, for operators and older releases. Errors are ignored, because the lock also works
+ * without the file (on a full or read-only disk).
+ */
 export async function writeNote(directory: string, hasDirectory: boolean): Promise<void> {
   await removeNote(directory);
   const text = [
@@ -39,7 +42,7 @@ export async function removeNote(directory: string): Promise<void> {
   await unlink(join(directory, "LOCK")).catch(() => {});
 }
 
-/** The process that LOCK names; undefined if there is none or the file cannot be understood. */
+/** Reads the holder from the LOCK file. Returns undefined if the file is missing or malformed. */
 export async function readNote(directory: string): Promise<Holder | undefined> {
   const text = await readFile(join(directory, "LOCK"), "latin1").catch(() => "");
   const match = /^pid (\d{1,10})\nstarted (\d+)\nboot (\S+)\n(?:host (.*)\n)?(lock directory\n)?/.exec(text);
@@ -48,7 +51,9 @@ export async function readNote(directory: string): Promise<Holder | undefined> {
   return { pid: Number(pid), started: started!, boot: boot!, host, hasDirectory: mark !== undefined };
 }
 
-/** Whether a process runs. Processes in other containers or on other machines are not seen. */
+/**
+ * Whether the holder is still running. Processes in other containers or on other machines are not detected.
+ */
 export function isRunning({ pid, started, boot }: Holder): boolean {
   if (boot !== bootId()) return false;
   if (process.platform === "linux") return startOf(pid) === started;
@@ -60,7 +65,9 @@ export function isRunning({ pid, started, boot }: Holder): boolean {
   }
 }
 
-/** When a process was started; undefined if it does not exist or has ended. */
+/**
+ * Returns a process's start time in clock ticks since boot, or undefined if it does not exist or has exited.
+ */
 function startOf(pid: number): string | undefined {
   const text = readProc(`/proc/${pid}/stat`);
   // Skip the program name, which may contain any character. Field 3 is the state, and field 22 the start

@@ -24,7 +24,8 @@ import type { KernelLock } from "./lock-flock.ts";
  */
 export async function lockBySocket(directory: string, createsSocket: boolean): Promise<KernelLock> {
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
-  // The path of a socket has 108 bytes at most, and that of a data directory may be longer.
+  // Use a short /proc alias, because socket paths are limited to 108 bytes and the directory's path may be
+  // longer.
   const directoryPath = `/proc/self/fd/${handle.fd}`;
   const name = createsSocket ? `LOCK.${systemRandom.bytes(8).toString("hex")}` : "";
   let server: net.Server | undefined;

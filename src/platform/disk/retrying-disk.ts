@@ -49,7 +49,9 @@ export class RetryingDisk implements Disk {
     return new RetryingFile(file, this.#retryPolicy);
   }
 
-  /** Opens the file that an interrupted call has created. */
+  /**
+   * Opens the empty file that an interrupted create left behind. Rethrows `error` if the file is not empty.
+   */
   async #openNew(path: string, options: OpenOptions, error: DiskError): Promise<DiskFile> {
     const file = await this.#retryPolicy.call(() => this.#disk.open(path, { ...options, mode: "write" }));
     if ((await file.size()) === 0) return file;
@@ -141,7 +143,7 @@ class RetryingFile implements DiskFile {
     return this.#retryPolicy.call(() => this.#file.truncate(size));
   }
 
-  /** An interrupted close has closed the file nevertheless. */
+  /** Ignores transient errors, because an interrupted close still closes the file. */
   close(): Promise<void> {
     return this.#file.close().catch((error: unknown) => {
       if (!(error instanceof DiskError) || !error.isPassing) throw error;

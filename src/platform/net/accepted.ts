@@ -12,10 +12,10 @@ interface Closable {
   destroy(): void;
 }
 
-/** The accepted connections of a process, on all of its ports. */
+/** Tracks the accepted connections on all ports of this process, to enforce the file descriptor limit. */
 export class AcceptedConnections {
   readonly #open = new Set<Closable>();
-  /** Connections whose replies are all sent, the oldest first. */
+  /** Connections that have sent all their replies and are waiting to close, oldest first. */
   readonly #finished = new Set<Closable>();
 
   /**
@@ -35,7 +35,7 @@ export class AcceptedConnections {
     this.#open.add(connection);
   }
 
-  /** Marks a connection as finished: everything was handed to the operating system. */
+  /** Marks a connection as finished, once all its output has been passed to the kernel. */
   end(connection: Closable): void {
     if (this.#open.has(connection)) this.#finished.add(connection);
   }

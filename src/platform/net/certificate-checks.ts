@@ -4,8 +4,9 @@ import { KvorumError } from "../../base/errors.ts";
 const pemBlock = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/g;
 
 /**
- * Parses the certificates of a PEM file. `where` names the setting and the file for errors. Throws KvorumError if there is no
- * certificate, or if a damaged one hides those after it, since OpenSSL stops reading there.
+ * Parses the certificates in a PEM file. `where` identifies the setting and file in error messages. Throws
+ * KvorumError if there is no valid certificate, or if a corrupt one precedes a valid one, since OpenSSL stops
+ * reading at the corrupt one.
  */
 export function parseCertificates(pem: Buffer, where: string): X509Certificate[] {
   const parsed = (String(pem).match(pemBlock) ?? []).map((block) => {
@@ -33,14 +34,14 @@ export function isKeyOf(certificate: X509Certificate, key: Buffer): boolean {
   return certificate.checkPrivateKey(createPrivateKey(key));
 }
 
-/** When the last of these certificates expires, in ms since 1970. */
+/** Returns the latest expiry time of these certificates, as a Unix time in ms. */
 export function lastExpiryMs(certificates: readonly X509Certificate[]): number {
   return Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
 }
 
 /**
- * When a chain expires, in ms since 1970: at the expiry of its leaf, or of the longest-lived included issuer
- * of that leaf if that is earlier.
+ * Returns the expiry time of a chain as a Unix time in ms. This is the earlier of the leaf's expiry and that
+ * of its longest-lived issuer in the chain.
  */
 export function chainExpiryMs([leaf, ...others]: readonly X509Certificate[]): number {
   const issuers = others.filter((issuer) => isSignedBy(leaf!, issuer));

@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { KvorumError } from "../../base/errors.ts";
 import { chainExpiryMs, isKeyOf, isSignedBy, lastExpiryMs, parseCertificates } from "./certificate-checks.ts";
 
-/** The files of a node's certificate, in PEM. */
+/** Paths of a node's PEM files: certificate, private key and CA bundle. */
 export interface CertificateFiles {
   readonly cert: string;
   readonly key: string;
@@ -17,7 +17,7 @@ export interface CertificateFiles {
  * restart.
  */
 export class Certificates {
-  /** For tls.createServer and tls.connect. */
+  /** The loaded PEM data, as options for tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
   /**
    * Expiry time of each file in ms since 1970, by setting name. The node's certificate file expires with its
@@ -31,12 +31,16 @@ export class Certificates {
   readonly #listeners: Set<() => void> = new Set();
   #version: string;
 
-  /** Throws KvorumError if a file cannot be read, a certificate is not valid now, or the key does not belong to it. */
+  /**
+   * Throws KvorumError if a file cannot be read, a certificate is expired or not yet valid, or the key does
+   * not match.
+   */
   constructor(files: CertificateFiles) {
     this.#files = files;
     this.#version = this.#versionNow();
     this.options = this.#read();
-    // Only at startup: a renewed file is not read again, so it must not be rejected for a small clock difference.
+    // Check the start of validity only at startup. A renewed file that was rejected because of slight clock
+    // skew would not be loaded again.
     const { validFrom } = this.#chain[0]!;
     if (Date.parse(validFrom) > Date.now())
       throw new KvorumError(
@@ -64,7 +68,10 @@ export class Certificates {
     return true;
   }
 
-  /** Switches to other files, or reads the same ones again. Throws KvorumError if they are invalid; the old certificates then stay. */
+  /**
+   * Loads `files`, even if they are unchanged. Throws KvorumError if they are invalid; the old certificates
+   * then remain in use.
+   */
   load(files: CertificateFiles): void {
     this.#files = files;
     this.#version = "";
@@ -79,7 +86,7 @@ export class Certificates {
           const { mtimeMs, size, ino } = statSync(path);
           return `${mtimeMs} ${size} ${ino}`;
         } catch {
-          // Reading the file reports the error.
+          // Ignore the error here; `#read` reports it.
           return "";
         }
       })

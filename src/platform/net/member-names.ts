@@ -38,7 +38,7 @@ export class MemberNames {
   #isMember(certificate: PeerCertificate): boolean {
     const name = nameOf(certificate);
     if (this.#patterns.length === 0) return name !== "" && name === this.#ownName;
-    // Node.js escapes a comma within a name.
+    // Splitting at ", " is safe, because Node.js escapes commas inside a name.
     const hosts = (certificate.subjectaltname ?? "")
       .split(", ")
       .flatMap((entry) => /^DNS:(.+)$/.exec(entry)?.[1] ?? []);

@@ -4,9 +4,12 @@ import { formatSocketEnd } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Stream, StreamHandler } from "./net.ts";
 
-/** Opens outgoing byte streams. Incoming ones are in net.ts. */
+/** Opens outgoing connections. See net.ts for incoming ones. */
 export interface Dialer {
-  /** Begins to connect and returns the stream at once. The handler's `connected` or `closed` follows. */
+  /**
+   * Starts connecting and returns the stream immediately. The handler's `connected` or `closed` is called
+   * later.
+   */
   connect(options: ConnectOptions): DialledStream;
 }
 
@@ -18,16 +21,19 @@ export interface DialledStream extends Stream {
   readonly queuedBytes: number;
 }
 
-/** Options of Node.js' tls.connect: certificates, names, versions. */
+/** The supported subset of the tls.connect options of Node.js. */
 export type TlsOptions = SecureContextOptions &
   Pick<ConnectionOptions, "servername" | "rejectUnauthorized" | "checkServerIdentity" | "ALPNProtocols">;
 
 export interface ConnectOptions {
   readonly host: string;
   readonly port: number;
-  /** Encrypts the stream; `connected` follows the TLS handshake. Absent: no encryption. */
+  /**
+   * Enables TLS, in which case `connected` is called after the handshake. If absent, the connection is
+   * plaintext.
+   */
   readonly tls?: TlsOptions | undefined;
-  /** TCP keep-alive probes after this much silence; 0: none. */
+  /** Idle time before TCP keepalive probes start; 0 disables them. */
   readonly keepAliveMs: number;
   readonly handler: ConnectHandler;
 }
@@ -37,16 +43,16 @@ export interface ConnectHandler extends StreamHandler {
   connected(): void;
 }
 
-/** Sockets of the operating system. */
+/** The Dialer that uses real operating system sockets. */
 export const systemDialer: Dialer = { connect: (options) => new OutgoingStream(options) };
 
 /**
- * How long each address of a host name has to answer before the next one is tried. The 250 ms of Node.js are too short for a
- * distant server whose name has several addresses. TCP itself waits a second.
+ * Connect timeout for each address of a host name, before the next is tried. The Node.js default of 250 ms is
+ * too short for a distant server with several addresses. TCP itself waits one second before it retransmits.
  */
 const attemptMs = 1_000;
 
-/** All outgoing sockets read into this buffer: its bytes are handled before the next read. */
+/** Receive buffer shared by all outgoing sockets. Each read is fully processed before the next one. */
 const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
 
 class OutgoingStream implements DialledStream {

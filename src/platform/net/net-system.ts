@@ -9,7 +9,7 @@ import { AcceptedConnections, acceptedMax } from "./accepted.ts";
 import type { Listener, ListenOptions, Net, Stream, StreamHandler } from "./net.ts";
 import { certifiedName, TlsPort } from "./tls-port.ts";
 
-/** Sockets of the operating system. */
+/** The Net that uses real operating system sockets. */
 export const systemNet: Net = { listen };
 
 const accepted: AcceptedConnections = new AcceptedConnections();
@@ -49,12 +49,13 @@ async function listen(options: ListenOptions): Promise<Listener> {
     server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(error, options)));
     server.listen({ host: options.host, port: options.port, backlog: 1024 }, resolve);
   });
-  // An error while accepting, such as a lack of memory, concerns that connection alone.
+  // Ignore accept errors, such as a lack of memory. They affect only one connection.
   server.on("error", () => {});
   const { port } = server.address() as net.AddressInfo;
   return {
     port,
-    // Accepted streams are closed by their handlers, so this does not wait for them as Node.js' close would.
+    // Unlike `server.close` in Node.js, this does not wait for accepted connections. Their handlers close
+    // them.
     close: async () => {
       tlsPort?.close();
       server.close();
@@ -78,7 +79,7 @@ function listenError(error: NodeJS.ErrnoException, options: ListenOptions): Kvor
   return new KvorumError("ERR", reason, { cause: error });
 }
 
-/** All accepted sockets read into this buffer: its bytes are handled before the next read. */
+/** Receive buffer shared by all accepted sockets. Each read is fully processed before the next one. */
 const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
 /**
  * TLS writes up to this size are copied. Longer writes fill most of a reply buffer, so copying would save
@@ -86,7 +87,7 @@ const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
  */
 const copiedBytesMax = 8_192;
 const nothing = Buffer.alloc(0);
-/** The handler of a stream that has none yet, or no longer. */
+/** A no-op handler, used before a stream is started and after it has closed. */
 const noHandler: StreamHandler = { received: () => true, drained() {}, ended() {}, closed() {} };
 
 class SocketStream implements Stream {
@@ -141,7 +142,7 @@ class SocketStream implements Stream {
       return true;
     }
     socket.write(bytes);
-    // Node.js tries to send at once; bytes that were sent no longer count when `write` returns.
+    // Node.js tries to write synchronously, so `writableLength` is 0 if everything was sent.
     if (socket.writableLength === 0) return true;
     this.#awaitDrain();
     return false;
@@ -209,9 +210,9 @@ class SocketStream implements Stream {
 }
 
 /**
- * Moves an accepted connection to a socket that reads into the shared buffer (`onread`, which Node.js does not offer for
- * accepted sockets). That saves a buffer and an event for each read: a fifth of the time of a small request. Without access to
- * the handle, the usual events are used.
+ * Moves an accepted connection to a new socket that reads into the shared buffer, because Node.js does not
+ * offer `onread` for accepted sockets. This saves an allocation and an event per read, which is a fifth of
+ * the cost of a small request. Falls back to "data" events if the handle is not accessible.
  */
 function readIntoShared(given: net.Socket, received: (length: number) => boolean): net.Socket {
   const holder = given as unknown as { _handle: { reading?: boolean; readStop(): void } | null };

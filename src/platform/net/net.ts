@@ -3,11 +3,14 @@ import type { TlsTerms } from "./tls-port.ts";
 /** Receives the events of a byte stream. */
 export interface StreamHandler {
   /**
-   * Bytes [0, length) of `buffer` arrived. All streams share the buffer, so the bytes are valid until this returns. Return
-   * false to pause reading until `resume`.
+   * Called with new data in buffer[0, length). All streams share the buffer, so the data is valid only during
+   * the call. Return false to pause reading until `resume` is called.
    */
   received(buffer: Buffer, length: number): boolean;
-  /** All bytes given to `write` are sent. Called after a `write` that left `unsentBytes`. */
+  /**
+   * Called when all buffered output has been sent, after a `write` that could not send everything
+   * immediately.
+   */
   drained(): void;
   /** The peer has half-closed the connection: it sends no more data, but may still read. */
   ended(): void;
@@ -21,8 +24,8 @@ export interface Stream {
   /** The common name in the peer's certificate, if it presented one signed by a trusted CA. */
   readonly certifiedName?: string | undefined;
   /**
-   * Sends bytes. True: they are sent or copied, and the caller may reuse the buffer. False: the stream keeps the buffer
-   * until it is sent.
+   * Sends bytes. Returns true if they were sent or copied, so the caller may reuse the buffer. Returns false
+   * if the stream holds on to the buffer until it is sent.
    */
   write(bytes: Buffer): boolean;
   /**
@@ -30,18 +33,18 @@ export interface Stream {
    * `write`.
    */
   writeAll(parts: readonly Buffer[]): boolean;
-  /** Bytes taken by `write` and not sent yet. */
+  /** Number of bytes passed to `write` that have not been sent yet. */
   readonly unsentBytes: number;
   pause(): void;
   resume(): void;
-  /** Sends what was written, then closes. */
+  /** Flushes buffered output, then closes the stream. */
   end(): void;
-  /** Closes at once. */
+  /** Closes the stream immediately, discarding unsent output. */
   destroy(): void;
 }
 
 export interface Listener {
-  /** The port; if 0 was asked for, the one that the system chose. */
+  /** The bound port. If port 0 was requested, this is the port that the system assigned. */
   readonly port: number;
   /** Stops accepting connections. Existing connections stay open. */
   close(): Promise<void>;
@@ -50,7 +53,7 @@ export interface Listener {
 export interface ListenOptions {
   readonly host: string;
   readonly port: number;
-  /** TCP keep-alive probes after this much silence. */
+  /** Idle time before TCP keepalive probes start; 0 disables them. */
   readonly keepAliveMs: number;
   /** If present, this is called for each new connection, and its result replaces `keepAliveMs`. */
   readonly currentKeepAliveMs?: () => number;

@@ -13,7 +13,7 @@ export interface TlsTerms {
    * required but must be valid if presented.
    */
   readonly clients: "no" | "optional" | "yes";
-  /** Who may still connect without TLS: all, clients on this machine, or none. */
+  /** Whether plaintext connections are allowed: from anywhere, only from loopback addresses, or never. */
   readonly plain: "yes" | "local" | "no";
   /** Timeout for the first byte, and separately for the handshake. */
   readonly handshakeMsMax: number;
@@ -21,9 +21,9 @@ export interface TlsTerms {
    * Maximum connections per host that are still waiting for their first byte or handshake; 0 for no limit.
    */
   readonly openingPerHostMax: number;
-  /** Names for ALPN, the preferred one first. */
+  /** ALPN protocol names in order of preference. */
   readonly protocols?: readonly string[] | undefined;
-  /** Only set on the peer port, where a rejected peer is told the reason. */
+  /** Extra checks for cluster members. Set only on the peer port, which sends a rejected peer the reason. */
   readonly members?: MemberTerms;
   /**
    * Given the first bytes of a plaintext connection to a port that requires TLS, returns a reply if they are
@@ -36,7 +36,7 @@ export interface TlsTerms {
 
 /** Additional certificate checks and reporting callbacks for the peer port. */
 export interface MemberTerms {
-  /** Why a correctly signed certificate is not accepted; undefined if it is. */
+  /** Returns an error if a correctly signed certificate must still be rejected, otherwise undefined. */
   refusalOf(certificate: PeerCertificate): Error | undefined;
   /** Reports a rejected certificate. Returns the text to send to the peer before the connection is closed. */
   rejected(address: string, reason: string): string;
@@ -71,7 +71,10 @@ export class TlsPort {
   readonly #secured: (socket: TLSSocket) => void;
   readonly #plain: (socket: Socket, first: Buffer) => void;
 
-  /** `secured` gets connections whose handshake is done, `plain` the others with their first bytes. */
+  /**
+   * `secured` receives TLS connections after their handshake. `plain` receives plaintext connections, with
+   * the bytes already read.
+   */
   constructor(
     terms: TlsTerms,
     secured: (socket: TLSSocket) => void,
@@ -99,7 +102,8 @@ export class TlsPort {
     const server = createServer({
       ...certificates.options,
       requestCert: clients !== "no",
-      // Node.js would close the connection without a reason, so the port for members verifies in memberRefusal.
+      // Node.js would close the connection without giving a reason, so the peer port verifies the certificate
+      // in `memberRefusal` instead.
       rejectUnauthorized: clients === "yes" && members === undefined,
       ...(protocols && { ALPNProtocols: [...protocols] }),
       handshakeTimeout: handshakeMsMax,
@@ -113,7 +117,7 @@ export class TlsPort {
     return server;
   }
 
-  /** Waits for the first byte of a new connection, which must be paused. */
+  /** Accepts a new connection, which must be paused, and waits for its first byte to detect TLS. */
   take(socket: Socket): void {
     const drop = (): void => void socket.destroy();
     if (!this.#count(socket)) {
@@ -140,8 +144,8 @@ export class TlsPort {
       if (mayBePlain || first[0] === handshakeByte) handOver(first);
       else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
-    // A TLS client sends its hello immediately. A silent client is treated as plaintext, and the port's
-    // normal limits apply from then on.
+    // A TLS client sends its ClientHello immediately. A client that sends nothing is treated as plaintext, if
+    // that is allowed, and the port's normal limits then apply.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
       mayBePlain && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
     );
@@ -192,7 +196,8 @@ export class TlsPort {
     const { members } = this.#terms;
     const reason = members && memberRefusal(socket, members);
     if (reason !== undefined) {
-      // Read and discard what the peer sends: closing with unread data would reset the connection before it has the reason.
+      // Discard the peer's input. Closing with unread data would reset the connection before the peer has
+      // read the reason.
       const timer = systemClock.after(this.#terms.handshakeMsMax, () => socket.destroy());
       socket.on("error", () => {}).once("close", () => timer.cancel());
       socket.resume().end(members!.rejected(addressOf(socket), reason));
@@ -215,16 +220,18 @@ export class TlsPort {
 
 function memberRefusal(socket: TLSSocket, members: MemberTerms): string | undefined {
   const certificate = socket.getPeerCertificate();
-  // Checked first: Node.js calls a resumed session authorized even if it never had a certificate.
+  // Check this first, because Node.js marks a resumed session as authorized even if it never had a
+  // certificate.
   if (Object.keys(certificate).length === 0) return "none was presented";
   if (socket.authorized) return members.refusalOf(certificate)?.message;
   const code = String(socket.authorizationError);
   return verificationFailure(code) ?? code;
 }
 
-/** The remote address of a connection, also after it has closed. */
+/** Returns the remote address of a connection, even after it has closed. */
 function addressOf(socket: TLSSocket): string {
-  // An internal field: the TCP socket remembers the address that `take` has read, while a closed TLS socket does not know it.
+  // A closed TLS socket has no address, but its TCP socket (the internal `_parent`) has cached it since
+  // `take` read it.
   const { remoteAddress, remotePort } = (socket as { _parent?: Socket })._parent ?? socket;
   return remoteAddress === undefined ? "a peer" : formatSocketEnd(remoteAddress, remotePort);
 }
@@ -238,7 +245,7 @@ export function finalHttpResponse(status: number, text: string): string {
 /** The "remote local" address pairs of all accepted TLS connections. */
 const encrypted = new Set<string>();
 
-/** Whether an accepted connection has TLS. */
+/** Whether an accepted connection uses TLS. */
 export function isEncrypted(stream: {
   readonly remoteAddress: string;
   readonly localAddress: string;
@@ -246,7 +253,7 @@ export function isEncrypted(stream: {
   return encrypted.has(`${stream.remoteAddress} ${stream.localAddress}`);
 }
 
-/** The name (CN) in a client's certificate, if an authority that this node trusts has signed it. */
+/** Returns the common name (CN) in a client's certificate, if it is signed by a trusted CA. */
 export function certifiedName(socket: TLSSocket): string | undefined {
   if (!socket.authorized) return undefined;
   const name: unknown = socket.getPeerCertificate().subject?.CN;

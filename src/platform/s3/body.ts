@@ -1,13 +1,19 @@
 import { createHash } from "node:crypto";
 
-/** Reads the bytes of an upload at `offset` into a buffer, and resolves with the filled part. Rejects instead of reading nothing. */
+/**
+ * Reads upload data at `offset` into `into`, and resolves with the filled part. Rejects if no byte can be
+ * read.
+ */
 export type ReadInto = (offset: number, into: Buffer) => Promise<Buffer>;
 
 /** The body of a request. It can be read repeatedly, so it never has to be in memory as a whole. */
 export interface Body {
-  /** The length and the checksums, with which the server rejects a damaged body. Buckets with Object Lock require Content-MD5. */
+  /**
+   * The length and checksum headers, which let the server reject a corrupt body. Buckets with Object Lock
+   * require Content-MD5.
+   */
   readonly headers: Readonly<Record<string, string>>;
-  /** Each piece is valid until the next one is requested. */
+  /** Yields the body in chunks. Each chunk is valid only until the next one is requested. */
   pieces(): AsyncIterable<Buffer> | Iterable<Buffer>;
 }
 
@@ -15,7 +21,10 @@ export function textBody(text: string): Promise<Body> {
   return bodyOf(() => [Buffer.from(text)]);
 }
 
-/** The bytes from `start` to `end`, which are read through `buffer`: once for the checksums, and again for each attempt to send them. */
+/**
+ * Creates a body from the byte range [start, end). It is read in chunks through `buffer`: once for the
+ * checksums, and again for each attempt to send it.
+ */
 export function rangeBody(read: ReadInto, start: number, end: number, buffer: Buffer): Promise<Body> {
   return bodyOf(async function* () {
     for (let at = start; at < end; ) {

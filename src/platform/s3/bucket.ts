@@ -8,7 +8,10 @@ import { ObjectReader } from "./object-reader.ts";
 import { S3Requests } from "./requests.ts";
 import { valuesOf } from "./xml.ts";
 
-/** A bucket of AWS, MinIO or another S3-compatible server. Its promises reject with KvorumError. */
+/**
+ * A client for one bucket on AWS, MinIO or another S3-compatible server. Its promises reject with
+ * KvorumError.
+ */
 export class S3Bucket {
   readonly #name: string;
   readonly #requests: S3Requests;
@@ -23,7 +26,7 @@ export class S3Bucket {
     this.#requests.close();
   }
 
-  /** The keys that start with `prefix`, in byte order. */
+  /** Lists the keys that start with `prefix`, in byte order. */
   async list(prefix: string): Promise<string[]> {
     const keys: string[] = [];
     for (let token = ""; ; ) {
@@ -40,7 +43,10 @@ export class S3Bucket {
     await this.#requests.call({ method: "DELETE", key });
   }
 
-  /** Uploads an object atomically, a large one as a multipart upload. Memory use does not depend on its size. */
+  /**
+   * Uploads an object atomically, using a multipart upload if it is large. Memory use does not depend on its
+   * size.
+   */
   async upload(key: string, bytes: number, read: ReadInto): Promise<void> {
     const requests = this.#requests;
     const buffer = Buffer.allocUnsafeSlow(limits.s3PieceBytes);
@@ -67,7 +73,7 @@ export class S3Bucket {
       }
       const body = await textBody(`<CompleteMultipartUpload>${parts.join("")}</CompleteMultipartUpload>`);
       const { xml } = await requests.call({ method: "POST", key, query: { uploadId }, body });
-      // S3 sends status 200 before it has joined the parts. Only the body says that it succeeded.
+      // S3 sends status 200 before it has assembled the parts, so only the body confirms success.
       if (!xml.includes("<CompleteMultipartUpload")) throw this.#unconfirmed(key);
     } catch (error) {
       await this.#abort(key, uploadId).catch(() => {});
@@ -75,7 +81,10 @@ export class S3Bucket {
     }
   }
 
-  /** Aborts multipart uploads that a crash has interrupted: their parts are not listed as objects, but are billed. */
+  /**
+   * Aborts multipart uploads left over from a crash. Their parts are not listed as objects, but are still
+   * billed.
+   */
   async dropUnfinished(prefix: string, isOurs: (key: string) => boolean): Promise<void> {
     const { xml } = await this.#requests.call({ method: "GET", query: { prefix, uploads: "" } });
     for (const [upload] of xml.matchAll(/<Upload>.*?<\/Upload>/gs)) {

@@ -24,7 +24,7 @@ export class ObjectReader implements ReadableFile {
     this.#download = downloadOf(response);
   }
 
-  /** `path` names the object in errors. */
+  /** Starts downloading the object `key`. `path` identifies it in error messages. */
   static async open(requests: S3Requests, key: string, path: string): Promise<ObjectReader> {
     const request = { method: "GET", key, headers: { range: "bytes=0-" } } as const;
     return new ObjectReader(requests, key, path, await requests.retrying(() => requests.send(request)));

@@ -18,7 +18,7 @@ export interface S3Request {
   readonly body?: Body;
 }
 
-/** A failure of the connection or an overloaded server: another attempt may succeed. */
+/** An error that a retry may fix, such as a connection failure or an overloaded server. */
 class TransientError extends KvorumError {}
 
 /** Sends signed requests to one bucket. Uses node:http, since `fetch` copies each body and adds tens of MB of resident memory. */
@@ -58,7 +58,10 @@ export class S3Requests {
     });
   }
 
-  /** Runs `attempt`, and again after a pause if the server is overloaded or the connection fails. Rejects with KvorumError. */
+  /**
+   * Runs `attempt`, and retries with backoff if the server is overloaded or the connection fails. Rejects
+   * with KvorumError.
+   */
   async retrying<T>(attempt: () => Promise<T>): Promise<T> {
     for (let retries = 0; ; retries++) {
       try {
@@ -146,7 +149,7 @@ async function exchange(outgoing: ClientRequest, body: Body | undefined): Promis
   try {
     for await (const piece of body?.pieces() ?? []) {
       if (isStopped) return answered;
-      // The piece's buffer is reused, so the socket must have taken all of it first.
+      // The chunk's buffer is reused, so wait until the socket has written all of it.
       await new Promise<void>((resolve) => {
         wake = resolve;
         outgoing.write(piece, () => resolve());
@@ -168,7 +171,7 @@ function encoded(part: string): string {
   );
 }
 
-/** What to do about errors whose message does not say it. */
+/** Hints appended to S3 error messages, by error code. */
 const advice: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: "check AWS_ACCESS_KEY_ID",
   SignatureDoesNotMatch: "check AWS_SECRET_ACCESS_KEY",
@@ -177,7 +180,7 @@ const advice: Readonly<Record<string, string>> = {
   AuthorizationHeaderMalformed: "set AWS_REGION to the bucket's region",
 };
 
-/** Errors that a retry can fix although their status is below 500. */
+/** S3 error codes that are retried even if the HTTP status is below 500. */
 const transientCodes: readonly string[] = ["BadDigest", "InternalError", "RequestTimeout", "SlowDown"];
 
 /** The pause before each retry. */

@@ -3,9 +3,9 @@ import type { S3Access } from "./location.ts";
 
 export interface UnsignedRequest {
   readonly method: string;
-  /** URI-encoded, exactly as it is sent. */
+  /** The request path, URI-encoded exactly as it is sent. */
   readonly path: string;
-  /** Names and values, not encoded. */
+  /** The query parameters, not URI-encoded. */
   readonly query: Readonly<Record<string, string>>;
   /** Includes `host`, and `x-amz-content-sha256` if the request has a body. */
   readonly headers: Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export async function signedHeaders(
   return (await signer.sign(whole, { signingDate: new Date(wallMs) })).headers;
 }
 
-/** Node.js' SHA-256 and HMAC in the interface that the signer expects. */
+/** Adapts the SHA-256 and HMAC of Node.js to the interface that the signer expects. */
 class Sha256 {
   readonly #hash: Hash | Hmac;
 

@@ -1,4 +1,7 @@
-/** The text of each `<name>` element. That is all that is needed of S3's responses, in which these elements have no attributes. */
+/**
+ * Returns the text of every `<name>` element. No full XML parser is needed, because these elements have no
+ * attributes in S3 responses.
+ */
 export function valuesOf(xml: string, name: string): string[] {
   return [...xml.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, "g"))].map(([, value]) =>
     value!.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (whole, decimal, hexadecimal, word) => {
