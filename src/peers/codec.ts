@@ -78,7 +78,7 @@ function writeHead(parts: readonly Buffer[], kind: number, length: number, headB
   writeU32(head, 0, crc32(head, 4, headBytes));
 }
 
-/** All kinds of frames, by their numbers. */
+/** All frame kinds, indexed by their type number on the wire. */
 export const frameKinds: readonly (FrameKind | undefined)[] = makeFrameKinds();
 
 function makeFrameKinds(): (FrameKind | undefined)[] {

@@ -32,7 +32,7 @@ export interface Relay {
    * `opened` is called again after reconnecting.
    */
   relay(payload: Buffer, to?: NodeId): void;
-  /** Sets the listener. */
+  /** Sets the listener for relayed messages and relay connection events. */
   onRelayed(listener: RelayListener): void;
 }
 
@@ -53,7 +53,7 @@ export interface RelayListener {
 export interface PeerListener {
   /** Called for each message received. Its checksum and sender have been verified. */
   received(message: PeerMessage): void;
-  /** Messages to this member may have been lost. */
+  /** Called when messages to this member may have been lost. */
   unreachable(id: NodeId): void;
   /** Called when the member refused a connection, which means that its process has exited. */
   refused(id: NodeId): void;

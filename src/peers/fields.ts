@@ -22,7 +22,7 @@ export class FieldWriter {
     this.#payloadBytes = 0;
   }
 
-  /** Bytes so far, head and payloads included. */
+  /** Size of the frame so far in bytes, including the header and payloads. */
   get length(): number {
     return this.#at + this.#payloadBytes;
   }
@@ -100,14 +100,14 @@ export class FieldReader {
   #at = 0;
   #end = 0;
 
-  /** Begins to read bytes `from` to `to`. */
+  /** Starts reading the range [from, to) of `bytes`. */
   begin(bytes: Buffer, from: number, to: number): void {
     this.#bytes = bytes;
     this.#at = from;
     this.#end = to;
   }
 
-  /** Bytes that are not read yet. */
+  /** Number of unread bytes. */
   get left(): number {
     return this.#end - this.#at;
   }
@@ -141,7 +141,7 @@ export class FieldReader {
     return this.payload(length);
   }
 
-  /** Reads a payload, as a view of the bytes. */
+  /** Reads `length` bytes as a view of the underlying buffer, without copying. */
   payload(length: number): Buffer {
     const at = this.#skip(length);
     return this.#bytes.subarray(at, at + length);

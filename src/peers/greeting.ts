@@ -12,19 +12,22 @@ export interface GreetingParts {
   authorize(theirs: Hello): AuthorizationResult;
   /** Called when the handshake is done. Returns the handler that takes over the connection. */
   opened(stream: Stream, theirs: Hello): StreamHandler;
-  /** Called once, in place of `opened`, when the handshake has failed. */
+  /** Called once, instead of `opened`, if the handshake fails. */
   failed(failure: GreetingFailure): void;
 }
 
 export interface GreetingFailure {
   readonly reason: string;
-  /** The connection was refused: no process listens there. */
+  /** Whether the connection was refused (ECONNREFUSED), which means that no process is listening. */
   readonly isRefusal: boolean;
-  /** The greeting of the other side, if it had arrived. */
+  /** The peer's Hello message, if it was received. */
   readonly theirs: Hello | undefined;
 }
 
-/** Runs the handshake of a connection between members, then hands the connection over. */
+/**
+ * Runs the handshake on a connection between members, then passes the connection to the handler from
+ * `opened`.
+ */
 export class Greeting implements ConnectHandler {
   readonly #parts: GreetingParts;
   readonly #handshake: Handshake;
@@ -51,7 +54,7 @@ export class Greeting implements ConnectHandler {
     });
   }
 
-  /** Sets the stream: an accepted one, or a dialed one before it is connected. */
+  /** Attaches the stream, which is either accepted or still connecting. */
   use(stream: Stream): this {
     this.#stream = stream;
     return this;

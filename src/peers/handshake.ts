@@ -15,12 +15,12 @@ import { type Hello, parseHello, protocolVersion } from "./hello.ts";
  * replayed on another connection or reflected back.
  */
 export class Handshake {
-  /** The peer's greeting. It is only authenticated once `isDone` is true. */
+  /** The peer's Hello message. It is only authenticated once `isDone` is true. */
   theirs: Hello | undefined;
   isDone = false;
   /** The reason why the handshake failed; undefined if it has not. */
   refusal: string | undefined;
-  /** The other side has refused this one. */
+  /** Whether the handshake failed because the peer rejected this node. */
   isRefusedByThem = false;
   readonly #isDialer: boolean;
   readonly #secret: string;

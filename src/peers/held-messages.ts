@@ -26,9 +26,9 @@ export class HeldMessages {
   #lastNumber = 0;
   #bytes = 0;
 
-  /** Holds a copy of the payload for all members but those in `sentTo`. */
+  /** Buffers a copy of the payload for all members except those in `sentTo`. */
   hold(payload: Buffer, sentTo: readonly NodeId[], nowMs: number): void {
-    // A small Buffer is a slice of a shared pool, and would keep the whole pool in memory.
+    // Copy it, because a small Buffer is a slice of a shared pool and would keep the whole pool in memory.
     const copy = Buffer.allocUnsafeSlow(payload.length);
     copy.set(payload);
     this.#messages.push({ number: ++this.#lastNumber, payload: copy, heldAtMs: nowMs, sentTo });

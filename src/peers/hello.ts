@@ -21,7 +21,7 @@ export const relayFormatOfHeld = 2;
 /** What a connection is for: a message channel, or a single request and reply ("ask"). */
 export type Purpose = Channel | "ask";
 
-/** The greeting with which each side begins a connection. */
+/** The first message that each side sends in the peer handshake. */
 export interface Hello {
   readonly protocol: number;
   /** The cluster ID as 32 hexadecimal digits; empty if the node has no cluster yet. */
@@ -39,7 +39,7 @@ export interface Hello {
   readonly purpose: Purpose;
   /** HOST:PORT on which the node accepts peer connections. */
   readonly peer: string;
-  /** HOST:PORT for clients. */
+  /** HOST:PORT on which the node accepts client connections. */
   readonly client: string;
   /** HOST:PORT of the etcd API, if enabled. */
   readonly etcd?: string;
@@ -58,21 +58,23 @@ export interface Hello {
    * relay them.
    */
   readonly relay?: number;
-  /** A random value for this connection alone, so that no proof can be replayed. */
+  /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;
 }
 
-/** The highest engine version that the sender of this greeting supports. */
+/** Returns the highest engine version that the sender of this Hello supports. */
 export function versionKnownBy({ engineVersion = 1 }: Hello): number {
   return engineVersion;
 }
 
-/** The frame format to use with the sender of this greeting: the newest that both sides support. */
+/** Returns the newest frame format that both this node and the sender of this Hello support. */
 export function frameFormatWith({ frameFormat = 1 }: Hello): number {
   return Math.min(frameFormat, frameFormatMax);
 }
 
-/** Parses a greeting; undefined if it is not valid. For another protocol version, returns only its number. */
+/**
+ * Parses a Hello message. Returns undefined if it is invalid, or only `protocol` if its version is different.
+ */
 export function parseHello(json: string): Hello | { readonly protocol: number } | undefined {
   let value: unknown;
   try {

@@ -14,7 +14,7 @@ import type { Ends } from "./layouts.ts";
 
 export interface LaneParts {
   readonly channel: Channel;
-  /** Ids of this node and of the member to which the lane sends. */
+  /** The IDs of this node (`from`) and of the member that it connects to (`to`). */
   readonly ends: Ends;
   readonly secret: string;
   readonly dialer: Dialer;
@@ -25,9 +25,9 @@ export interface LaneParts {
   addresses(): readonly string[];
   authorize(theirs: Hello): AuthorizationResult;
   opened(channel: Channel, address: string, theirs: Hello): void;
-  /** The connection has ended. The last messages may be lost. */
+  /** Called when an established connection closes. The last messages sent may have been lost. */
   lost(channel: Channel, reason: string): void;
-  /** An attempt to connect to `address` has failed. */
+  /** Called when an attempt to connect to `address` fails. */
   failed(channel: Channel, failure: GreetingFailure, address: string): void;
 }
 
@@ -46,11 +46,11 @@ export class PeerLane {
   /** The address (HOST:PORT) that is being dialed or is connected. */
   #address = "";
   #stream: Stream | undefined;
-  /** The format of frames that this connection uses. */
+  /** The frame format negotiated for this connection. */
   frameFormat = 1;
   #timer: Timer | undefined;
   #failures = 0;
-  /** Attempts since the connection was last open. */
+  /** Number of connection attempts since the last success. It selects the next address to try. */
   #tries = 0;
   #silentTicks = 0;
   #hasSent = false;
@@ -79,8 +79,8 @@ export class PeerLane {
     // Small parts are copied into one write, since each write is a system call.
     if (parts.length === 1) stream.write(parts[0]!);
     else if (bytes > joinedBytesMax) stream.writeAll(parts);
-    // A queued frame needs its own buffer. With TLS every write is queued, so small frames never use the
-    // shared buffer.
+    // A queued frame needs its own buffer rather than the shared `joined`. With TLS every write is queued, so
+    // small frames never use `joined`.
     else if (stream.unsentBytes > 0 || bytes < Buffer.poolSize / 2) stream.write(Buffer.concat(parts, bytes));
     else writeJoined(stream, parts);
     return true;

@@ -6,7 +6,7 @@ import type { Entry, EntryKind, NodeId, Snapshot, Term } from "../raft/types.ts"
 import { CorruptFrameError, type FieldReader, type FieldWriter } from "./fields.ts";
 import type { Forward, ForwardReply, PeerMessage, SnapshotPiece } from "./message.ts";
 
-/** The members at the two ends of one direction of a connection. */
+/** The sender and receiver in one direction of a connection. */
 export interface Ends {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -42,7 +42,7 @@ const entryHeadBytes = 6 + 1 + 4;
 const sentKinds: ReadonlySet<number> = new Set([1, 2, 3, 4, 5, 6, 7, 9]);
 const snapshotBytes = 12 + 4 + limits.configurationBytesMax;
 
-/** Messages of the Raft core. */
+/** Wire layouts of the Raft core's messages. */
 export const raftLayouts: RaftLayouts = {
   preVote: {
     kind: 1,

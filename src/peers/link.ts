@@ -32,9 +32,12 @@ export class Link {
    * False if the member's last handshake came from a release that does not accept buffered Pub/Sub messages.
    */
   acceptsHeld = true;
-  /** Failures (address and reason) that were logged since the last connection. */
+  /**
+   * The failures (address and reason) logged since the last successful connection, to avoid duplicate log
+   * lines.
+   */
   readonly #loggedFailures = new Set<string>();
-  /** The address (HOST:PORT) where the member answered last. */
+  /** The address (HOST:PORT) of the last successful connection to the member. */
   #activeAddress: string | undefined;
 
   constructor(parts: LinkParts) {
@@ -74,7 +77,7 @@ export class Link {
     for (const one of held) sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
   }
 
-  /** The channel for urgent messages is open. */
+  /** Whether the connection for urgent messages (votes and heartbeats) is open. */
   get isUp(): boolean {
     return this.#lanes.get("urgent")!.isOpen;
   }
@@ -128,7 +131,10 @@ export class Link {
     });
   }
 
-  /** All addresses of the member. The one where it answered last comes first, since others may not be reachable from here. */
+  /**
+   * All addresses of the member. The last one that worked comes first, since the others may be unreachable
+   * from this node.
+   */
   get #addresses(): readonly string[] {
     const addresses = this.#parts.addresses();
     const place = this.#activeAddress;
@@ -141,7 +147,7 @@ export class Link {
     this.acceptsHeld = (theirs.relay ?? 0) >= relayFormatOfHeld;
     if (channel === "relay") this.#parts.relays(this.#id);
     if (channel !== "urgent") return;
-    // The member may have been replaced by one of another release.
+    // Check relay support on every connection, because the member may have been upgraded or downgraded.
     if (theirs.relay !== undefined) this.#relay ??= this.#lane("relay");
     else {
       this.#relay?.close();

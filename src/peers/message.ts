@@ -22,7 +22,7 @@ interface Envelope {
   readonly to: NodeId;
 }
 
-/** A message of the Raft core: see raft/README.md. */
+/** Wraps a message of the Raft core. See src/raft/README.md. */
 export interface Consensus extends Envelope {
   readonly type: "consensus";
   readonly message: Message;
@@ -40,7 +40,7 @@ export interface SnapshotPiece extends Envelope {
   readonly type: "snapshotPiece";
   /** Describes the snapshot. The receiver passes this to its Raft core when the file is complete. */
   readonly install: InstallSnapshot;
-  /** Identifies the transfer: a counter that restarts when the sender restarts. */
+  /** Identifies the transfer. It is a counter that resets when the sender restarts. */
   readonly transfer: number;
   readonly offset: number;
   readonly totalBytes: number;
@@ -50,9 +50,9 @@ export interface SnapshotPiece extends Envelope {
 export interface SnapshotProgress extends Envelope {
   readonly type: "snapshotProgress";
   readonly transfer: number;
-  /** Bytes that have arrived, from the beginning of the file. */
+  /** Number of consecutive bytes received from the start of the file. */
   readonly received: number;
-  /** The receiver has given up: the file was damaged, or its disk failed. */
+  /** Whether the receiver has aborted the transfer because the file was corrupt or its disk failed. */
   readonly hasFailed: boolean;
 }
 
@@ -95,7 +95,7 @@ export interface LogEnd extends Envelope {
   readonly boot: number;
   readonly round: number;
   readonly lastIndex: LogIndex;
-  /** The last entry that is committed, and durable at the sender. */
+  /** Index of the last entry that is both committed and durable on the sender. */
   readonly heldIndex: LogIndex;
   /** Index of the last configuration in the sender's log, committed or not. */
   readonly configurationIndex: LogIndex;
@@ -113,20 +113,25 @@ export interface StateCheckRequest extends Envelope {
   readonly index: LogIndex;
 }
 
-/** A member's answer to a StateCheckRequest, sent to all members. */
+/** A member's reply to a StateCheckRequest, broadcast to all members. */
 export interface StateHashReport extends Envelope {
   readonly type: "stateHashReport";
   readonly term: number;
   readonly round: number;
-  /** Empty if the member could not take part in this round. */
+  /** The hash of the member's state; empty if it could not take part in this round. */
   readonly hash: string;
   /** CPU time in ms that the member needs to hash its state. */
   readonly costMs: number;
-  /** True if a snapshot was sent while the members' hashes disagreed, and they have not all matched since. */
+  /**
+   * Whether a snapshot was sent while the members' hashes disagreed, and they have not all matched since.
+   * Matching hashes may then be copies of corrupt state, so a majority proves nothing.
+   */
   readonly hasCopies: boolean;
 }
 
-/** A member that failed the state check asks the leader for a snapshot that includes at least this entry. */
+/**
+ * Sent by a member that failed the state check, to ask the leader for a snapshot that includes entry `index`.
+ */
 export interface RepairRequest extends Envelope {
   readonly type: "repairRequest";
   readonly index: LogIndex;

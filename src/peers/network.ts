@@ -38,12 +38,13 @@ export interface NetworkParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The cluster's secret. A node that knows it may become a member. */
+  /** The shared cluster secret. Any node that knows it may join. */
   readonly secret: string;
-  /** Addresses of members from --cluster. They may be the only ones that can be reached from here. */
+  /** Member addresses from --cluster. They may be the only ones that are reachable from this node. */
   readonly hints?: ReadonlyMap<NodeId, Address>;
   /**
-   * Persists the latest boot of each member, to detect nodes that run on outdated copies of a data directory.
+   * Persists each member's latest boot counter, to detect nodes that run on outdated copies of a data
+   * directory.
    */
   readonly boots: Boots;
   /** Called with the reason whenever an attempt to connect to a member fails. */
@@ -52,8 +53,8 @@ export interface NetworkParts {
 
 export interface Boots {
   /**
-   * Resolves with the reason to reject this boot of a member, or with undefined once it has been accepted and
-   * saved.
+   * Checks a member's boot counter. Resolves with the reason to reject it, or with undefined once it has been
+   * accepted and saved.
    */
   checkAndRecord(hello: Hello): Promise<string | undefined>;
 }
@@ -71,11 +72,13 @@ export class PeerNetwork implements Peers, Relay {
   /** The other members, with their metadata from the Raft configuration. */
   readonly #members = new Map<NodeId, MemberMetadata | undefined>();
   /**
-   * The latest handshake greeting from each node. Its addresses are more recent than those in the
-   * configuration.
+   * The latest Hello message from each node. Its addresses are more recent than those in the configuration.
    */
   readonly #lastHello = new Map<NodeId, Hello>();
-  /** False while the node loads its data or looks for its cluster. */
+  /**
+   * Whether the membership is known. It is false while the node is loading its data or discovering its
+   * cluster.
+   */
   #knowsMembers = false;
   readonly #held = new HeldMessages();
   readonly #ticks: Timer;
@@ -93,7 +96,10 @@ export class PeerNetwork implements Peers, Relay {
     this.#ticks = parts.clock.every(limits.peerAliveMs, () => this.#tick());
   }
 
-  /** Listens for other members. Rejects with KvorumError if the address is not available. */
+  /**
+   * Opens the peer port and resolves with its number. Rejects with KvorumError if the address is not
+   * available.
+   */
   async open({ host, port }: Address): Promise<number> {
     const listener = await this.#parts.net.listen({
       host,
@@ -110,7 +116,7 @@ export class PeerNetwork implements Peers, Relay {
     return this.#self();
   }
 
-  /** Sets the members, and keeps a link to each other one. */
+  /** Updates the membership, opening and closing links to the other members as needed. */
   setMembers({ members }: Configuration): void {
     this.#knowsMembers = members.length > 0;
     this.#members.clear();
@@ -158,7 +164,7 @@ export class PeerNetwork implements Peers, Relay {
     return ask(address, question, { ...this.#parts, own: this.#hello("ask") });
   }
 
-  /** Whether urgent messages get through to the member. */
+  /** Whether the connection to the member for urgent messages (votes and heartbeats) is open. */
   isUp(id: NodeId): boolean {
     return this.#links.get(id)?.isUp ?? false;
   }

@@ -22,7 +22,7 @@ export interface AskParts {
   readonly clock: Clock;
 }
 
-/** A reply, together with the handshake greeting of the node that sent it. */
+/** A reply, together with the Hello message of the node that sent it. */
 export interface ReceivedReply {
   readonly from: Hello;
   readonly answer: PeerReply;

@@ -14,7 +14,10 @@ export class ChannelMatcher {
     this.#onFirstUse = onFirstUse;
   }
 
-  /** Whether a pattern matches a channel; undefined if the budget is used up. Unlike in KEYS, `*` does not match the empty name. */
+  /**
+   * Returns whether a pattern matches a channel, or undefined if the step budget ran out. Unlike in KEYS, `*`
+   * does not match the empty name.
+   */
   matches(glob: Glob, channel: Buffer): boolean | undefined {
     if (channel.length === 0 && glob.isAll) return false;
     glob.steps = 0;
@@ -26,7 +29,7 @@ export class ChannelMatcher {
     return glob.gaveUp ? undefined : isMatch;
   }
 
-  /** Restores the whole budget. */
+  /** Refills the shared step budget. */
   reset(): void {
     this.#extraSteps = limits.channelGlobExtraStepsMax;
   }

@@ -161,5 +161,8 @@ export class ClusterRelay implements RelayListener {
  * message.
  */
 const batchBytesMax = 1_048_576;
-/** Subscriber counts sent to a newly connected member per event loop iteration: under 5 ms. */
+/**
+ * Maximum number of subscriber counts sent to a newly connected member per event loop iteration (under 5 ms
+ * of work).
+ */
 const countsPerTurn = 10_000;

@@ -8,10 +8,10 @@ export interface Subscriber {
 }
 
 /**
- * What a client subscribes to:
+ * The kind of a subscription. For example:
  *
- *     channel   PUBLISH news hello        reaches SUBSCRIBE news
- *     pattern                             reaches PSUBSCRIBE n*, too
- *     shard     SPUBLISH news hello       reaches SSUBSCRIBE news alone
+ *     channel   SUBSCRIBE news    receives PUBLISH news hello
+ *     pattern   PSUBSCRIBE n*     receives PUBLISH news hello
+ *     shard     SSUBSCRIBE news   receives SPUBLISH news hello, which the others do not
  */
 export type TopicKind = "channel" | "pattern" | "shard";

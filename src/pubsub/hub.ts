@@ -12,7 +12,7 @@ import { type Topic, Topics } from "./topic.ts";
 
 export interface PubSubHubParts {
   readonly clock: Clock;
-  /** Undefined for a node that can have no other members. */
+  /** The transport to the other members; undefined for a standalone node. */
   readonly relay: Relay | undefined;
   /** Source of the key change events on this member. */
   readonly events: Changes;
@@ -29,9 +29,9 @@ export class PubSubHub {
   readonly #patterns: Patterns;
   readonly #clock: Clock;
   readonly #others: ClusterRelay | undefined;
-  /** Subscriptions of all clients of this member. */
+  /** Total number of subscriptions of this member's clients. */
   #subscriptions = 0;
-  /** When each client has subscribed for the first time, in monotonic ms. */
+  /** The monotonic time in ms of each client's first subscription. */
   readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
   /** Publishes keyspace notifications. */
@@ -73,7 +73,7 @@ export class PubSubHub {
     return this.#subscriptions + more > limits.subscriptionsMax;
   }
 
-  /** Adds a subscriber who has not subscribed to this topic before. `name` is latin1 text. */
+  /** Subscribes a client to a topic, to which it must not be subscribed yet. `name` is latin1 text. */
   join(kind: TopicKind, name: string, subscriber: Subscriber): Topic {
     const topic = this.topics[kind].obtain(name);
     topic.subscribers.add(subscriber);
@@ -93,7 +93,10 @@ export class PubSubHub {
     this.#others?.changed(topic);
   }
 
-  /** Sends a message to the subscribers of a channel at all members. Returns how many subscriptions it reaches. */
+  /**
+   * Publishes a message to a channel's subscribers on all members. Returns the number of matching
+   * subscriptions.
+   */
   publish(kind: "channel" | "shard", channel: Buffer, message: Buffer): number {
     this.#others?.publish(kind, channel, message);
     return this.#deliver(kind, channel, message);
@@ -118,7 +121,7 @@ export class PubSubHub {
     };
   }
 
-  /** Carries settings to and from members of earlier releases. Undefined for a node that can have no other members. */
+  /** Exchanges setting changes with members that run older releases; undefined for a standalone node. */
   get settingRelay(): SettingRelay | undefined {
     return this.#others;
   }
@@ -165,7 +168,7 @@ export class PubSubHub {
 
 /** A message published in a transaction, to be sent once the transaction has committed. */
 export interface Prepared {
-  /** How many subscriptions it will reach. */
+  /** Number of subscriptions that will receive the message. */
   readonly receivers: number;
   send(): void;
 }

@@ -6,7 +6,7 @@ import { ReplyWriter } from "../protocol/reply-writer.ts";
  * many clients receive it.
  */
 export class Invalidation {
-  /** Keys as latin1 text; undefined: all keys. */
+  /** The invalidated keys as latin1 text, or undefined to invalidate all keys. */
   readonly #keys: readonly string[] | undefined;
   #push: PushMessage | undefined;
   #message: PushMessage | undefined;

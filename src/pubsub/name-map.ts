@@ -1,9 +1,12 @@
 import { createHash } from "node:crypto";
 
-/** V8 hashes a longer string by its length alone, so a Map compares it with every other key of that length. */
+/** V8 hashes strings longer than this by their length only, so all such Map keys of equal length collide. */
 const hashedLengthMax = 16_383;
 
-/** A Map whose keys are latin1 strings chosen by clients. A lookup takes time in proportion to its key, however long the keys are. */
+/**
+ * A Map for latin1 keys chosen by clients. Very long keys are replaced by their digest to avoid hash
+ * collisions, so a lookup is always linear in the key's length.
+ */
 export class NameMap<Value> {
   readonly #values = new Map<string, Value>();
   /** Maps the digest used as the key in `#values` back to the original long name. */

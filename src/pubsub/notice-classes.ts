@@ -15,7 +15,10 @@ const letterByClass: Readonly<Record<EventClass, string | undefined>> = {
   silent: undefined,
 };
 
-/** The events that no command causes. Commands state theirs in their registration. */
+/**
+ * Events that are not tied to a command, with their class letters. Commands declare their own events when
+ * they are registered.
+ */
 const otherEvents: readonly (readonly [name: string, letter: string])[] = [
   ["expired", "x"],
   ["hexpired", "h"],
@@ -28,7 +31,9 @@ const letterByEvent: ReadonlyMap<string, string | undefined> = new Map([
   ...otherEvents,
 ]);
 
-/** The letter of an event's class, or undefined if subscribers are not notified of it. */
+/**
+ * Returns the `notify-keyspace-events` letter that enables an event, or undefined if it is never published.
+ */
 export function classOf(event: string): string | undefined {
   return letterByEvent.get(event);
 }

@@ -13,7 +13,10 @@ export class Patterns extends Topics {
   /** Patterns indexed by the length of their literal prefix, then by the prefix itself. */
   readonly #byPrefix: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
   readonly #matcher: ChannelMatcher;
-  /** Subscribers whose connections are being closed. They keep their patterns until then. */
+  /**
+   * Subscribers that are already being disconnected. Their patterns stay registered until the connection
+   * closes.
+   */
   readonly #disconnected = new WeakSet<Subscriber>();
 
   constructor(clock: Clock) {
@@ -40,8 +43,8 @@ export class Patterns extends Topics {
   }
 
   /**
-   * The patterns that match a channel. `name` is the channel as latin1 text. Disconnects the subscribers of a pattern that takes too
-   * long to match, since they would miss the message otherwise.
+   * Returns the patterns that match a channel. `name` is the channel as latin1 text. If a pattern takes too
+   * long to match, its subscribers are disconnected so that they do not silently miss the message.
    */
   matching(channel: Buffer, name: string): Topic[] {
     const found: Topic[] = [];
@@ -88,7 +91,7 @@ export function matchesKeyspaceChannels(kind: TopicKind, name: string): boolean 
   );
 }
 
-/** The bytes of a pattern before its first special character. */
+/** Returns the part of a pattern before its first special character. */
 function literalPrefixOf(pattern: string): string {
   const end = pattern.search(/[*?[\\]/);
   return end < 0 ? pattern : pattern.slice(0, end);

@@ -64,7 +64,7 @@ export class Prefixes {
     return isWanted;
   }
 
-  /** The prefixes with changes since the last call. */
+  /** Returns the prefixes whose keys have changed since the last call, and resets their change lists. */
   takeChanged(): Prefix[] {
     const taken = [...this.#changed].map((prefix) => ({ ...prefix }));
     for (const prefix of this.#changed) prefix.changed = new NameMap();

@@ -2,7 +2,10 @@ import { limits } from "../base/limits.ts";
 import { CorruptFrameError, type FieldReader, FieldWriter } from "../peers/fields.ts";
 import type { TopicKind } from "./contract.ts";
 
-/** A changed cluster setting, as relayed before engine version 8: see server/settings/legacy-bridge.ts. */
+/**
+ * A change to a cluster setting, as relayed before engine version 8. See
+ * src/server/settings/legacy-bridge.ts.
+ */
 export interface SettingMessage {
   readonly name: string;
   readonly value: string;
@@ -25,11 +28,11 @@ export interface SettingListener {
 export interface RelayRecords {
   /** Resets the sender's subscriber counts. A complete set of new counts follows. */
   begins(): void;
-  /** How many clients of the sender have subscribed to a topic. `name` is latin1 text. */
+  /** Reports how many of the sender's clients are subscribed to a topic. `name` is latin1 text. */
   counts(kind: TopicKind, name: string, count: number): void;
-  /** A client of the sender has changed a cluster-wide setting. */
+  /** Reports that a client of the sender changed a cluster-wide setting. */
   sets(setting: SettingMessage): void;
-  /** A client of the sender has published a message. */
+  /** Carries a message that a client of the sender published. */
   publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
 }
 

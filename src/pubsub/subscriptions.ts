@@ -3,7 +3,7 @@ import type { PubSubHub } from "./hub.ts";
 import { NameMap } from "./name-map.ts";
 import type { Topic } from "./topic.ts";
 
-/** What one client has subscribed to. */
+/** The Pub/Sub subscriptions of one client. */
 export class Subscriptions {
   readonly #hub: PubSubHub;
   readonly #subscriber: Subscriber;
@@ -38,7 +38,7 @@ export class Subscriptions {
     return [...this.#topics[kind].keys()];
   }
 
-  /** Subscribes to a topic, whose name is latin1 text. Does nothing if the client has done so already. */
+  /** Subscribes to a topic, unless the client is already subscribed. `name` is latin1 text. */
   add(kind: TopicKind, name: string): void {
     const topics = this.#topics[kind];
     if (topics.has(name)) return;

@@ -5,7 +5,7 @@ import { NameMap } from "./name-map.ts";
 export class Topic {
   readonly kind: TopicKind;
   readonly name: Buffer;
-  /** The clients of this member, in the order in which they have subscribed. */
+  /** The subscribers connected to this member, in subscription order. */
   readonly subscribers: Set<Subscriber> = new Set();
   /** Number of subscribers on other members, as last reported by them. */
   elsewhere = 0;
@@ -15,13 +15,13 @@ export class Topic {
     this.name = name;
   }
 
-  /** Subscribers in the whole cluster. */
+  /** Number of subscribers in the whole cluster. */
   get count(): number {
     return this.subscribers.size + this.elsewhere;
   }
 }
 
-/** The topics of one kind, by name. There is no topic without a subscriber. */
+/** The topics of one kind, by name. A topic exists only while it has subscribers. */
 export class Topics {
   readonly #kind: TopicKind;
   readonly #byName: NameMap<Topic> = new NameMap();
@@ -38,12 +38,12 @@ export class Topics {
     return this.#byName.values();
   }
 
-  /** The topic with this name, which is given as latin1 text. */
+  /** Returns the topic with this name (latin1 text), if it exists. */
   find(name: string): Topic | undefined {
     return this.#byName.get(name);
   }
 
-  /** The topic with this name, which is made if there is none. */
+  /** Returns the topic with this name, creating it if needed. */
   obtain(name: string): Topic {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
@@ -52,7 +52,7 @@ export class Topics {
     return topic;
   }
 
-  /** Forgets a topic if it has no subscriber any more. */
+  /** Removes a topic if it has no subscribers left. */
   release(topic: Topic): void {
     if (topic.count === 0) this.forget(topic);
   }

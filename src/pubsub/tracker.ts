@@ -54,7 +54,7 @@ export class Tracker {
       this.isBroken = true;
       if (this.out.protocol === 3) this.#client.push(redirectionBroken(this.redirect));
     } else if (target.out.protocol === 3) target.push(invalidation.push);
-    // A client that speaks RESP2 can take messages only while it is subscribed.
+    // A RESP2 client can only receive invalidations as Pub/Sub messages, so it must be subscribed.
     else if (this.redirect !== 0 && target.state.isSubscribed) target.push(invalidation.message);
   }
 

@@ -13,7 +13,7 @@ import type { Tracker } from "./tracker.ts";
 export interface TrackingParts {
   readonly events: Changes;
   readonly clock: Clock;
-  /** Whether this member is or has a leader, and therefore receives all changes. */
+  /** Whether this member is the leader or is following one, and therefore receives all changes. */
   readonly hasLeader: () => boolean;
   /** Maximum number of tracked keys; 0 for no limit. */
   readonly keysMax: () => number;
@@ -28,7 +28,7 @@ export interface TrackingParts {
  */
 export class Tracking {
   readonly #parts: TrackingParts;
-  /** Clients that have switched tracking on. */
+  /** The clients that have tracking enabled. */
   readonly trackers: Set<Tracker> = new Set();
   /**
    * The clients that may have cached each key (as latin1). Most keys have only one, which is stored without a
@@ -186,7 +186,7 @@ export class Tracking {
   }
 }
 
-/** Maximum keys evicted per batch: about 1 ms. */
+/** Maximum number of keys evicted per batch (about 1 ms of work). */
 const evictionBatchSize = 1_000;
 /** Estimated memory per tracked (key, client) pair in bytes, excluding the key itself. */
 const readerBytes = 100;

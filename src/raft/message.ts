@@ -1,6 +1,6 @@
 import type { Entry, EntryId, LogIndex, NodeId, Snapshot, Term } from "./types.ts";
 
-/** A message between members. README.md has a table of what each means and when it is sent. */
+/** A Raft message between members. README.md lists what each one means and when it is sent. */
 export type Message =
   | PreVote
   | PreVoteReply
@@ -22,7 +22,10 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** Asks whether the receiver would vote for the sender in `term + 1`. Changes nothing at the receiver (thesis 9.6). */
+/**
+ * Asks whether the receiver would vote for the sender in `term + 1`. It does not change the receiver's term
+ * or vote (Raft thesis 9.6).
+ */
 export interface PreVote extends Envelope {
   readonly type: "preVote";
   readonly last: EntryId;
@@ -35,7 +38,7 @@ export interface PreVoteReply extends Envelope {
   readonly isGranted: boolean;
 }
 
-/** Asks for a vote in `term` (paper 5.2). */
+/** Requests a vote in `term` (Raft paper 5.2). */
 export interface RequestVote extends Envelope {
   readonly type: "requestVote";
   /** The last entry of the candidate's log. */
@@ -55,10 +58,10 @@ export interface VoteReply extends Envelope {
 /** Replicates entries from the leader to a member (Raft paper 5.3). */
 export interface AppendEntries extends Envelope {
   readonly type: "appendEntries";
-  /** The entry before the first one of `entries`. */
+  /** The entry that immediately precedes `entries` (prevLogIndex and prevLogTerm in the Raft paper). */
   readonly previous: EntryId;
   readonly entries: readonly Entry[];
-  /** The leader's commit index, which may lie beyond the entries that this member has. */
+  /** The leader's commit index, which may be past the end of the receiver's log. */
   readonly commitIndex: LogIndex;
 }
 
@@ -75,9 +78,9 @@ export interface AppendReply extends Envelope {
 
 export interface Heartbeat extends Envelope {
   readonly type: "heartbeat";
-  /** Index up to which entries are committed and acknowledged by this member. */
+  /** The leader's commit index, capped at the last entry that the receiver has acknowledged. */
   readonly commitIndex: LogIndex;
-  /** Whether a majority has answered the leader recently. */
+  /** Whether the leader has recently heard from a majority. */
   readonly isConfirmed: boolean;
   /** Number of the latest ReadIndex round in this term; 0 if there was none. */
   readonly round: number;
@@ -97,7 +100,7 @@ export interface InstallSnapshot extends Envelope {
   readonly snapshot: Snapshot;
 }
 
-/** Tells a voter to campaign at once, since the leader transfers leadership to it (thesis 3.10). */
+/** Tells the target of a leadership transfer to start an election immediately (Raft thesis 3.10). */
 export interface TimeoutNow extends Envelope {
   readonly type: "timeoutNow";
 }

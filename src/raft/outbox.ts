@@ -4,7 +4,7 @@ import type { Message } from "./message.ts";
 import type { NodeId, Term } from "./types.ts";
 
 interface HeldMessage {
-  /** Number of the write that must be durable before the message is sent. */
+  /** Sequence number of the disk write that must be durable before the message is sent. */
   readonly write: number;
   readonly message: Message;
 }
@@ -12,7 +12,7 @@ interface HeldMessage {
 /**
  * Outgoing messages: those for the next Ready, and those waiting for a disk write. A vote or acknowledgment
  * is held until the state that it reports is durable, because one that a crash can undo would break
- * consensus.
+ * consensus. Disk writes are numbered and tracked like this:
  *
  *     write:     1 ………… 4          5 …… 7          8
  *                  #written          #given           state not yet in any write
@@ -23,7 +23,7 @@ interface HeldMessage {
 export class Outbox {
   #leaving: Message[] = [];
   #held: HeldMessage[] = [];
-  /** Number of the last write that the host has taken. `#written` is the last one that it reported as durable. */
+  /** Sequence number of the last write passed to the host. `#written` is the last one reported as durable. */
   #given = 0;
   #written = 0;
 
@@ -31,7 +31,7 @@ export class Outbox {
     return this.#leaving.length === 0;
   }
 
-  /** Whether the host is still writing. */
+  /** Whether a write has been passed to the host but is not yet durable. */
   get isWriting(): boolean {
     return this.#written < this.#given;
   }
@@ -60,7 +60,10 @@ export class Outbox {
     return ++this.#given;
   }
 
-  /** Returns the messages that waited for this write or an earlier one. Drops those of older terms, which no member needs. */
+  /**
+   * Records that all writes up to `write` are durable, and returns the messages that were waiting for them.
+   * Messages from terms before `term` are obsolete and are dropped.
+   */
   written(write: number, term: Term): readonly Message[] {
     assert(write > this.#written && write <= this.#given, "writes are reported once, in order");
     this.#written = write;

@@ -57,9 +57,9 @@ export class Peers {
   }
 
   /**
-   * Whether a member can become a voter or the leader right away. It must have replied recently, since a
-   * quorum may soon depend on it. It must also have the active configuration: without one it would never
-   * vote, and could block the election of the leader that would send it.
+   * Whether a member is ready to become a voter or the leader. It must have replied recently, since a quorum
+   * may soon depend on it. It must also have the active configuration. A member without one never votes, so
+   * it could block the election of the leader that would send it one.
    */
   isCaughtUp(id: NodeId): boolean {
     const { now, config, log } = this.#raft;
@@ -68,7 +68,7 @@ export class Peers {
     return peer.isCaughtUp(log.commitIndex) && peer.match >= log.membership.index;
   }
 
-  /** The voter with the longest log, except for the leader. */
+  /** The voter with the highest match index, excluding the leader. */
   get mostAdvanced(): NodeId {
     const voters = [...this.#peers.values()].filter(({ id }) => this.#raft.log.membership.isVoter(id));
     return voters.reduce((best, peer) => (peer.match > best.match ? peer : best)).id;
@@ -116,7 +116,7 @@ export class Peers {
     return reachedByMajority(this.#raft.log.membership.voters, roundOf);
   }
 
-  /** The index up to which a voter has durable entries. For the leader, too, only its disk counts, not its memory. */
+  /** Returns a voter's match index. The leader also counts only its durable entries, not those in memory. */
   readonly #matchOf = (id: NodeId): LogIndex =>
     id === this.#raft.id ? this.#raft.log.stableIndex : this.#peers.get(id)!.match;
 
@@ -130,7 +130,8 @@ export class Peers {
     const isConfirmed = this.ticksWithoutMajority <= 2 * config.heartbeatTicks;
     if (!isConfirmed) reached("heartbeat-without-majority");
     for (const { id: to, match } of this.#peers.values()) {
-      // Entries that the member has not acknowledged may differ from the leader's: it must not commit them.
+      // Cap the commit index, because entries that the member has not acknowledged may differ from the
+      // leader's.
       const commitIndex = Math.min(match, log.commitIndex);
       this.#raft.send({ type: "heartbeat", from: id, to, term, commitIndex, isConfirmed, round });
     }
@@ -147,7 +148,10 @@ export class Peers {
     return peer.isCheckDue || peer.state === "probe";
   }
 
-  /** Sends one message and notes that in the member's progress, so that it is not sent again. */
+  /**
+   * Sends the member its next append or snapshot and updates its progress, or asks the host to load the
+   * entries first.
+   */
   #send(peer: Progress): void {
     const { log, config } = this.#raft;
     const index = peer.next - 1;

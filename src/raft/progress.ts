@@ -6,7 +6,7 @@ import type { LogIndex, NodeId } from "./types.ts";
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
 /**
- * Larger probes are retried without their entries. A probe is resent with every heartbeat until it is
+ * A probe larger than this is retried without its entries. A probe is resent with every heartbeat until it is
  * answered, and large copies would saturate a slow link.
  */
 const repeatedProbeBytesMax = 4_096;
@@ -17,21 +17,21 @@ export interface Window {
 }
 
 /**
- * The progress of one follower, as the leader sees it.
+ * The leader's replication state for one follower. `match` and `next` divide the leader's log:
  *
- *     ……………………… match ……………… next ………………… lastIndex
- *      equal and      sent, or      to send
- *      durable        assumed
+ *     ……………………… match ……………………… next ………………… lastIndex
+ *      replicated      in flight, or     not yet
+ *      and durable     assumed present   sent
  *
- * Invariants: match < next. In state `probe`, next is a guess, and at most one message waits for its answer. In `replicate`,
- * entries are sent before earlier ones are acknowledged, and `inflights` counts them. In `snapshot`, nothing is sent.
+ * In state `probe`, `next` is a guess and at most one append is in flight. In `replicate`, appends are
+ * pipelined and tracked in `inflights`. In `snapshot`, no appends are sent. Invariant: match < next.
  */
 export class Progress {
   readonly id: NodeId;
   match: LogIndex = 0;
   next: LogIndex;
   state: ProgressState = "probe";
-  /** Index of the snapshot that is being sent in state `snapshot`; else 0. */
+  /** Index of the snapshot being sent in state `snapshot`; otherwise 0. */
   pendingSnapshot: LogIndex = 0;
   readonly inflights: Inflights;
   /** Whether a message was sent in state `probe` and the follower has not answered since. */
@@ -45,7 +45,7 @@ export class Progress {
    * the follower has.
    */
   isCheckDue = false;
-  /** The leader's tick at which the follower last answered. */
+  /** The leader's tick count when the follower last replied. */
   heardAt: number;
   /** The latest ReadIndex round that the follower has acknowledged. */
   round = 0;
@@ -75,7 +75,7 @@ export class Progress {
    * leader's.
    */
   becomeProbe(): void {
-    // After a reported snapshot, the follower has its entries, even if the acknowledgement has not arrived yet.
+    // If the host reported a snapshot as sent, assume that the follower has it even before it acknowledges.
     const from = Math.max(this.match, this.pendingSnapshot);
     this.#enter("probe");
     this.next = from + 1;
@@ -92,8 +92,8 @@ export class Progress {
   }
 
   /**
-   * Ends state `snapshot` when the host has sent the snapshot or given up. The next message waits until the follower answers a
-   * heartbeat, since it may still be installing, or be gone.
+   * Leaves state `snapshot` when the transfer has finished (`isDone`) or failed. The next append waits until
+   * the follower replies to a heartbeat, since it may still be installing the snapshot, or be down.
    */
   snapshotEnded(isDone: boolean): void {
     if (this.state !== "snapshot") return;

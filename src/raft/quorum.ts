@@ -1,6 +1,6 @@
 import type { NodeId } from "./types.ts";
 
-/** Size of a majority. Any two majorities of the same voters have a member in common. */
+/** Returns the majority (quorum) size for this number of voters. Any two majorities overlap. */
 export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
@@ -28,7 +28,7 @@ export function reachedByMajority(voters: readonly NodeId[], reached: (voter: No
   return reachedBy(majorityOf(voters.length), voters, reached);
 }
 
-/** State of an election. "lost" means that it cannot be won any more. */
+/** The outcome of an election so far. "lost" means that a majority is no longer possible. */
 export type Tally = "pending" | "won" | "lost";
 
 /** Counts the votes of an election. Replies from non-voters are ignored. */

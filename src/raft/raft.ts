@@ -21,7 +21,7 @@ import type {
   Term,
 } from "./types.ts";
 
-/** The behaviour of a member in one role. */
+/** The role-specific behavior of a member, implemented by Follower, Candidate and Leader. */
 export interface RoleState {
   readonly name: Role;
   /** Handles a message from the member's current term. */
@@ -31,11 +31,14 @@ export interface RoleState {
   flush(): void;
   /** Called when more entries of the member's log are durable. */
   stabilized(): void;
-  /** Called when the member changes its role. */
+  /** Called when the member leaves this role. */
   leave(): void;
 }
 
-/** Asks the host to load entries into memory, from index `from` on, which the leader wants to send to member `to`. */
+/**
+ * Asks the host to load entries from disk, starting at index `from`, so that the leader can send them to
+ * member `to`.
+ */
 export interface Load {
   readonly to: NodeId;
   readonly from: LogIndex;
@@ -43,11 +46,11 @@ export interface Load {
 }
 
 /**
- * The state of one member that all roles share: term, vote, leader and log. Decides which messages are accepted by their
- * term, answers requests for votes, and changes roles. follower.ts, candidate.ts and leader.ts have the rest.
+ * The state that all roles share: term, vote, leader and log. It checks the term of each message, replies to
+ * vote requests, and switches roles. Role-specific logic is in follower.ts, candidate.ts and leader.ts.
  *
- * Invariants: `term` and `vote` change in `#enterTerm` and `#voteFor` alone; the role changes in `become*` alone;
- * within a term, `vote` is given once and `leaderId` has one value (paper 5.2, election safety).
+ * Invariants: `term` and `vote` change only in `#enterTerm` and `#voteFor`, and the role only in `become*`.
+ * Within a term, there is at most one vote and one leader (Raft paper 5.2, election safety).
  */
 export class Raft {
   readonly config: Config;
@@ -55,17 +58,23 @@ export class Raft {
   readonly outbox: Outbox = new Outbox();
   readonly timer: ElectionTimer;
   readonly forwardedReads: ForwardedReads = new ForwardedReads();
-  /** Number of ticks since this object was made. */
+  /** The logical clock: the number of ticks since this object was created. */
   now = 0;
   /** Confirmed reads, to be returned in the next Ready along with `failedReads` and `loads`. */
   reads: ReadState[] = [];
   failedReads: ReadToken[] = [];
   loads: Load[] = [];
-  /** Index at which a leader contradicted committed entries of this member: see Config.toleratesLostTail. */
+  /**
+   * Index at which the leader's log conflicted with this member's committed entries. See
+   * `Config.toleratesLostTail`.
+   */
   divergedAt: LogIndex | undefined;
   /** The last term whose election was started by a leadership transfer. */
   handOverTerm: Term = 0;
-  /** The last loss of acknowledged entries; part of the hard state. It has no effect once `isMissingEntries` is false. */
+  /**
+   * Records the last time that this member lost acknowledged entries. It is part of the hard state, and has
+   * no effect once `isMissingEntries` is false.
+   */
   lostEntries: LostEntries | undefined;
 
   #term: Term;
@@ -74,9 +83,9 @@ export class Raft {
   #state: RoleState;
   /** Tick at which the current leader last reported that it has a quorum. */
   #confirmedAt = Number.NEGATIVE_INFINITY;
-  /** Whether the present term and vote were handed to the host in a write. */
+  /** Whether the current term and vote have been passed to the host for writing. */
   #isHardStateGiven: boolean;
-  /** Tick at which the disk was last known to work: a write ended, or none was running. */
+  /** The last tick at which the disk was not stalled, because a write completed or none was in flight. */
   #diskSeenAt = 0;
 
   constructor(config: Config, restored: Restored) {
@@ -86,7 +95,8 @@ export class Raft {
     const { term, vote } = restored.hardState;
     const lastTerm = this.log.lastTerm;
     this.lostEntries = restored.hardState.lostEntries;
-    // A crash may save the entries of a write without its term and vote. Then take the term of the last entry, without a vote.
+    // A crash may persist a write's entries but not its term and vote. In that case use the last entry's
+    // term, with no vote.
     this.#term = Math.max(term, lastTerm);
     this.#vote = term < lastTerm ? undefined : vote;
     this.#isHardStateGiven = term >= lastTerm;
@@ -128,7 +138,7 @@ export class Raft {
     return this.#state.name;
   }
 
-  /** The leader's state, while this member leads. */
+  /** The leader role's state, or undefined if this member is not the leader. */
   get leader(): Leader | undefined {
     return this.#state instanceof Leader ? this.#state : undefined;
   }
@@ -183,7 +193,7 @@ export class Raft {
     if (this.leader === undefined && this.mayCampaign) this.becomePreCandidate();
   }
 
-  /** Called when no leader was heard for an election timeout. */
+  /** Called when the election timeout expires. */
   timedOut(): void {
     this.#setLeader(undefined);
     if (this.mayCampaign) this.becomePreCandidate();
@@ -193,13 +203,16 @@ export class Raft {
     }
   }
 
-  /** Whether this member may ask for votes. With a hanging disk it could not lead, and would only disturb an election. */
+  /**
+   * Whether this member may start an election. With a stalled disk it could not lead, and would only disrupt
+   * the election.
+   */
   get mayCampaign(): boolean {
     if (this.isMissingEntries) return false;
     return this.log.membership.mayCampaign(this.id) && !this.isDiskHanging;
   }
 
-  /** Whether this member has lost acknowledged entries and has not received them again: see LostEntries. */
+  /** Whether this member has lost acknowledged entries and not yet recovered them. See `LostEntries`. */
   get isMissingEntries(): boolean {
     return this.lostEntries !== undefined && this.log.lastTerm <= this.lostEntries.term;
   }
@@ -213,7 +226,9 @@ export class Raft {
     this.becomeFollower(this.#term + 1);
   }
 
-  /** Called when a connection to a member was refused. If it was the leader, asks for pre-votes soon. */
+  /**
+   * Called when a connection to a member was refused. If it was the leader, shortens the election timeout.
+   */
   refused(id: NodeId): void {
     if (this.#leaderId !== id || this.#state.name !== "follower") return;
     reached("leader-gone");
@@ -221,7 +236,7 @@ export class Raft {
     this.timer.shorten();
   }
 
-  /** Called when the leader's log contradicts committed entries of this member. */
+  /** Called when the leader's log conflicts with this member's committed entries. */
   diverged(index: LogIndex): void {
     assert(this.config.toleratesLostTail(), "a leader has all that was ever committed");
     this.divergedAt = index;
@@ -258,7 +273,10 @@ export class Raft {
     return !this.#isHardStateGiven || this.log.isDirty;
   }
 
-  /** Whether a write takes longer than an election timeout. Then other members should not wait for this one. */
+  /**
+   * Whether a write has been in flight for at least an election timeout. Other members should then not depend
+   * on this one.
+   */
   get isDiskHanging(): boolean {
     return this.outbox.isWriting && this.now - this.#diskSeenAt >= this.config.electionTicksMin;
   }
@@ -434,8 +452,8 @@ export class Raft {
    * the current term.
    */
   #rejectByTerm(message: Message): void {
-    // Stay silent until the record of lost entries is durable: a reply would depose the leader, and no later
-    // leader could detect the loss.
+    // Do not reply until the record of lost entries is durable. A reply would depose the leader, and after a
+    // crash no later leader could detect the loss.
     if (this.isMissingEntries && (this.#isDirty || this.outbox.isWriting)) return;
     const envelope = { from: this.id, to: message.from, term: this.#term };
     switch (message.type) {

@@ -13,7 +13,7 @@ export interface PeerStatus {
   readonly state: ProgressState;
   readonly match: LogIndex;
   readonly next: LogIndex;
-  /** Number of messages with entries that the member has not acknowledged. */
+  /** Number of append messages with entries that the member has not acknowledged. */
   readonly inflight: number;
   readonly ticksSinceHeard: number;
 }
@@ -30,15 +30,15 @@ export interface NodeStatus {
   readonly commitIndex: LogIndex;
   readonly applyIndex: LogIndex;
   readonly configuration: Configuration;
-  /** Index of the entry or snapshot with this configuration. */
+  /** Index of the entry or snapshot that contains `configuration`. */
   readonly configurationIndex: LogIndex;
-  /** The other members; empty unless this node leads. */
+  /** The other members' replication state; empty unless this node is the leader. */
   readonly peers: readonly PeerStatus[];
-  /** The member to which this leader transfers leadership. */
+  /** The target of the leadership transfer in progress, if any. */
   readonly successor: NodeId | undefined;
   /** Whether the current leader was elected through a leadership transfer, as far as this member knows. */
   readonly isHandedOver: boolean;
-  /** This member has lost acknowledged entries and has not received them again. */
+  /** Whether this member has lost acknowledged entries and not yet recovered them. */
   readonly isMissingEntries: boolean;
 }
 
@@ -67,7 +67,10 @@ export class RawNode {
     this.#raft.step(message);
   }
 
-  /** Appends an entry if this node leads. Returns its index, or why it was refused. The entry has the node's present term. */
+  /**
+   * Appends an entry in the current term if this node is the leader. Returns its index, or the reason for
+   * rejecting it.
+   */
   propose(kind: EntryKind, payload: Buffer): LogIndex | Refusal {
     return this.#raft.leader?.propose(kind, payload) ?? "notLeader";
   }
@@ -76,18 +79,24 @@ export class RawNode {
     return this.#raft.leader?.proposeChange(change) ?? "notLeader";
   }
 
-  /** Asks which index must be applied before a read. The answer comes in `reads` or `failedReads`, with this token. */
+  /**
+   * Requests the index that must be applied before a linearizable read. A later Ready returns `token` in
+   * `reads` or `failedReads`.
+   */
   readIndex(token: ReadToken): void {
     this.#raft.read(token);
   }
 
-  /** Begins to transfer leadership to another voter. Returns why this is refused; undefined if the transfer has begun. */
+  /**
+   * Starts a leadership transfer to another voter. Returns undefined if it started, or the reason for
+   * rejecting it.
+   */
   transfer(to: NodeId): Refusal | undefined {
     const { leader } = this.#raft;
     return leader === undefined ? "notLeader" : leader.transfer(to);
   }
 
-  /** The member to which this leader transfers leadership; undefined without a transfer, or when it was given up. */
+  /** The target of the leadership transfer in progress; undefined if there is none or it has timed out. */
   get successor(): NodeId | undefined {
     return this.#raft.leader?.successor;
   }
@@ -102,17 +111,17 @@ export class RawNode {
     this.#raft.leader?.peers.unreachable(id);
   }
 
-  /** Reports that a connection to a member was refused: its process is gone. */
+  /** Reports that a connection to a member was refused, which means that its process has exited. */
   reportRefused(id: NodeId): void {
     this.#raft.refused(id);
   }
 
-  /** Reports that the snapshot for a member was sent, or that sending it was given up. */
+  /** Reports that a snapshot transfer to a member has finished (`isDone`) or failed. */
   reportSnapshot(id: NodeId, isDone: boolean): void {
     this.#raft.leader?.peers.snapshotEnded(id, isDone);
   }
 
-  /** Reports that the entries that `loads` asked for are in memory. */
+  /** Reports that the entries requested in `Ready.loads` for this member are now in memory. */
   loaded(id: NodeId): void {
     this.#raft.leader?.peers.loaded(id);
   }
@@ -139,7 +148,7 @@ export class RawNode {
     return this.#raft.leaderId;
   }
 
-  /** Whether this member has lost acknowledged entries and has not received them again. */
+  /** Whether this member has lost acknowledged entries and not yet recovered them. */
   get isMissingEntries(): boolean {
     return this.#raft.isMissingEntries;
   }
@@ -152,12 +161,15 @@ export class RawNode {
     return this.#raft.log.membership.current;
   }
 
-  /** Index of the entry or snapshot with the present configuration. */
+  /** Index of the entry or snapshot that contains the current configuration. */
   get configurationIndex(): LogIndex {
     return this.#raft.log.membership.index;
   }
 
-  /** The highest index that at least `count` voters have on disk, as far as this leader knows; 0 if this node does not lead. */
+  /**
+   * Returns the highest index that at least `count` voters are known to have on disk, or 0 if this node is
+   * not the leader.
+   */
   heldBy(count: number): LogIndex {
     return this.#raft.leader?.peers.heldBy(count) ?? 0;
   }

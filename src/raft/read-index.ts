@@ -7,7 +7,10 @@ export interface ReadRequest {
   readonly request: number;
 }
 
-/** Reads that are confirmed together: the leader's own, and one request of each other member for all its reads. */
+/**
+ * The reads confirmed by one heartbeat round: the leader's own, plus at most one batched request per other
+ * member.
+ */
 class RoundReads {
   readonly tokens: ReadToken[] = [];
   readonly requests: Map<NodeId, ReadRequest> = new Map();
@@ -36,11 +39,11 @@ class RoundReads {
 export class LeaderReads {
   #waiting: RoundReads = new RoundReads();
   #inRound: RoundReads = new RoundReads();
-  /** Number of rounds in this term. */
+  /** Number of rounds started in this term. */
   #round = 0;
   #index: LogIndex = 0;
 
-  /** Number of the last round that was begun; 0: none. */
+  /** Sequence number of the latest round; 0 if none has started. */
   get round(): number {
     return this.#round;
   }
@@ -80,7 +83,9 @@ export class LeaderReads {
     return { reads, index: this.#index };
   }
 
-  /** The leader's own unanswered reads, which fail when it steps down. Other members ask the next leader. */
+  /**
+   * Returns the leader's own pending reads, which fail when it steps down. Other members ask the next leader.
+   */
   abandoned(): ReadToken[] {
     return [...this.#inRound.tokens, ...this.#waiting.tokens];
   }
@@ -93,14 +98,17 @@ export class LeaderReads {
 export class ForwardedReads {
   #waiting: ReadToken[] = [];
   #asked: ReadToken[] = [];
-  /** Number of the last request. */
+  /** Sequence number of the latest request. */
   #request = 0;
 
   add(token: ReadToken): void {
     this.#waiting.push(token);
   }
 
-  /** Begins a request for all waiting reads and returns its number. Undefined if none waits, or a request is running. */
+  /**
+   * Starts one request for all waiting reads and returns its number. Returns undefined if no read is waiting
+   * or a request is already in flight.
+   */
   begin(): number | undefined {
     if (this.#asked.length > 0 || this.#waiting.length === 0) return undefined;
     this.#asked = this.#waiting;
@@ -108,7 +116,7 @@ export class ForwardedReads {
     return ++this.#request;
   }
 
-  /** Number of the running request; undefined if there is none. */
+  /** Sequence number of the request in flight; undefined if there is none. */
   get unanswered(): number | undefined {
     return this.#asked.length > 0 ? this.#request : undefined;
   }

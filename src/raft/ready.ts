@@ -14,12 +14,15 @@ import type {
 
 /** State that the host must write to disk. When it is durable, the host calls `RawNode.persisted` with this object. */
 export interface Write {
-  /** Writes are numbered from 1, and must be written in this order. */
+  /** The write's sequence number, starting at 1. Writes must be performed in this order. */
   readonly number: number;
   readonly hardState: HardState | undefined;
-  /** A snapshot that replaces the log and the engine's state, before `entries` are written. */
+  /**
+   * A snapshot that replaces the log and the state machine. It must be installed before `entries` are
+   * written.
+   */
   readonly snapshot: Snapshot | undefined;
-  /** New entries. If the log on disk has the index of the first one, they replace that entry and all after it. */
+  /** Entries to append. Existing entries at or after the first one's index must be truncated first. */
   readonly entries: readonly Entry[];
 }
 
@@ -46,7 +49,10 @@ export interface Ready {
    * been called.
    */
   readonly messages: readonly Message[];
-  /** The engine may apply entries up to here, in order: they are committed and durable on this member. */
+  /**
+   * The state machine may apply entries in order up to this index. They are committed, and durable on this
+   * member.
+   */
   readonly applyIndex: LogIndex;
   readonly reads: readonly ReadState[];
   /** Reads that failed because the leader is unknown or has changed. */

@@ -1,6 +1,6 @@
 import type { Configuration } from "./configuration.ts";
 
-/** The name of a member: short and printable. */
+/** A member's ID, a short printable string. */
 export type NodeId = string;
 
 /** A Raft term number, which only increases. Each term has at most one leader. */
@@ -26,9 +26,11 @@ export interface Entry extends EntryId {
   readonly payload: Buffer;
 }
 
-/** The kind of an entry. Raft uses two kinds itself and does not read the others, which src/log/entry.ts names. */
+/**
+ * The type of a log entry. Raft interprets only NOOP and CONFIGURATION; src/log/entry.ts defines the others.
+ */
 export type EntryKind = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
-/** An entry without content, which a leader appends first in its term. */
+/** An empty entry that a leader appends at the start of its term. */
 export const NOOP: EntryKind = 2;
 /** An entry that holds the cluster membership; see configuration.ts. */
 export const CONFIGURATION: EntryKind = 3;
@@ -36,7 +38,7 @@ export const CONFIGURATION: EntryKind = 3;
 /** Term and vote of a member. Both must be durable before a message that depends on them is sent. */
 export interface HardState {
   readonly term: Term;
-  /** The member that got this member's vote in the term. */
+  /** The candidate that this member voted for in `term`, if any. */
   readonly vote: NodeId | undefined;
   /** Set after the member has lost entries that it may have acknowledged. */
   readonly lostEntries?: LostEntries;
@@ -48,9 +50,9 @@ export interface HardState {
  * candidates that are guaranteed to have them.
  */
 export interface LostEntries {
-  /** The last term in which the member may have acknowledged them. */
+  /** The last term in which the member may have acknowledged the lost entries. */
   readonly term: Term;
-  /** The leader of that term, which has all of them; absent if it is not known. */
+  /** The leader of that term, which has all the lost entries; absent if unknown. */
   readonly leaderId?: NodeId;
 }
 
@@ -69,26 +71,26 @@ export interface PlacedConfiguration {
 }
 
 /**
- * The part of the log that the host has reported as durable.
- *
- *     snapshot.index + 1 >= firstIndex          no gap between the snapshot and the log
- *     lastIndex >= snapshot.index               a log that ends before the snapshot counts as empty, and ends with it
+ * Read access to the part of the log that the host has reported as durable. Invariants:
+ * - snapshot.index + 1 >= firstIndex, so there is no gap between the snapshot and the log;
+ * - lastIndex >= snapshot.index. A log that ends before the snapshot counts as empty, with lastIndex =
+ *   snapshot.index.
  */
 export interface LogView {
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** The newest snapshot. A new log has one at index 0, with the first configuration or an empty one. */
+  /** The latest snapshot. A new log has one at index 0, with the initial configuration or an empty one. */
   readonly snapshot: Snapshot;
-  /** The term of an entry from firstIndex to lastIndex, or of the snapshot's last one; undefined for others. */
+  /** Returns the term at an index from firstIndex to lastIndex, or at snapshot.index; otherwise undefined. */
   termOf(index: LogIndex): Term | undefined;
   /**
-   * Returns entries from `from` on, without a gap: up to `bytesMax`, and at least one. Undefined if they are not in memory. May
-   * return entries after lastIndex, which are ignored.
+   * Returns consecutive entries starting at `from`: at least one, and otherwise up to `bytesMax`. Returns
+   * undefined if they are not in memory. Entries past lastIndex may be included, and are ignored.
    */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] | undefined;
 }
 
-/** State that the host has read from disk at the start of a node. */
+/** The state that the host reads from disk at startup. */
 export interface Restored {
   readonly hardState: HardState;
   readonly log: LogView;
@@ -96,13 +98,13 @@ export interface Restored {
   readonly configurations: readonly PlacedConfiguration[];
   /** The highest index that is known to be committed, if it is after the snapshot. */
   readonly commitIndex?: LogIndex;
-  /** The last index that the engine has applied, if it is after the snapshot. */
+  /** The last index applied to the state machine, if it is after the snapshot. */
   readonly appliedIndex?: LogIndex;
 }
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** A number that the host chooses for a read, to find it again in the answer. */
+/** An ID that the host assigns to a read, to match it with its result in a later Ready. */
 export type ReadToken = number;
 
 /** A read that may be answered once `index` is applied. */
@@ -111,21 +113,21 @@ export interface ReadState {
   readonly index: LogIndex;
 }
 
-/** Why a proposal, a change or a transfer was refused. A refused call has changed nothing. */
+/** Why a proposal, membership change or leadership transfer was rejected. A rejected call has no effect. */
 export type Refusal =
   | "notLeader"
   /** Leadership is being transferred, and new entries would keep the next leader from catching up. */
   | "transferring"
-  /** Too many bytes of proposals are not committed yet. */
+  /** The uncommitted proposals would exceed `Config.uncommittedBytesMax`. */
   | "tooMuchUncommitted"
-  /** Members change only after an entry of the leader's own term is committed. */
+  /** Membership changes must wait until an entry of the leader's own term is committed. */
   | "termNotCommitted"
-  /** The last change of members is not committed yet. */
+  /** The previous membership change is not committed yet. */
   | "changePending"
   | "noSuchMember"
   /** The change would have no effect. */
   | "alreadySo"
   | "lastVoter"
-  /** The member lags: it cannot be promoted, and leadership cannot be transferred to it. */
+  /** The member lags too much to be promoted or to receive leadership. */
   | "notCaughtUp"
   | "notVoter";

@@ -16,7 +16,7 @@ export interface KeyRange {
  */
 export interface ChangeBatch {
   readonly changes: readonly KeyChange[];
-  /** Bytes of all keys and values. */
+  /** Total size of the keys and values in `changes`. */
   readonly bytes: number;
 }
 
@@ -51,7 +51,7 @@ export interface Watcher {
 }
 
 export interface Watch {
-  /** All changes up to this revision were given to the watcher. */
+  /** The revision up to which all changes have been delivered to the watcher. */
   readonly upTo: number;
   /** Resumes delivery after backpressure, once the client has read what was sent. */
   resume(): void;
@@ -61,7 +61,7 @@ export interface Watch {
 
 /** Serves watches on key ranges from this member's local state. */
 export interface Watches {
-  /** Number of watches. */
+  /** Number of open watches. */
   readonly size: number;
   /**
    * Watches a range starting at `fromRevision`, which may be in the past or the future. 0 means from now on.

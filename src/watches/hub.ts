@@ -14,7 +14,7 @@ export interface HubParts {
    * "".
    */
   readonly enableHistory: (db: number) => string;
-  /** Whether this member is or knows the leader, and therefore receives new entries. */
+  /** Whether this member is the leader or is following one, and therefore receives new entries. */
   readonly hasLeader: () => boolean;
   /** Whether the data is being replaced by a snapshot from the leader, so that nothing can be read. */
   readonly isLoading: () => boolean;
@@ -43,7 +43,7 @@ export class WatchHub implements Watches {
     parts.reader.onChange(() => this.#runSoon());
   }
 
-  /** Number of watches. */
+  /** Number of open watches. */
   get size(): number {
     let size = 0;
     for (const feed of this.#feeds.values()) size += feed.watches.size;
@@ -73,7 +73,8 @@ export class WatchHub implements Watches {
     if (this.#parts.hasLeader()) this.#aloneSinceMs = undefined;
     else this.#aloneSinceMs ??= now;
     if (this.#aloneSinceMs !== undefined && now - this.#aloneSinceMs >= limits.watchAloneMsMax) this.close();
-    // Changes in other databases also advance the revision, and a requested history may have been enabled.
+    // Deliver even without changes, because other databases also advance the revision and a requested history
+    // may have been enabled.
     this.#runSoon();
   }
 
@@ -218,7 +219,7 @@ class Feed {
   /** Delivers the next batch to a lagging group. Returns the number of changes scanned. */
   #catchUp(name: string, group: WatchGroup): number {
     if (group.watches.size === 0) this.#behind.delete(name);
-    // A watch may begin with a revision that has not come yet.
+    // The watch starts at a future revision, so there is nothing to deliver yet.
     if (group.next > this.#next) return 0;
     this.#behind.delete(name);
     let scanned = 0;
@@ -242,8 +243,9 @@ class Feed {
   }
 
   /**
-   * Ends watches whose next changes are compacted. After a restore, this includes watches far in the future: they resume from a
-   * cluster that was itself restored, and would wait forever.
+   * Ends watches whose next revision has been compacted. After a restore from backup, it also ends watches
+   * that start far in the future. Their revision comes from another restored cluster, so they would wait
+   * forever.
    */
   #endCompacted(groups: Iterable<WatchGroup>): void {
     const { reader } = this.#parts;
@@ -333,7 +335,10 @@ function batchOf(changes: readonly KeyChange[]): ChangeBatch {
   return { changes, bytes };
 }
 
-/** Changes scanned per event loop iteration: about 5 ms. */
+/** Maximum number of changes scanned per event loop iteration (about 5 ms of work). */
 const changesPerTurn = 1_000;
-/** Number of (change, matching group) pairs after which overlapping groups are deferred: about 20 ms. */
+/**
+ * Number of (change, matching group) pairs after which the busiest groups are deferred to later event loop
+ * iterations (about 20 ms of work).
+ */
 const matchesPerTurn = 500_000;

@@ -1,8 +1,9 @@
 import type { KeyRange } from "./contract.ts";
 
 /**
- * Finds the ranges that contain a key in logarithmic time for each result. The ranges are sorted by their start and read as a balanced
- * tree, in which each node knows the highest end in its subtree. The first search after a change rebuilds the tree.
+ * An interval tree that finds the ranges containing a key in logarithmic time per result. The ranges are
+ * sorted by start and treated as an implicit balanced tree, in which each node stores the highest end in its
+ * subtree. The first search after a change rebuilds the tree.
  */
 export class IntervalSet<T extends { readonly range: KeyRange }> {
   /** The nodes, kept in the order of the last rebuild so that the next one has little to sort. */
@@ -69,5 +70,5 @@ function search<T>(
   return (key < end && visit(entry)) || search(nodes, middle + 1, high, key, visit);
 }
 
-/** Greater than any latin1 string. */
+/** A sentinel that sorts after every latin1 string, used as the end of an unbounded range. */
 const afterAllKeys = "\u0100";

@@ -18,7 +18,7 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
     return this.#all.size;
   }
 
-  /** The entry of exactly this range. */
+  /** Returns the entry for exactly this range, if any. */
   get(range: KeyRange): T | undefined {
     return this.#all.get(nameOf(range));
   }
@@ -73,7 +73,8 @@ export function isWithin(key: Buffer, { from, to }: KeyRange): boolean {
 export function nameOf({ from, to }: KeyRange): string {
   const end = to === undefined ? "" : `!${to.toString("latin1")}`;
   const name = `${from.length} ${from.toString("latin1")}${end}`;
-  // V8 hashes very long strings by their length alone, which would make a Map of them quadratic.
+  // Use a digest for long names. V8 hashes very long strings by their length only, so they would collide in a
+  // Map.
   return name.length > 4 * mappedBytesMax ? `#${createHash("sha256").update(name).digest("base64")}` : name;
 }
 

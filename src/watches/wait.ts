@@ -1,7 +1,9 @@
 import type { KeyChange } from "../engine/state/history/change-reader.ts";
 import type { KeyRange, WatchEnd, Watches } from "./contract.ts";
 
-/** A lock attempt that has to be repeated when one of `keys` leaves the queue after `revision`. */
+/**
+ * The result of a blocked lock attempt. Retry it when one of `keys` leaves the lock's queue after `revision`.
+ */
 export class Blocked {
   readonly keys: readonly Buffer[];
   readonly revision: number;
@@ -19,13 +21,14 @@ export interface LockQueue<Result> {
   readonly db: number;
   /** Reads the client's position in the queue, and returns the final result or the keys to wait for. */
   attempt(): Promise<Result | Blocked>;
-  /** Whether a change removes its key from the queue. */
+  /** Whether this change removes its key from the lock's queue. */
   hasLeft(change: KeyChange): boolean;
 }
 
 /**
- * The wait loop of LOCK ACQUIRE and of etcd's locks and elections. Each watch starts at the revision of the attempt, so no release
- * is missed. A result takes precedence over an abort that occurred during its attempt.
+ * Waits for a lock by repeating `attempt` whenever a blocking key leaves the queue. Used by LOCK ACQUIRE and
+ * by etcd locks and elections. Each watch starts right after the attempt's revision, so no release is missed.
+ * If `signal` is aborted during a successful attempt, the result is still returned.
  */
 export async function waitForLock<Result>(
   watches: Watches,
@@ -44,7 +47,10 @@ export async function waitForLock<Result>(
 
 type Outcome = { readonly reason: "changed"; readonly change: KeyChange } | WatchEnd | Interruption;
 
-/** Resolves with the first wanted change in any of the ranges from `fromRevision` on, or with the reason why the wait ended. */
+/**
+ * Resolves with the first change that satisfies `isWanted` in any of the ranges, starting at `fromRevision`,
+ * or with the reason why the wait ended.
+ */
 export async function nextChange(
   watches: Watches,
   ranges: readonly KeyRange[],
