@@ -8,8 +8,9 @@ export function isContained({ state }: Pick<CommandContext, "state">): boolean {
 }
 
 /**
- * Counts steps of work that engine versions before 8 did not count. One call counts at most a quarter of a transaction's limit,
- * so a transaction may still contain such a command at any data size, but cannot repeat it without bound.
+ * Charges work steps that engine versions before 8 did not count. One call charges at most a quarter of a
+ * transaction's work limit, so a transaction can still contain such a command at any data size, but cannot
+ * repeat it without bound.
  */
 export function addWork(x: Pick<CommandContext, "state" | "work">, steps: number): void {
   if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);

@@ -2,13 +2,13 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 
-/** What a data structure needs of the running command. An Execution is one. */
+/** The parts of the running command that data structures need. `Execution` satisfies this interface. */
 export interface CommandContext {
   readonly state: { readonly version: number };
   readonly command: Command;
   readonly args: Arguments;
   readonly keyspace: Keyspace;
-  /** Steps of work counted so far. */
+  /** The command's cost so far, in steps of about one nanosecond (../costs.ts). */
   work: number;
   /** Set when the command changes something. */
   changed: boolean;

@@ -1,36 +1,37 @@
 import { viewOf } from "../../../base/words.ts";
 
-/** One 32-bit cell of access statistics per key, found by the key's hash. 0 means no data. */
+/** Stores one 32-bit cell of LRU or LFU statistics per key, addressed by key hash. 0 means no data. */
 export interface Uses {
   useOf(hash: number): number;
   setUse(hash: number, use: number): void;
   forgetUses(): void;
 }
 
-/** The keys of one database. */
+/** The parts of a keyspace that access tracking needs: its database number and its statistics. */
 interface Keys {
   readonly db: number;
   readonly uses: Uses;
 }
 
 /**
- * Tracks when or how often keys are accessed, while the eviction policy needs that. A key's cell is stored
- * next to its index entry and takes no memory under other policies.
+ * Tracks key accesses while an LRU or LFU eviction policy is set. Each key has a 32-bit cell next to its
+ * index entry, which takes no memory under other policies. Cell layout:
  *
- *     lru   time of the last access, in steps of 16 ms
- *     lfu   counter 8 bits | minute of the last access 24 bits: Redis' logarithmic counter, which decays while a key is idle
+ *     lru   time of the last access, in units of 16 ms
+ *     lfu   counter 8 bits | minute of the last access 24 bits
  *
- * The cells are local to this member and are not replicated.
+ * The LFU counter is logarithmic and decays while a key is idle, as in Redis. The cells are local to this
+ * member and are not replicated.
  */
 export class Accesses {
   /** What is tracked; undefined if nothing is. */
   kind: "lru" | "lfu" | undefined;
   /** How slowly the counter of `lfu` grows: Redis' lfu-log-factor. */
   logFactor = 10;
-  /** Minutes without use after which the counter falls by one: Redis' lfu-decay-time. */
+  /** Idle minutes after which the LFU counter is decremented: Redis' lfu-decay-time. */
   decayMinutes = 1;
 
-  /** Whether accesses are queued for the other members. Set during reads, which they do not execute. */
+  /** Whether accesses are reported to the other members. Set during reads, which only this member sees. */
   isShared = false;
   /** Whether accesses are ignored. Set during commands of a client with CLIENT NO-TOUCH. */
   isMuted = false;
@@ -41,7 +42,7 @@ export class Accesses {
    */
   readonly #report = Buffer.alloc(reportKeysMax * reportItemBytes);
   #reportBytes = 0;
-  /** The time from which steps and minutes count. While it is -Infinity, the first known time sets it. */
+  /** The epoch of the timestamps in the cells, in ms. If -Infinity, the first known time initializes it. */
   #sinceMs = Number.NEGATIVE_INFINITY;
   #seed = 0x9e3779b9;
 
@@ -87,7 +88,7 @@ export class Accesses {
     if (this.kind === "lfu" && frequency >= 0) uses.setUse(hash, this.#cell(frequency, nowMs));
   }
 
-  /** Applies the accesses that `takeNews` returned on any member. */
+  /** Applies an access report (the result of `takeNews` on any member) to the local statistics. */
   heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
     if (this.kind === undefined) return;
     for (let at = 0; at + reportItemBytes <= news.length; at += reportItemBytes) {
@@ -106,7 +107,7 @@ export class Accesses {
     return news;
   }
 
-  /** The eviction priority of the key with this hash: higher if it has been idle longer or is used less. */
+  /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
     return this.kind === "lru" ? this.#step(nowMs) - cell : 255 - this.#decayed(cell, nowMs);
@@ -117,17 +118,17 @@ export class Accesses {
     return this.coldness(keys, hash, nowMs) * stepMs;
   }
 
-  /** The counter of a key with this hash, for OBJECT FREQ. */
+  /** The LFU counter of the key with this hash, for OBJECT FREQ. */
   frequency(keys: Keys, hash: number, nowMs: number): number {
     return 255 - this.coldness(keys, hash, nowMs);
   }
 
-  /** The cell of a key. A key without one counts as created when the policy was set. */
+  /** Returns the statistics of a key. A key without any counts as created when the policy was set. */
   #cellOf({ uses }: Keys, hash: number): number {
     return uses.useOf(hash) || this.#cell(initialCounter, Number.NEGATIVE_INFINITY);
   }
 
-  /** The cell for a use at this time. */
+  /** Encodes the cell value for an access at `nowMs`. */
   #cell(counter: number, nowMs: number): number {
     if (this.kind === "lru") return this.#step(nowMs);
     return ((counter << 24) | (this.#minute(nowMs) & minuteMask)) >>> 0;
@@ -147,7 +148,7 @@ export class Accesses {
     return Math.max(0, nowMs - this.#sinceMs);
   }
 
-  /** The counter after one more access. The higher it is, the less likely it grows. */
+  /** Returns the LFU counter after one more access. The higher it is, the less likely it is to grow. */
   #incremented(cell: number, nowMs: number): number {
     const counter = this.#decayed(cell, nowMs);
     if (counter === 255) return 255;
@@ -158,7 +159,7 @@ export class Accesses {
   #decayed(cell: number, nowMs: number): number {
     const counter = cell >>> 24;
     if (this.decayMinutes === 0) return counter;
-    // A read uses an estimated time, so its minute may be ahead of the log's.
+    // Reads use an estimated time, so the stored minute may be ahead of the log's time.
     const minutes = Math.max(0, this.#minute(nowMs) - (cell & minuteMask));
     return Math.max(0, counter - Math.floor(minutes / this.decayMinutes));
   }
@@ -173,13 +174,13 @@ export class Accesses {
 }
 
 const stepMs = 16;
-/** The longest idle time before `begin` that a restored key can have: 30 days. */
+/** How far the epoch is set before `begin`, so that a restored key can have an idle time of 30 days. */
 const memoryMs = 2_592_000_000;
-/** Limits the reports of an LRU access to about one per key and second. */
+/** Low bits of the LRU time that reports ignore, so a key is reported about once per second at most. */
 const reportStepBits = 6;
 const reportItemBytes = 6;
-/** The most keys in one report to the other members. */
+/** Maximum number of keys in one access report to the other members. */
 const reportKeysMax = 4_096;
 const minuteMask = 0xffffff;
-/** The counter of a new key. As in Redis, it is above 0 so that the key is not evicted at once. */
+/** The LFU counter of a new key. As in Redis, it is above 0 so that the key is not evicted immediately. */
 const initialCounter = 5;

@@ -5,20 +5,23 @@ import { clusterTimeOf } from "./deadline.ts";
  * number for each such value that is passed as an argument.
  */
 export interface ApplyContext {
-  /** Cluster time of the last entry, in ms since 1970. Keys with a deadline at or before it have expired. */
+  /** Cluster time of the last applied log entry, in ms since 1970. Deadlines up to it have expired. */
   now: number;
-  /** Cluster time as a read estimates it, at or after `now`. For a deadline between the two, expiry is not decided yet. */
+  /**
+   * A read's estimate of the current cluster time, at least `now`. Whether a key with a deadline between the
+   * two has expired is not decided by the log yet.
+   */
   estimate: number;
   /** Set when a read finds a deadline between `now` and `estimate`. */
   metOverdue: boolean;
   /** Wall time minus cluster time, in ms. See deadline.ts. */
   wallAheadMs: number;
   /**
-   * A lower bound of all deadlines, in cluster time. Every entry and every read checks it. Each new deadline lowers it (`endsAt`),
-   * and the exact earliest deadline is computed only when this time is reached.
+   * A lower bound of all deadlines, in cluster time; nothing expires before it. Every log entry and read
+   * checks it. `endsAt` lowers it, and the exact earliest deadline is computed only when it is reached.
    */
   quietUntil: number;
-  /** The revision that a write takes if it changes anything. */
+  /** The revision assigned to the current write if it changes anything. */
   revision: number;
   /** Whether memory is nearly used up, so that defragmentation starts sooner. */
   isTight: boolean;
@@ -26,7 +29,10 @@ export interface ApplyContext {
   isUndoable: boolean;
 }
 
-/** Records that a key, field, lease, session or long argument expires at the cluster time `timeMs`. */
+/**
+ * Lowers `quietUntil` for a key, field, lease, session or partly received argument that expires at the
+ * cluster time `timeMs`.
+ */
 export function endsAt(context: ApplyContext, timeMs: number): void {
   if (timeMs < context.quietUntil) context.quietUntil = timeMs;
 }
@@ -41,7 +47,7 @@ export function hasExpired(context: ApplyContext, deadline: number): boolean {
   return false;
 }
 
-/** Returns a test of whether a deadline has passed at the current time. Its results do not change as time advances. */
+/** Returns a predicate for whether a deadline had passed at the time of this call. */
 export function expiredAsOf({ estimate, wallAheadMs }: ApplyContext): (deadline: number) => boolean {
   return (deadline) => deadline !== 0 && clusterTimeOf(deadline, wallAheadMs) <= estimate;
 }

@@ -4,12 +4,12 @@ import { SegmentPool } from "./index-table.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
- * The hashes of the evictable keys in a database where most keys are protected, so that random samples would miss the others.
- * One incremental scan fills the set, and every write adds its key. Hashes without an evictable key are removed when a sample
- * finds them. The set is local to this member and not part of the replicated state.
+ * The hashes of the evictable keys of a database. It is used when most keys are exempt from eviction, so that
+ * random sampling would rarely find a candidate. One incremental scan fills the set, and every write adds its
+ * key. Sampling removes stale hashes. The set is local to this member and is not replicated.
  */
 export class CandidateSet {
-  /** Identifies the conditions under which keys were evictable during the scan. Other conditions need a new set. */
+  /** Identifies the eviction criteria that the set was built for. If they change, a new set is needed. */
   readonly rule: string;
   readonly #keyspace: Keyspace;
   readonly #isEvictable: (handle: number) => boolean;
@@ -32,7 +32,10 @@ export class CandidateSet {
     return this.#cursor < 0;
   }
 
-  /** Adds a key that may be evictable. A set that grows to a quarter of the database discards itself: samples work again. */
+  /**
+   * Adds a key that may be evictable. The set is discarded once it exceeds a quarter of the database, because
+   * random sampling then works again.
+   */
   add(hash: number): void {
     let isKnown = false;
     this.#hashes.scan(hash, 1, (_, found) => {
@@ -51,7 +54,7 @@ export class CandidateSet {
     });
   }
 
-  /** Visits the evictable keys of about `count` hashes, from a random position on. */
+  /** Visits the evictable keys of about `count` hashes, starting at the hash `random`. */
   sample(random: number, count: number, visit: (handle: number, hash: number) => void): void {
     const hashes: number[] = [];
     const take = (_: number, hash: number): void => {
@@ -70,7 +73,7 @@ export class CandidateSet {
   }
 }
 
-/** An index tells its entries apart by a handle other than 0. Records move, so the set cannot use theirs. */
+/** Returns a dummy handle, since `Index` requires a nonzero one. Real handles change when records move. */
 function handleOf(hash: number): number {
   return hash || 0x7fffffff;
 }

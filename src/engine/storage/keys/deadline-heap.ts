@@ -2,16 +2,16 @@ import type { Arena } from "../memory/arena.ts";
 import { compareKeys, deadlineOf, heapIndexOf, setHeapIndex } from "../memory/record.ts";
 
 /**
- * Records with a deadline of one kind (deadline.ts), in a 4-ary min-heap. The heap
- * holds only handles, 4 bytes a key. Each record holds its deadline and its index in the heap, so that any record can be
- * removed without a search.
+ * A 4-ary min-heap of records by expiry time. One heap holds either relative (EXPIRE) or absolute (EXPIREAT)
+ * deadlines. It stores only handles, 4 bytes per key. Each record stores its deadline and its heap index, so
+ * it can be removed without a search. Heap layout and invariants:
  *
  *     0 ─┬─ 1 ─ 5 6 7 8          deadline(parent) <= deadline(child)
  *        ├─ 2 ─ 9 10 11 12       record(heap[i]).index = i
  *        ├─ 3 …
  *        └─ 4 …
  *
- * Equal deadlines are ordered by key, so that every member removes the same keys in one step.
+ * Ties are broken by key, so that all members expire the same keys in each step.
  */
 export class DeadlineHeap {
   /**
@@ -37,7 +37,7 @@ export class DeadlineHeap {
     return this.#chunks.length * chunkSlots * 4;
   }
 
-  /** Adds a record. Its deadline is written already, and has the kind of this heap. */
+  /** Adds a record. Its deadline must already be written and be of this heap's kind. */
   add(handle: number): void {
     if (this.#size >> chunkBits >= this.#chunks.length) this.#chunks.push(new Int32Array(chunkSlots));
     this.#size++;

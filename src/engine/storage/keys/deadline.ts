@@ -1,8 +1,8 @@
 import { broughtBy } from "../../version.ts";
 
 /**
- * A deadline is one number that says when a key expires and by which clock. A command that keeps or copies
- * the deadline (KEEPTTL, APPEND, RENAME, COPY …) also keeps its kind:
+ * A deadline is an expiry time in ms, whose sign selects the clock. Commands that keep or copy a deadline
+ * (KEEPTTL, APPEND, RENAME, COPY …) preserve the sign:
  *
  *     positive   relative, in cluster time: the key was given a TTL (EX, PX, EXPIRE …)
  *     negative   absolute, in negated wall time: it was given a timestamp (EXAT, PXAT, EXPIREAT …)
@@ -11,7 +11,7 @@ import { broughtBy } from "../../version.ts";
  * `wallAheadMs` is wall time minus cluster time, and is replicated. A log entry changes it after a clock
  * correction, which moves absolute deadlines but not relative ones.
  *
- * In engine version 1 the difference is 0 and all deadlines are of the first kind.
+ * In engine version 1, `wallAheadMs` is 0 and all deadlines are positive.
  */
 
 /** The deadline of a key that expires at the wall time `wallMs`, under this engine version. */
@@ -29,7 +29,7 @@ export function wallTimeOf(deadline: number, wallAheadMs: number): number {
   return deadline > 0 ? deadline + wallAheadMs : -deadline;
 }
 
-/** Whether one deadline is later than another one. Neither is 0. */
+/** Whether `deadline` is later than `other`. Both must be nonzero. */
 export function isLater(deadline: number, other: number, wallAheadMs: number): boolean {
   if (deadline > 0 === other > 0) return Math.abs(deadline) > Math.abs(other);
   return wallTimeOf(deadline, wallAheadMs) > wallTimeOf(other, wallAheadMs);

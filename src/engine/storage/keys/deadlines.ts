@@ -58,7 +58,10 @@ export class Deadlines {
     return relative + this.#absolute.countUpTo(timeMs + this.#context.wallAheadMs, limit - relative, visit);
   }
 
-  /** Counts up to `limits.expiredPerTick` expired records. Sets `metOverdue` if more have expired by the estimate. */
+  /**
+   * Counts up to `limits.expiredPerTick` expired records. Sets `context.metOverdue` if more have expired by
+   * the time `context.estimate`.
+   */
   countExpired(): number {
     const context = this.#context;
     const expired = this.countUpTo(context.now, limits.expiredPerTick);
@@ -82,7 +85,7 @@ export class Deadlines {
     }
   }
 
-  /** Gives a first deadline to a record whose header has space for one. */
+  /** Sets the deadline of a record that had none. Its header must have space for one. */
   add(handle: number, deadline: number): void {
     this.#write(handle, deadline);
     this.#heapOf(deadline).add(handle);
@@ -93,7 +96,7 @@ export class Deadlines {
     this.#heapOf(deadlineOf(this.#arena, handle)).remove(handle);
   }
 
-  /** Gives another deadline to a record that has one. */
+  /** Changes the deadline of a record that already has one. */
   change(handle: number, deadline: number): void {
     const before = deadlineOf(this.#arena, handle);
     if (before === deadline) return;

@@ -8,9 +8,9 @@ import { endsAt } from "./apply-context.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
- * The hashes of a keyspace that have fields with a TTL, in deadline order. A hash has one entry, with its
- * key, for its earliest deadline of each kind (deadline.ts). Its fields are ordered within the hash itself,
- * so renaming, copying or deleting it changes two entries at most.
+ * An index of the hashes that have fields with a TTL, ordered by deadline. Each hash has one entry for its
+ * earliest relative deadline and one for its earliest absolute deadline. The fields are ordered within the
+ * hash itself, so renaming, copying or deleting it changes at most two entries.
  *
  * Call `leave` before a deadline in a hash changes, and `enter` afterwards.
  */
@@ -70,7 +70,10 @@ export class ExpiringHashes {
     if (changed) this.size--;
   }
 
-  /** Seeks the entry of each kind that a hash has or would have. Returns whether `change` has changed one of them. */
+  /**
+   * Seeks each index entry of a hash (one per deadline kind) and calls `change` there, whether or not the
+   * entry exists. Returns whether any call returned true.
+   */
   #forEach(handle: number, change: (exists: boolean) => boolean): boolean {
     const { arena, context } = this.#keyspace;
     const tree = this.#tree;
@@ -94,12 +97,12 @@ export class ExpiringHashes {
     endsAt(this.#keyspace.context, this.earliest);
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction. */
   commit(): void {
     this.#before = undefined;
   }
 
-  /** Undoes the running transaction, after its nodes were freed. */
+  /** Undoes the running transaction. Call this after `Nodes.undo`. */
   undo(): void {
     if (this.#before === undefined) return;
     const { root, height, count, size } = this.#before;
@@ -109,7 +112,7 @@ export class ExpiringHashes {
     this.#readEarliest();
   }
 
-  /** Forgets all hashes, after their nodes were freed. */
+  /** Empties the index. Call this after `Nodes.clear`, which frees its nodes. */
   clear(): void {
     this.size = 0;
     this.#tree.open(this.#keyspace.nodes, deadlineShape, 0, 0, 0);
@@ -118,7 +121,7 @@ export class ExpiringHashes {
   }
 }
 
-/** The earliest deadline of each kind in a hash; 0: none. */
+/** Returns the earliest relative and the earliest absolute field deadline of a hash; 0 for none. */
 function earliestOf({ arena, nodes }: Keyspace, handle: number): readonly [span: number, point: number] {
   const view = viewOfPage(arena, handle);
   const start = valueStart(arena, handle);

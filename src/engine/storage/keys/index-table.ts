@@ -2,17 +2,17 @@
 export type HandleOrder = (a: number, b: number) => boolean;
 
 /**
- * A table of (hash, handle) pairs, sorted by hash, with gaps. It uses linear probing. The home of a hash, where the search for
- * it begins, is its share of the capacity, so that position and hash grow together.
+ * A linear-probing hash table of (hash, handle) pairs that is kept sorted by hash. Probing starts at the
+ * "home" slot, hash × capacity / 2^31, so the position grows with the hash. Example:
  *
  *     hash:   03 . 17 22 22 . 31 . . 58 60 60 61 . 77 …       . = empty (handle 0)
  *     home:    0    2  2  3    4       7  7  8  8     10
  *
- * Invariants: entries are sorted by hash, those with the same hash by `isBefore`; between the home of an entry
- * and its slot there is no gap; an entry is never before its home.
+ * Invariants: entries are sorted by hash, then by `isBefore`; an entry is never before its home slot; there
+ * is no empty slot between an entry and its home slot.
  *
- * Since the order does not depend on the capacity, SCAN cursors stay valid when a table grows, and entries can be moved
- * to a table of another size from front to back (index.ts).
+ * Since the order does not depend on the capacity, SCAN cursors stay valid when a table grows, and entries
+ * can be moved to a table of another size from front to back (index.ts).
  */
 export class IndexTable {
   readonly capacity: number;
@@ -34,8 +34,8 @@ export class IndexTable {
     this.#scale = capacity / hashes;
     this.#pool = pool;
     this.#isBefore = isBefore;
-    // Entries pushed past the last home need slots after the end. #addSegment adds more if these do not
-    // suffice.
+    // Probing can push entries past the last home slot, so add spare slots. `#addSegment` adds more on
+    // demand.
     const slots = capacity + overrunSlots;
     for (let at = 0; at < slots; at += segmentSlots) this.#segments.push(undefined);
   }
@@ -60,7 +60,7 @@ export class IndexTable {
     return this.#segments[slot >> segmentBits]![(slot & segmentMask) << 1]!;
   }
 
-  /** The first slot from `slot` on that holds this hash, or -1. */
+  /** Returns the first slot at or after `slot` that holds `hash`, or -1. */
   seek(slot: number, hash: number): number {
     for (let at = slot; ; at++) {
       const segment = this.#segments[at >> segmentBits];
@@ -72,7 +72,7 @@ export class IndexTable {
     }
   }
 
-  /** Number of slots, including those after the last home. */
+  /** Number of slots, including the overflow slots beyond `capacity`. */
   get slots(): number {
     return this.#segments.length << segmentBits;
   }
@@ -129,17 +129,14 @@ export class IndexTable {
     }
   }
 
-  /**
-   * Shifts the access statistics along with the entries that an insertion has pushed, the last of them into
-   * `lastSlot`.
-   */
+  /** Shifts the access statistics to follow the entries that an insertion displaced, up to `lastSlot`. */
   #pushUses(lastSlot: number, inserted: number): void {
     let slot = lastSlot;
     for (; this.handleAt(slot) !== inserted; slot--) this.setUse(slot, this.useAt(slot - 1));
     this.setUse(slot, 0);
   }
 
-  /** Removes the entry of a slot. Following entries that are past their homes move back by one. */
+  /** Removes the entry in a slot, and shifts the displaced entries after it back by one. */
   removeAt(slot: number): void {
     let gap = slot;
     for (;;) {
@@ -199,7 +196,7 @@ export class IndexTable {
   }
 }
 
-/** Segments for all index tables of an engine. A segment that one table gives back is zeroed and used by the next. */
+/** A pool of segments shared by all index tables of an engine. Segments are zeroed before reuse. */
 export class SegmentPool {
   readonly #spares: Int32Array[] = [];
 
@@ -228,8 +225,8 @@ const segmentMask = segmentSlots - 1;
 const useBits = segmentBits + 1;
 const useMask = (1 << useBits) - 1;
 const segmentBytes = segmentSlots * 8;
-/** Up to 4 MiB of segments are kept for the next table. */
+/** Maximum number of free segments retained for reuse (4 MiB). */
 const sparesMax = 64;
 const overrunSlots = 64;
-/** Hashes have 31 bits. */
+/** Number of possible hash values. Hashes have 31 bits. */
 const hashes = 2 ** 31;

@@ -2,16 +2,17 @@ import { assert } from "../../../base/assert.ts";
 import { type HandleOrder, IndexTable, type SegmentPool } from "./index-table.ts";
 
 /**
- * Finds handles by hash. The table grows and shrinks a little with every write, so that no write waits for a whole resize.
+ * A hash index from key hashes to record handles. It is resized incrementally, so no write waits for a full
+ * rehash.
  *
- * To change the size, entries move to a second table from front to back. Since both tables are sorted by hash, one number
- * says where an entry is:
+ * During a resize, entries move to a second table from front to back. Both tables are sorted by hash, so
+ * `#boundary` determines which one holds an entry:
  *
  *     hash <  boundary   in #next      [ moved ……………… |             ]
  *     hash >= boundary   in #current   [ (released)   | still here …… ]
  *
- * Each insert or removal moves `migratedPerWrite` entries, so a resize ends long before the next one is due. The load
- * stays between 0.7 and 0.88 while keys are added.
+ * Each insert or removal moves `movedPerChange` entries, so a resize ends long before the next one is due.
+ * The load factor stays between 0.7 and 0.88 while keys are added.
  */
 export class Index {
   /** Number of entries. */
@@ -50,12 +51,12 @@ export class Index {
     return this.#next !== undefined;
   }
 
-  /** Number of slots, after a resize that is running. */
+  /** Number of slots. During a resize, this is the capacity of the new table. */
   get capacity(): number {
     return (this.#next ?? this.#current).capacity;
   }
 
-  /** The table that holds the entries of this hash. Start at `table.home(hash)`. */
+  /** Returns the table that holds the entries with this hash. Probing starts at `table.home(hash)`. */
   tableOf(hash: number): IndexTable {
     return this.#next !== undefined && hash < this.#boundary ? this.#next : this.#current;
   }
@@ -117,7 +118,7 @@ export class Index {
       const table = this.tableOf(at);
       const isFirst = table === this.#next;
       let slot = table.home(at);
-      // Entries have moved only up to the boundary: after its home and the entries there, the second table is still empty.
+      // The new table is filled only up to the boundary, so the first empty slot past its home ends the scan.
       const last = isFirst ? table.home(this.#boundary) : table.slots;
       for (const end = table.slots; slot < end; slot++) {
         const handle = table.handleAt(slot);
@@ -126,7 +127,7 @@ export class Index {
           continue;
         }
         const found = table.hashAt(slot);
-        // A smaller hash was pushed here from an earlier home, or was moved to the second table and left a copy.
+        // Skip smaller hashes: entries displaced from an earlier slot, or stale copies of migrated entries.
         if (found < at) continue;
         if (visited >= count && found !== lastHash) return found;
         visit(handle, found);
@@ -195,14 +196,14 @@ export class Index {
 
 const capacityMin = 64;
 const loadMax = 0.85;
-/** Load after growing: 0.85 / 1.2 = 0.71. */
+/** Growth factor of a resize. The load factor afterwards is 0.85 / 1.2 = 0.71. */
 const growth = 1.2;
-/** Load of a table that is made for a known number of entries: some more fit before it has to grow. */
+/** Load factor of a table sized by `reserve`, which leaves headroom before the first resize. */
 const loadReserved = 0.78;
-/** The most slots that are reserved for the key count that a snapshot announces. */
+/** Maximum number of slots that `reserve` allocates for the key count declared in a snapshot. */
 const capacityReservedMax: number = 2 ** 30;
-/** Below this load the table shrinks, to a load of 0.5. */
+/** Below this load factor the table shrinks, to a load factor of 0.5. */
 const loadMin = 0.35;
 const shrinkage = 0.7;
-/** Empty slots that may be passed for each entry to move, since an almost empty table has long gaps. */
+/** Slots that a resize step may scan per entry to move. Bounds the work in an almost empty table. */
 const slotsPerMove = 8;

@@ -18,7 +18,7 @@ import {
 import { Index } from "./index.ts";
 import type { SegmentPool } from "./index-table.ts";
 
-/** Finds the records of keys: by a keyed hash in the index, and then by their bytes. */
+/** Looks up the record of a key: finds its keyed hash in the index, then compares the key bytes. */
 export class KeyFinder {
   readonly index: Index;
   readonly #arena: Arena;
@@ -32,7 +32,7 @@ export class KeyFinder {
     this.#key1 = key1;
   }
 
-  /** The secret key of the hash function. Without it, clients cannot choose many keys with the same hash. */
+  /** The secret key of the hash function. Clients do not know it, so they cannot craft collisions. */
   get hashKey(): readonly [number, number] {
     return [this.#key0, this.#key1];
   }
@@ -64,7 +64,7 @@ export class KeyFinder {
     return 0;
   }
 
-  /** A record with this hash that was written at a revision; 0 if there is none. */
+  /** Returns a record with this hash that was last modified at `revision`, or 0 if there is none. */
   writtenAt(hash: number, revision: number): number {
     const table = this.index.tableOf(hash);
     for (let slot = table.seek(table.home(hash), hash); slot >= 0; slot = table.seek(slot + 1, hash)) {
@@ -82,7 +82,7 @@ export class KeyFinder {
     if (end - start > loopBytesMax) {
       return bytesOf(this.#arena, handle).compare(bytes, start, end, first, first + end - start) === 0;
     }
-    // The stored key begins at a 32-bit word. The key of the request may begin at any byte, so read it by a DataView.
+    // The stored key is 4-byte aligned. The requested key may not be, so read it through a DataView.
     const view = viewOf(bytes);
     let word = first >> 2;
     let i = start;
@@ -93,5 +93,5 @@ export class KeyFinder {
   }
 }
 
-/** Up to this length, a loop compares keys faster than a native call. */
+/** Maximum key length in bytes for which a loop compares faster than a native call. */
 const loopBytesMax = 40;

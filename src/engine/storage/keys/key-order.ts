@@ -6,8 +6,8 @@ import type { Tree } from "../trees/tree.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /**
- * The ordered index: the keys of a keyspace in byte order, for ranges and prefixes. It is a counted tree,
- * which finds a key and its rank in O(log n). It exists only once a range has been requested. It can be
+ * The ordered index: the keys of a keyspace in byte order, for range and prefix queries. It is a counted B+
+ * tree, which finds a key and its rank in O(log n). It is created on the first range request. It can be
  * rebuilt from the keys at any time, so snapshots omit it.
  *
  * It is built incrementally during writes, by a cursor that visits the keys in hash order:
@@ -19,7 +19,7 @@ export class KeyOrder {
   readonly #keyspace: Keyspace;
   readonly #side: SideTree;
   readonly #tree: Tree;
-  /** Keys with a smaller hash are indexed. */
+  /** The build cursor: all keys with a smaller hash are indexed. */
   #from = 0;
   /** `#from` at the start of the running transaction. */
   #fromBefore = 0;
@@ -108,7 +108,7 @@ export class KeyOrder {
     if (this.#keyspace.context.isUndoable && this.#side.beforeChange()) this.#fromBefore = this.#from;
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction. */
   commit(): void {
     this.#side.commit();
   }
@@ -125,7 +125,7 @@ export class KeyOrder {
   }
 }
 
-/** Keys have a prefix that is always 0, because a tree without prefixes is a list and has no key order. */
+/** Every key gets a constant prefix of 0, because a tree without prefixes is treated as an unordered list. */
 const keyShape: Shape = { prefixBytes: 4, isValued: false };
 const item: Item = new Item();
 const key: Span = new Span();

@@ -37,11 +37,12 @@ import type { KeyObserver, LeaseLookup, Shared } from "./shared.ts";
 import { UndoLog } from "./undo-log.ts";
 
 /**
- * The keys of one database. Every write goes through this class, which keeps the undo log, a running image and the observer up to
- * date; RecordStore does the placement in memory.
+ * The keys of one database. Every write goes through this class, which updates the undo log, the snapshot in
+ * progress and the observer. `RecordStore` places the records in memory.
  *
- * A handle identifies a record and is valid until the next change of the keyspace. A method that may move a record returns its new
- * handle. Keys and values are passed as byte ranges of a buffer and are copied. A deadline has the form of deadline.ts; 0 means none.
+ * A handle identifies a record and is valid until the next change of the keyspace. A method that may move a
+ * record returns its new handle. Keys and values are passed as byte ranges of a buffer and are copied.
+ * Deadlines are encoded as described in deadline.ts; 0 means none.
  */
 export class Keyspace {
   readonly store: RecordStore;
@@ -58,9 +59,9 @@ export class Keyspace {
   db: number;
   /** The keys in byte order; undefined until a range is first requested. */
   order: KeyOrder | undefined = undefined;
-  /** The evictable keys; undefined unless eviction has found that most keys are protected. */
+  /** The evictable keys; undefined unless eviction has found that most keys are exempt from it. */
   candidates: CandidateSet | undefined = undefined;
-  /** Set while an image may still need records of this keyspace. */
+  /** Set while a snapshot in progress may still need records of this keyspace. */
   saver: Saver | undefined = undefined;
   readonly #finder: KeyFinder;
   readonly #index: Index;
@@ -105,12 +106,12 @@ export class Keyspace {
     return this.store.residentBytes + this.nodes.residentBytes + (this.order?.residentBytes ?? 0);
   }
 
-  /** The LRU or LFU cell of each key. */
+  /** The per-key LRU or LFU statistics. */
   get uses(): Uses {
     return this.#index;
   }
 
-  /** Whether an image or a long read still uses an earlier state of the keys. */
+  /** Whether a snapshot or a long-running read still uses an earlier state of the keys. */
   get isRead(): boolean {
     return this.saver !== undefined || this.nodes.isHeld;
   }
@@ -122,7 +123,7 @@ export class Keyspace {
 
   /** Returns the record of a key, or 0 if the key does not exist or has expired. Counts as an access for eviction. */
   find(bytes: Buffer, start: number, end: number): number {
-    // No key is that long, so skip the hash.
+    // A key over the length limit cannot exist, so skip hashing it.
     if (this.#index.size === 0 || end - start > limits.keyBytesMax) return 0;
     const hash = this.#finder.hash(bytes, start, end);
     const handle = this.#finder.locate(hash, bytes, start, end);
@@ -168,7 +169,10 @@ export class Keyspace {
     return Math.max(next, 0);
   }
 
-  /** Visits records in hash order, including expired ones. Stops and returns as `Index.scan` does. */
+  /**
+   * Visits about `count` records in hash order, including expired ones. Returns the next hash, or -1 at the
+   * end.
+   */
   walk(hash: number, count: number, visit: (handle: number, hash: number) => void): number {
     return this.#index.scan(hash, count, visit);
   }
@@ -179,7 +183,7 @@ export class Keyspace {
     return this.order;
   }
 
-  /** Sets a key to a string. An existing key gets its next version, a new key its first. */
+  /** Sets a key to a string value and increments its version. Returns the record's handle. */
   put(
     key: Buffer,
     keyFrom: number,
@@ -233,7 +237,7 @@ export class Keyspace {
     return handle;
   }
 
-  /** Sets a key that does not exist to `size` zero bytes. */
+  /** Creates a key whose value is `size` zero bytes. The key must be missing or expired. */
   putZeros(key: Buffer, keyFrom: number, keyTo: number, size: number): number {
     const hash = this.#finder.hash(key, keyFrom, keyTo);
     const expired = this.#finder.locate(hash, key, keyFrom, keyTo);
@@ -270,8 +274,9 @@ export class Keyspace {
   }
 
   /**
-   * Makes the next version of a collection's record, with a value of `size` bytes that can grow in place to `capacity`. The value
-   * is kept as far as it fits. A command calls this before its first change to a collection.
+   * Creates the next version of a collection's record, with a value of `size` bytes that can grow in place to
+   * `capacity`. Up to `size` bytes of the old value are preserved. A command calls this before its first
+   * change to a collection.
    */
   touchCollection(handle: number, size: number, capacity: number): number {
     if (this.#tryFastUpdate(handle, collectionFlag, size)) return handle;
@@ -286,7 +291,7 @@ export class Keyspace {
     return moved;
   }
 
-  /** Gives a record another value and keeps its deadline. */
+  /** Replaces the value of a record and keeps its deadline. */
   replace(handle: number, value: Buffer, valueFrom: number, valueTo: number): number {
     const moved = this.#nextVersion(handle, deadlineOf(this.arena, handle), 0, valueTo - valueFrom, 0);
     writeBytes(this.arena, value, valueFrom, valueTo, moved, valueStart(this.arena, moved));
@@ -361,7 +366,7 @@ export class Keyspace {
     this.#undoLog.undo((hash, handle, deadline) => this.#link(hash, handle, deadline));
   }
 
-  /** Removes all keys and returns their memory to the pools. The time hardly depends on the number of keys. */
+  /** Removes all keys and returns their memory to the pools, in nearly constant time. */
   clear(): void {
     this.store.clear();
     this.nodes.clear();
@@ -371,25 +376,28 @@ export class Keyspace {
     this.#undoLog.clear();
   }
 
-  /** Sets the hash key of an empty keyspace. */
+  /** Sets the secret key of the hash function. The keyspace must be empty. */
   rekey(hashKey: readonly [number, number]): void {
     assert(this.records === 0, "the hash key changes only in an empty keyspace");
     this.#finder.hashKey = hashKey;
   }
 
-  /** Detaches the image that was reading this keyspace. */
+  /** Detaches the snapshot that was reading this keyspace. */
   endImage(): void {
     this.saver = undefined;
     this.nodes.imageEnded();
   }
 
-  /** Frees a few dropped nodes and moves a few records out of sparse pages, after each write. Returns the bytes moved. */
+  /**
+   * Runs after each write: frees a few dropped tree nodes and moves a few records out of sparse pages.
+   * Returns the number of bytes moved.
+   */
   defragment(): number {
     if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerWrite);
     return this.store.defragmenter.step();
   }
 
-  /** Does a larger step of background work, for a tick without writes. Returns false if there is none. */
+  /** Runs one step of background work during a tick without writes. Returns false if there is no work. */
   maintain(): boolean {
     if (this.order?.isComplete === false) this.order.build(keysOrderedPerStep);
     else if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);
@@ -417,7 +425,7 @@ export class Keyspace {
     return true;
   }
 
-  /** Whether a transaction, an image, a reply in flight, the observer or eviction depends on writes. */
+  /** Whether a transaction, a snapshot, a zero-copy reply, the observer or eviction must see each write. */
   get #isObserved(): boolean {
     return (
       this.context.isUndoable ||
@@ -429,9 +437,9 @@ export class Keyspace {
   }
 
   /**
-   * Makes the next version of a record, with a value of `size` bytes whose first `kept` bytes stay. `flags` give the kind of value.
-   * The record stays in its slot if it fits and the slot is not much larger than a value of `capacity` bytes needs. `isEdited`
-   * says that the bytes of the value are about to change.
+   * Creates the next version of a record, with a value of `size` bytes whose first `kept` bytes are
+   * preserved. `flags` give the kind of value. The record is updated in place if it fits and its slot is not
+   * much larger than `capacity` requires. `isEdited` is true if the caller will change the value's bytes.
    */
   #nextVersion(
     handle: number,
@@ -498,12 +506,15 @@ export class Keyspace {
     dropNodes(this, handle);
   }
 
-  /** Saves a record for a running image before it is freed. One that the undo log keeps is saved at the commit. */
+  /**
+   * Saves a record for the snapshot in progress before it is freed. Records that the undo log retains are
+   * saved at commit instead.
+   */
   #saveBeforeRelease(handle: number): void {
     if (this.saver !== undefined && !this.#undoLog.mustKeep(handle))
       saveForImage(this.saver, this.store, handle);
   }
 }
 
-/** Keys that one step of background work adds to the ordered index: about half a millisecond. */
+/** Number of keys added to the ordered index per background step, which takes about 0.5 ms. */
 const keysOrderedPerStep = 300;

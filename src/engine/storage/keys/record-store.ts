@@ -37,7 +37,7 @@ import type { Shared } from "./shared.ts";
 
 /** The fields of a record other than its key and value. */
 export interface RecordFacts {
-  /** The deadline in the form of deadline.ts; 0: none. */
+  /** The expiry time, encoded as described in deadline.ts; 0 for none. */
   deadline: number;
   created: number;
   modified: number;
@@ -47,11 +47,11 @@ export interface RecordFacts {
 }
 
 /**
- * Places the records of one keyspace in memory, and keeps the index and the deadline heaps pointing at them. It knows nothing of
- * transactions, images or observers.
+ * Places the records of one keyspace in memory, and keeps the index and the deadline heaps pointing at them.
+ * It is unaware of transactions, snapshots and observers.
  *
- * Invariant: a linked record is in the index once, and in one of the two heaps exactly if it has a deadline. The methods that
- * write a new record return it unlinked.
+ * Invariant: a linked record is in the index once, and is in one of the two heaps if and only if it has a
+ * deadline. Methods that write a new record return it unlinked.
  */
 export class RecordStore {
   readonly arena: Arena;
@@ -89,8 +89,8 @@ export class RecordStore {
   }
 
   /**
-   * Writes the next version of a record to new memory, with a value of `size` bytes and capacity for `capacity`. The first `kept`
-   * bytes of the old value are copied.
+   * Writes the next version of a record to a new slot, with a value of `size` bytes that can grow to
+   * `capacity`. The first `kept` bytes of the old value are copied.
    */
   createNext(
     handle: number,
@@ -200,7 +200,10 @@ export class RecordStore {
     } else deadlines.add(next, deadline);
   }
 
-  /** Makes space for a value of `size` bytes without a new version. Moves the record if needed, with capacity for `capacity`. */
+  /**
+   * Makes space for a value of `size` bytes without creating a new version. If the record must move, its new
+   * slot holds a value of at least `capacity` bytes.
+   */
   reallocate(handle: number, size: number, capacity: number): number {
     const { arena } = this;
     const shape = wordsOf(arena, handle)[firstWord(handle)]!;
@@ -225,7 +228,7 @@ export class RecordStore {
     const { arena } = this;
     const shape = wordsOf(arena, handle)[firstWord(handle)]!;
     const bytes = recordBytes(shape, keyLength(arena, handle), shape & lengthMask);
-    // With few pages left, do not take one that was promised to a proposed command.
+    // When few pages are left, do not allocate one: commands that were already proposed may need it.
     if (!arena.hasFreeSlot(bytes) && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
     const moved = arena.allocate(bytes);
     if (moved >>> 17 === handle >>> 17) {

@@ -1,21 +1,21 @@
 import { bytesOf, modifiedOf } from "../memory/record.ts";
 import type { RecordStore } from "./record-store.ts";
 
-/** The copy-on-write side of an image: it receives the records that it has not read yet, just before they change. */
+/** Copy-on-write hook of a snapshot in progress. It receives unread records just before they change. */
 export interface Saver {
-  /** Records with a smaller hash are in the image already. */
+  /** The snapshot's cursor: records with a smaller hash are already in the snapshot. */
   readonly from: number;
-  /** Records modified after this revision do not belong to the image. */
+  /** The snapshot's revision. Records modified after it are not part of the snapshot. */
   readonly revision: number;
-  /** Whether the image still reads from this buffer, which belongs to one large record. */
+  /** Whether the snapshot is still reading from this buffer, which belongs to one large record. */
   hasLent(bytes: Buffer): boolean;
-  /** Saves a record that is about to change. Returns true if the image reads it in place instead of copying it. */
+  /** Saves a record that is about to change. Returns true if it is read in place rather than copied. */
   save(handle: number): boolean;
 }
 
 /**
- * Saves a record that is about to change, if the image needs it. Returns true if the image reads from the record's memory, so
- * that the next version must be written elsewhere.
+ * Saves a record that is about to change, if the snapshot needs it. Returns true if the snapshot reads
+ * directly from the record's memory, so that the next version must be written elsewhere.
  */
 export function saveForImage(saver: Saver, { arena, finder }: RecordStore, handle: number): boolean {
   if (saver.hasLent(bytesOf(arena, handle))) return true;

@@ -4,7 +4,7 @@ import type { ApplyContext } from "./apply-context.ts";
 import type { SegmentPool } from "./index-table.ts";
 import type { Keyspace } from "./keyspace.ts";
 
-/** What all keyspaces of a state share. */
+/** Resources shared by all keyspaces of one `State`. */
 export interface Shared {
   readonly pages: PagePool;
   readonly segments: SegmentPool;
@@ -23,9 +23,9 @@ export interface LeaseLookup {
   ownerOf(db: number, bytes: Buffer, from: number, to: number): Buffer | undefined;
 }
 
-/** Is notified of the changes of one keyspace, on behalf of listeners, the history, leases and blocked commands. */
+/** Observes the changes to one keyspace, for change listeners, the history, leases and blocked commands. */
 export interface KeyObserver {
-  /** Whether `updating` and `replaced` have anything to do. While they do not, a write may skip them. */
+  /** Whether `updating` and `replaced` must be called. If false, writes may skip them. */
   readonly isActive: boolean;
   /** A new key has been created. */
   created(handle: number): void;
@@ -37,6 +37,8 @@ export interface KeyObserver {
   droppingCollection(handle: number): void;
   /** A record is about to be removed. */
   removing(handle: number): void;
-  /** A key may now satisfy a blocked command: it has become a collection, or a stream with more entries or fewer groups. */
+  /**
+   * A key may now unblock a command: it became a collection, or its stream gained an entry or lost a group.
+   */
   ready(handle: number): void;
 }

@@ -4,8 +4,9 @@ import type { RecordStore } from "./record-store.ts";
 import { type Saver, saveForImage } from "./saver.ts";
 
 /**
- * What the running transaction has done to the records of one keyspace. A record that it replaces or removes leaves the index but
- * keeps its memory. `commit` frees that memory; `undo` removes the records that the transaction wrote and restores the old ones.
+ * The undo log of the running transaction for one keyspace. A replaced or removed record leaves the index but
+ * keeps its memory. `commit` frees that memory; `undo` removes the records that the transaction wrote and
+ * restores the old ones.
  */
 export class UndoLog {
   readonly #store: RecordStore;
@@ -37,7 +38,7 @@ export class UndoLog {
     else this.#store.arena.free(handle);
   }
 
-  /** Frees the old records. `saver` receives those that an image still needs. */
+  /** Frees the old records, after passing those that a snapshot still needs to `saver`. */
   commit(saver: Saver | undefined): void {
     if (this.#replaced.length === 0 && this.#added.length === 0) return;
     for (const handle of this.#replaced) {

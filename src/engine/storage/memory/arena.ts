@@ -3,16 +3,18 @@ import { makePage, type Page, type PagePool, pageBytes, pageOf } from "./pages.t
 import { classBytes, classes, classOf, slabBytesMax, slotBytes } from "./size-classes.ts";
 
 /**
- * A slab allocator: gives each record a slot in a large buffer, addressed by a 32-bit handle. Handle 0 is null.
+ * A slab allocator: gives each record a slot in a large buffer, addressed by a 32-bit handle. Handle 0 is
+ * null. Layout of handles and pages:
  *
- *     handle:  [ page, 15 bits | unit of 8 bytes in that page, 17 bits ]
+ *     handle:  [ page number, 15 bits | offset in units of 8 bytes, 17 bits ]
  *
  *     page of one size class (1 MiB):  [slot][slot][free][slot][free]|…never used…
  *                                             first free ──► next ──► 0     ^top
  *     page of one large record:        [ record ………………………… ]  a buffer of its own
  *
- * All slots of a page have one size class. A page goes back to the pool with its last record. The first word of a free
- * slot is `freeMark`, by which a scan of the page recognizes it; the second word points to the next free slot.
+ * All slots of a page have the same size class. A page returns to the pool when its last record is freed. The
+ * first word of a free slot is `freeMark`, so that a scan of the page can skip it; the second word points to
+ * the next free slot.
  */
 export class Arena {
   /** The bytes of each page, by page number. */
@@ -28,7 +30,7 @@ export class Arena {
 
   readonly #pool: PagePool;
   readonly #pages: PageInfo[] = [{ ...unusedPage }];
-  /** Numbers of the pages with free slots, for each class. The last page is filled next. */
+  /** For each size class, the numbers of the pages that have free slots. The last one is filled next. */
   readonly #open: number[][] = new Array<number[]>(classes).fill(noneOpen);
   /** Page numbers that can be used again. */
   readonly #vacant: number[] = [];
@@ -96,12 +98,12 @@ export class Arena {
     if (page.live === 0) this.#closePage(number, page);
   }
 
-  /** How many more pages this arena can take. */
+  /** Number of pages that this arena can still allocate. */
   get pagesLeft(): number {
     return this.#vacant.length + this.#pool.numbers - this.bytes.length;
   }
 
-  /** Whether `size` bytes, at most slabBytesMax, fit without taking another page. */
+  /** Whether `size` bytes (at most `slabBytesMax`) can be allocated without a new page. */
   hasFreeSlot(size: number): boolean {
     return this.#open[classOf(size)]!.length > 0;
   }
@@ -114,8 +116,8 @@ export class Arena {
   }
 
   /**
-   * Marks a large record as lent: a reply is sent from its memory, so its value must no longer be changed in
-   * place.
+   * Marks a large record as lent: a reply is sent directly from its memory, so its value must no longer be
+   * changed in place.
    */
   lend(handle: number): void {
     this.#pages[handle >>> 17]!.isLent = true;
@@ -169,7 +171,10 @@ export class Arena {
 
   #cursor = 0;
 
-  /** The first record of a page from `unit` on, or 0 if there is none. */
+  /**
+   * Returns the first record of a page at or after the offset `unit` (in 8-byte units), or 0 if there is
+   * none.
+   */
   nextInPage(number: number, unit: number): number {
     const page = this.#pages[number]!;
     if (page.sizeClass < 0) return 0;
@@ -181,7 +186,7 @@ export class Arena {
     return 0;
   }
 
-  /** Keeps new records out of a page that is being emptied. */
+  /** Moves a page that is being emptied to the end of the allocation order, to keep new records out. */
   avoid(number: number): void {
     const page = this.#pages[number]!;
     if (page.sizeClass < 0 || !page.open) return;
@@ -278,15 +283,15 @@ export class Arena {
 }
 
 interface PageInfo {
-  /** Index of the page's size class, `largeClass`, or -1 where the page number is vacant. */
+  /** Index of the page's size class, `largeClass`, or -1 if the page number is unused. */
   sizeClass: number;
   /** Number of records in the page. */
   live: number;
-  /** Unit of the first free slot below `top`, or -1. */
+  /** Head of the free list: the offset of a free slot in 8-byte units, or -1. */
   free: number;
-  /** The byte offset from which the page was never used. */
+  /** The high-water mark: the byte offset from which the page has not been allocated. */
   top: number;
-  /** Bytes that had been written when the page came from the pool. */
+  /** Bytes of the page that were already resident when it was taken from the pool. */
   touchedBefore: number;
   /** Whether the page is in `#open`, the lists of pages with free slots. */
   open: boolean;

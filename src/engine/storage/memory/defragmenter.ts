@@ -1,26 +1,26 @@
 import type { Arena } from "./arena.ts";
 
-/** With fewer bytes than this in free slots, no records are moved. */
+/** Minimum bytes in free slots for defragmentation to start. */
 const wasteBytesMin = 8 << 20;
-/** The fraction of memory that may be in free slots before records are moved. */
+/** Minimum fraction of resident memory in free slots for defragmentation to start. */
 const wasteFraction = 0.2;
-/** The same thresholds while memory is tight. */
+/** Stricter thresholds, which apply when memory is nearly exhausted. */
 const tightWasteBytesMin = 1 << 20;
 const tightWasteFraction = 0.01;
 const tightSparseFraction = 0.97;
 /** A page is emptied when less than this fraction of it is in use. */
 const sparseFraction = 0.75;
-/** The most records moved, or pages checked, in one step. A step also ends after `bytesPerStep`. */
+/** Maximum number of records moved, or pages checked, per step. A step also ends after `bytesPerStep`. */
 const movesPerStep = 4;
 const bytesPerStep = 1 << 14;
-/** The most steps in one tick: about 10 µs. A tick also ends after `bytesPerTick`. */
+/** Maximum number of steps per tick, which take about 10 µs. A tick also ends after `bytesPerTick`. */
 const stepsPerTick = 16;
 const bytesPerTick = 1 << 16;
 
 /**
- * Releases memory after records were deleted or resized: moves the records of a sparse page into free slots
- * of other pages until the page is empty. It does one step per write and several per tick, since writes may
- * stop after those that left the gaps.
+ * Releases memory after records were deleted or resized, by moving the records of a sparse page into free
+ * slots of other pages. It runs one step per write, and several per timer tick so that it also finishes when
+ * writes stop.
  */
 export class Defragmenter {
   readonly #arena: Arena;

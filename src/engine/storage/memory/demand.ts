@@ -6,39 +6,42 @@ import { type PagePool, pageBytes } from "./pages.ts";
 import { classes, slabBytesMax } from "./size-classes.ts";
 
 /**
- * What a command may allocate. The executor derives from it how many free pages the command needs.
+ * The kind of memory allocation that a command may make. The executor uses it to compute how many free pages
+ * the command needs.
  *
- *     none      nothing: the command reads or removes
- *     request   values from its request, one for each of its keys
- *     elements  elements of a collection: those that its request names, or the neighbours of those that it removes
- *     value     a copy of a stored value of any size, which it may change in part
- *     result    a new collection with elements of others, or changes throughout one: SUNIONSTORE, LREM
+ *     none      nothing: the command only reads or deletes
+ *     request   values from its arguments, one per key
+ *     elements  collection elements: those in its arguments, or the neighbours of those that it removes
+ *     value     a copy of a stored value of any size, possibly modified
+ *     result    a new collection built from others, or changes throughout one: SUNIONSTORE, LREM
  *     script    as much as a whole transaction
  */
 export type Allocation = "none" | "request" | "elements" | "value" | "result" | "script";
 
 /**
- * An upper bound for the pages that some commands may add to one keyspace. It depends on the commands alone, not on the
- * keys, so that a proposer can compare it with the pages that are left.
+ * An upper bound for the number of pages that a group of commands may add to one keyspace. It depends only on
+ * the commands, not on the stored data, so a member can check it against the free pages before proposing
+ * them.
  *
- * A page is opened only if all pages of its size class are full. Take a class with p pages, in which the commands use n
- * slots. It then has at most p + 1 + n / (slots in a page) pages, and at most p + n. A slot takes at most a quarter of a
- * page, so at least three quarters of a page can be filled. It also takes at most 1.125 times its record and 8 bytes. The sum
- * over all classes, with records that have a page of their own, is:
+ * Derivation: a page is allocated only if all pages of its size class are full. If a class has p pages and
+ * the commands use n of its slots, it ends up with at most p + 1 + n / (slots per page) pages, and at most p
+ * + n. A slot is at most a quarter of a page, so at least three quarters of a page are usable. A slot is also
+ * at most 1.125 × its record + 8 bytes. Summed over all size classes, including records with a page of their
+ * own, the bounds in pages are:
  *
- *     puts      a record of which every byte is in the command, except for a header and a number:
- *               classes + (6 × bytes of the commands + 320 × puts) / bytes of a page, and at most puts
- *     elements  an element of a large collection: classes + (6 × bytes of the commands + 32 KiB × elements) / bytes of a page.
- *               While a snapshot or a transaction needs the old nodes, each element may copy the nodes that lead to it, and
- *               split all of them. A node has up to 1152 bytes, and 35 children when it comes from a split, so that 6 levels
- *               lead to 2^32 elements. A sorted set has two trees: 2 × 6 × 2 nodes. A large element has a node of its own,
- *               which is not copied for others
- *     copies    a record that has bytes from elsewhere, and may be of any size: 1 for each
- *     results   a collection of up to limits.listingBytesMax, whose nodes are half full at least: classes + twice those bytes. A
- *               transaction ends with the first one that is large, so it is counted once
+ *     puts      records whose bytes all come from the command, except for a header and a number:
+ *               classes + (6 × command bytes + 320 × puts) / page bytes, and at most puts
+ *     elements  elements of large collections: classes + (6 × command bytes + 32 KiB × elements) / page bytes.
+ *               While a snapshot or transaction needs the old nodes, each element may copy and split every
+ *               node on its path. A node has up to 1152 bytes, and 35 children after a split, so 6 levels
+ *               hold 2^32 elements. A sorted set has two trees: 2 × 6 × 2 nodes. A large element has a node
+ *               of its own, which changes to other elements do not copy.
+ *     copies    records with bytes from elsewhere, of any size: 1 page each
+ *     results   a collection of up to limits.listingBytesMax, whose nodes are at least half full:
+ *               classes + twice those bytes. The first large result ends a transaction, so it counts once.
  *
- * Nodes are longer where members of a sorted set have equal scores and the same first 200 bytes or more. What they may take
- * beyond this bound is left to the reserve.
+ * Nodes are larger when sorted set members have equal scores and a common prefix of 200 bytes or more. The
+ * reserve (`pagesReserved`) covers that excess.
  */
 export class Demand {
   /** Whether one of the commands is refused when memory is short (flag denyoom). */
@@ -71,7 +74,7 @@ export class Demand {
       return;
     }
     if (allocates === "request") {
-      // MSET and MSETNX put every second argument, the others one.
+      // MSET and MSETNX write one record per two arguments; other commands write one record.
       this.#puts += command.keyStep === 2 ? args.count >>> 1 : 1;
       this.#putBytes += bytes;
     } else if (allocates === "elements") {
@@ -107,7 +110,7 @@ function pagesForPuts(puts: number, bytes: number): number {
   return Math.min(puts, classes + Math.ceil((6 * bytes + 320 * puts) / pageBytes));
 }
 
-/** Bytes of the nodes that one element may copy and split. */
+/** Maximum bytes of tree nodes that changing one element may allocate by copying and splitting. */
 export const pathBytesMax: number = 32 * 1024;
 
 function pagesForElements(elements: number, bytes: number): number {
@@ -116,30 +119,36 @@ function pagesForElements(elements: number, bytes: number): number {
 }
 
 /**
- * The most elements that a transaction can change. It is undone once over its work limit, so only its last
- * command can exceed it.
+ * Maximum number of elements that a transaction can change. It is undone once it exceeds its work limit, so
+ * only its last command can go beyond that limit.
  */
 const elementsMax: number = limits.transactionWorkMax / stepsPerArgument + limits.argumentsMax;
 
 const scriptWorkMax: number = limits.scriptMsMax * 1e6;
-/** Each command of a script takes some steps, and its last one may have as many elements as one command has. */
+/**
+ * Maximum number of elements that a script can change: one per command within its work limit, plus
+ * `limits.argumentsMax` for the last command.
+ */
 const elementsOfScriptMax: number = scriptWorkMax / stepsPerCommand + limits.argumentsMax;
-/** Records with a page of their own that a script may copy: copying takes a step for each byte. */
+/** Maximum number of large records (one page each) that a script can copy, at one work step per byte. */
 const copiesOfScriptMax: number = Math.ceil(scriptWorkMax / slabBytesMax) + 1;
 
 const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) / pageBytes);
 
-/** Fewest bytes of a request for one put: `$0\r\n\r\n` for the key and for the value. */
+/** Minimum request bytes per written record: `$0\r\n\r\n` for both the key and the value. */
 const putBytesMin = 12;
 
-/** The most pages that a command or a transaction can demand: about 20,100. */
+/** Maximum number of pages that a command or transaction can demand: about 20,100. */
 const pagesDemandedMax: number =
   limits.transactionCommandsMax +
   pagesForResult +
   pagesForPuts(limits.commandBytesMax / putBytesMin, limits.commandBytesMax) +
   pagesForElements(elementsMax, limits.commandBytesMax);
 
-/** Pages reserved for EXPIRE, RENAME and others that must work while commands that add data are refused: 1 GiB. */
+/**
+ * Pages (1 GiB) reserved for commands such as EXPIRE and RENAME, which must work even while commands that add
+ * data are refused.
+ */
 export function pagesReserved(pool: PagePool): number {
   return pool.numbers >>> 5;
 }

@@ -1,7 +1,7 @@
 /** Bytes of one page. A handle has 17 bits for the offset in a page, in units of 8 bytes. */
 export const pageBytes: number = 1 << 20;
 
-/** Empty pages that are kept for reuse: 64 MiB. Further ones are left to the garbage collector. */
+/** Maximum number of empty pages retained for reuse (64 MiB). Others are left to the garbage collector. */
 const sparesMax = 64;
 
 /** One large buffer, viewed as bytes, as aligned 32-bit words and as a DataView. */
@@ -9,7 +9,7 @@ export interface Page {
   readonly bytes: Buffer;
   readonly words: Int32Array;
   readonly view: DataView;
-  /** Bytes from the start that earlier records have written. The rest is not resident yet. */
+  /** Number of leading bytes that have been written before. The rest of the page is not resident yet. */
   readonly touchedBytes: number;
 }
 
@@ -29,24 +29,24 @@ export function pageOf(bytes: Buffer): Page {
   };
 }
 
-/** An arena, as the pool sees it: it takes pages and numbers them itself. */
+/** The part of an `Arena` that the pool needs. */
 interface PageUser {
   readonly pagesLeft: number;
 }
 
-/** Pages that all databases of an engine share. */
+/** The pool of memory pages shared by all databases of an engine. */
 export class PagePool {
-  /** How many page numbers each arena has. Number 0 is reserved. */
+  /** The size of each arena's page number space. Page number 0 is reserved. */
   readonly numbers: number;
-  /** The fewest pages that any arena can still take. */
+  /** The minimum of `pagesLeft` over all arenas. */
   leastLeft: number;
-  /** Memory that the empty pages take. */
+  /** Resident bytes of the empty pages in the pool. */
   spareBytes = 0;
 
   readonly #users: PageUser[] = [];
   readonly #spares: Page[] = [];
 
-  /** `numbers` is limited by the 15 bits that a handle has for it. Tests give a smaller one to run out of pages. */
+  /** `numbers` is limited by the 15 page bits of a handle. Tests pass a smaller value to run out of pages. */
   constructor(numbers: number = 1 << 15) {
     this.numbers = numbers;
     this.leastLeft = numbers - 1;

@@ -1,23 +1,23 @@
 import type { Arena } from "./arena.ts";
 
 /**
- * A record is a key with everything that belongs to it, in one slot of the arena:
+ * A record holds a key, its value and its metadata in one arena slot. Its layout in 32-bit words:
  *
- *     word 0   history | deadline | raw | collection | brief, 1 bit each | value length 27 bits
+ *     word 0   flags: history | deadline | raw | collection | brief, 1 bit each | value length 27 bits
  *     word 1   key length 16 bits | modified revision, high 16 bits
  *     word 2   modified revision, low 32 bits
  *   ┌ word     deadline, low 32 bits            ┐
- *   │ word     deadline, sign and high 21 bits  │ with `deadline`: ms since 1970, below 0 by wall time
- *   └ word     index in the heap of its kind    ┘
- *     word     created revision, low 32 bits                                with `history`
- *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ with `history`, unless it is `brief`
+ *   │ word     deadline, sign and high 21 bits  │ if `deadline`: ms since 1970, negative if absolute
+ *   └ word     index in its deadline heap       ┘
+ *     word     created revision, low 32 bits                                if `history`
+ *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ if `history` and not `brief`
  *   └ word     version, low 32 bits                                       ┘
  *     key bytes, value bytes
  *
- * A header is short where its numbers allow it. Most keys of a cache are written once: without history, created = modified and
- * version = 1. Most others are short and rarely written: in a brief history the version has the upper byte of the key's
- * length, and both revisions have the same high bits. Revisions and versions have 48 bits: at a million writes a second
- * they last for nine years.
+ * The "history" words hold the created revision and the version. Most keys of a cache are written once and
+ * omit them: created = modified and version = 1. Most other keys are short and rarely written, and use the
+ * "brief" form: the version takes the upper byte of the key length, and both revisions share their high bits.
+ * Revisions and versions have 48 bits, enough for nine years at a million writes per second.
  */
 export const historyFlag: number = 1 << 31;
 export const deadlineFlag: number = 1 << 30;
@@ -30,16 +30,16 @@ export const collectionFlag: number = 1 << 28;
  * deleted or replaced by a collection.
  */
 export const etcdFlags: number = rawFlag | collectionFlag;
-/** The history takes one word instead of three. */
+/** The created revision and the version take one extra header word instead of three. */
 export const briefFlag: number = 1 << 27;
 export const lengthMask = 0x07ffffff;
-/** The longest key and the highest version of a record with a brief history. */
+/** Maximum key length and maximum version of a record with `briefFlag`. */
 const briefMax = 255;
 
 const headerWords = 3;
 const deadlineWords = 3;
 
-/** The size of the longest header: a full history and a deadline. */
+/** Maximum header size in bytes, with all optional words present. */
 export const headerBytesMax = 36;
 
 /** The size of a record's header, given its first word. */
@@ -65,7 +65,7 @@ export function bytesOf(arena: Arena, handle: number): Buffer {
   return arena.bytes[handle >>> 17]!;
 }
 
-/** The page of a record as a DataView, which reads words at any byte. */
+/** The page of a record as a DataView, for unaligned access. */
 export function viewOfPage(arena: Arena, handle: number): DataView {
   return arena.views[handle >>> 17]!;
 }
@@ -79,7 +79,7 @@ export function keyLengthAt(words: Int32Array, at: number): number {
   return (words[at + 1]! >>> 16) & (0xffff >>> ((words[at]! >>> 24) & 8));
 }
 
-/** First byte of the key in bytesOf(handle). */
+/** The offset of the key in the record's page (`bytesOf`). */
 export function keyStart(arena: Arena, handle: number): number {
   return firstByte(handle) + headerBytes(wordsOf(arena, handle)[firstWord(handle)]!);
 }
@@ -101,7 +101,7 @@ export function valueLength(arena: Arena, handle: number): number {
   return wordsOf(arena, handle)[firstWord(handle)]! & lengthMask;
 }
 
-/** First byte of the value in bytesOf(handle). */
+/** The offset of the value in the record's page (`bytesOf`). */
 export function valueStart(arena: Arena, handle: number): number {
   return keyStart(arena, handle) + keyLength(arena, handle);
 }
@@ -151,7 +151,7 @@ export function markRaw(arena: Arena, handle: number): void {
   words[at] = words[at]! | rawFlag;
 }
 
-/** The deadline of a record in the form of deadline.ts; 0: none. */
+/** The expiry time of a record, encoded as described in ../keys/deadline.ts; 0 for none. */
 export function deadlineOf(arena: Arena, handle: number): number {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
@@ -187,7 +187,7 @@ export function createdOf(arena: Arena, handle: number): number {
   return high * 2 ** 32 + (words[history]! >>> 0);
 }
 
-/** How often a key was written since it was created, including the first write. */
+/** The number of writes to a key since it was created, including the first. */
 export function versionOf(arena: Arena, handle: number): number {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
@@ -197,7 +197,7 @@ export function versionOf(arena: Arena, handle: number): number {
   return (words[history + 1]! >>> 16) * 2 ** 32 + (words[history + 2]! >>> 0);
 }
 
-/** The flags of the shortest history that holds these numbers. */
+/** Returns the flags of the smallest header that can store these revisions and this version. */
 export function historyFor(keyBytes: number, created: number, modified: number, version: number): number {
   if (version === 1 && created === modified) return 0;
   const isBrief = keyBytes <= briefMax && version <= briefMax && highBits(created) === highBits(modified);
@@ -210,7 +210,10 @@ export function writeModified(words: Int32Array, at: number, length: number, rev
   words[at + 2] = revision | 0;
 }
 
-/** Writes the history words, if word 0 says that the record has them. Call this after `writeModified`. */
+/**
+ * Writes the created revision and the version, if the header has `historyFlag`. Call this after
+ * `writeModified`.
+ */
 export function writeHistory(words: Int32Array, at: number, created: number, version: number): void {
   if (words[at]! >= 0) return;
   const history = historyAt(words[at]!, at);
@@ -222,7 +225,10 @@ export function writeHistory(words: Int32Array, at: number, created: number, ver
   }
 }
 
-/** Gives a record its next version, modified at a revision. Returns false, and changes nothing, if that takes a longer header. */
+/**
+ * Increments a record's version and sets its modified revision in place. Returns false, and changes nothing,
+ * if that needs a larger header.
+ */
 export function bumpVersion(words: Int32Array, at: number, revision: number): boolean {
   const word0 = words[at]!;
   const word1 = words[at + 1]!;
@@ -249,7 +255,9 @@ function historyAt(word0: number, at: number): number {
   return at + headerWords + ((word0 & deadlineFlag) === 0 ? 0 : deadlineWords);
 }
 
-/** Bytes of a record. `shape` is its word 0, of which only the bits of history and deadline count. */
+/**
+ * The size of a record in bytes. `shape` is its word 0; only the history, brief and deadline flags matter.
+ */
 export function recordBytes(shape: number, keyBytes: number, valueBytes: number): number {
   return headerBytes(shape) + keyBytes + valueBytes;
 }

@@ -6,7 +6,7 @@ const fineBytesMax = 1024;
 const stepsPerDoubling = 8;
 const doublings = 8;
 
-/** The largest record in a shared page: a quarter of it. A larger record gets a buffer of its own. */
+/** Maximum size of a record in a shared page (a quarter page). A larger record gets a buffer of its own. */
 export const slabBytesMax: number = fineBytesMax << doublings;
 
 export const classBytes: Int32Array = buildSizes();
@@ -26,7 +26,7 @@ export function slotBytes(size: number): number {
   return size > slabBytesMax ? Math.ceil(size / largeStepBytes) * largeStepBytes : classBytes[classOf(size)]!;
 }
 
-/** Buffers of large records have a multiple of this size. */
+/** The buffer size of a large record is rounded up to a multiple of this. */
 const largeStepBytes: number = 16 * 1024;
 
 function buildSizes(): Int32Array {

@@ -31,7 +31,7 @@ export function seekAbsolute(tree: Tree): number {
   return tree.back() ? deadlineIn(tree) : 0;
 }
 
-/** Counts the deadlines that have passed at a cluster time, which is an integer of ms. */
+/** Counts the deadlines that have passed at the cluster time `timeMs`, which must be an integer. */
 export function countPassed(tree: Tree, timeMs: number, wallAheadMs: number): number {
   if (tree.root === 0) return 0;
   return seekDeadline(tree, timeMs + 1) - seekDeadline(tree, -timeMs - wallAheadMs);

@@ -9,33 +9,33 @@ import type { Tree } from "./tree.ts";
 export const kinds = { list: 1, set: 2, hash: 3, zset: 4, stream: 5 } as const;
 export type Kind = (typeof kinds)[keyof typeof kinds];
 
-/** The name of a kind in TYPE and SCAN … TYPE. */
+/** The type names that TYPE returns and SCAN … TYPE accepts, indexed by kind. */
 export const kindNames: readonly string[] = ["string", "list", "set", "hash", "zset", "stream"];
 
 /**
- * The header of a collection's value:
+ * The size of a small collection's header. The header layouts, by byte offset in the record's value:
  *
- *     0  u8   kind 3 bits | tree 1 bit | encoding 2 bits: Redis' reply to OBJECT ENCODING
+ *     all     0  u8   kind 3 bits | is a tree 1 bit | encoding 2 bits (for OBJECT ENCODING)
  *
  *     small   1  u16  number of elements
- *             3  …    elements: a pack
+ *             3  …    the elements, stored contiguously (pack.ts)
  *
  *     tree    1  u32  number of elements
- *             5  u8   height           ┐ elements in order
+ *             5  u8   height           ┐ first tree: the elements in order
  *             6  u32  root             ┘
- *            10  u8   height           ┐ of a sorted set: its members by hash, with their scores
- *            11  u32  root             ┘ of a hash: its fields that expire, by deadline
- *            15  u32  number of fields that expire: only of a hash
- *          last  f64  bytes of the items in the first tree. Snapshots lack them: a member counts them while it loads
+ *            10  u8   height           ┐ second tree: a sorted set's members by hash, with their scores,
+ *            11  u32  root             ┘ or a hash's expiring fields by deadline
+ *            15  u32  number of fields with a TTL (hashes only)
+ *          last  f64  total bytes of the first tree's items; not in snapshots, but recomputed on load
  *
- * A stream is always a tree, even when empty. Its rows are counted instead of elements, and its metadata is stored
- * before the height (streams/metadata.ts).
+ * A stream is always a tree, even when empty. It counts rows instead of elements, and its metadata is stored
+ * before the height (structures/streams/metadata.ts).
  */
 export const smallHeadBytes = 3;
 export const treeBit = 8;
 export const encodingShift = 4;
 
-/** The shapes of small collections, by kind. */
+/** The item layouts of small collections, indexed by kind. */
 export const smallShapes: readonly Shape[] = [
   { prefixBytes: 0, isValued: false },
   { prefixBytes: 0, isValued: false },
@@ -45,8 +45,8 @@ export const smallShapes: readonly Shape[] = [
 ];
 
 /**
- * The shapes of trees, by kind. Sets and hashes are ordered by element hash, which is the cursor of SSCAN and
- * HSCAN.
+ * The item layouts of large collections, indexed by kind. Sets and hashes are ordered by element hash, which
+ * is the cursor of SSCAN and HSCAN.
  */
 export const treeShapes: readonly Shape[] = [
   { prefixBytes: 0, isValued: false },
@@ -58,8 +58,8 @@ export const treeShapes: readonly Shape[] = [
 ];
 
 /**
- * The shapes of second trees, by kind. A sorted set has its members by hash, each with its score in the form
- * of the first tree. A hash has its fields by deadline.
+ * The item layouts of secondary trees, indexed by kind. A sorted set indexes its members by hash, with the
+ * encoded score as value. A hash indexes its expiring fields by deadline.
  */
 export const secondShapes: readonly (Shape | undefined)[] = [
   undefined,
@@ -69,7 +69,7 @@ export const secondShapes: readonly (Shape | undefined)[] = [
   { prefixBytes: 4, isValued: true },
 ];
 
-/** Bytes of the value of a collection that is a tree. */
+/** The size of a large collection's header in bytes. The header is the record's entire value. */
 export function treeHeadBytes(kind: number): number {
   return kind === kinds.stream ? savedTreeBytes(kind) + 5 : itemBytesAt(kind) + 8;
 }
@@ -80,7 +80,7 @@ export function itemBytesAt(kind: number): number {
   return kind === kinds.hash ? 19 : 15;
 }
 
-/** What identifies a tree, apart from its nodes. */
+/** The root node, height and element count that identify a tree. */
 export interface TreeRoot {
   readonly root: number;
   readonly height: number;
@@ -97,8 +97,8 @@ export function openTree(tree: Tree, nodes: Nodes, view: DataView, start: number
 }
 
 /**
- * Writes the header of a large collection, except for the first byte. `second` is the tree that only some
- * kinds have.
+ * Writes the header of a large collection, except for the first byte. `second` is used only for sorted sets
+ * and hashes.
  */
 export function writeTrees(
   arena: Arena,
@@ -120,20 +120,20 @@ export function writeTrees(
   if (kind === kinds.hash) view.setUint32(start + 15, second.count, true);
 }
 
-/** Bytes of a tree's header that a snapshot stores: those before the height and the root. */
+/** The number of header bytes that a snapshot stores for a large collection: those before the height. */
 export function savedTreeBytes(kind: number): number {
   return kind === kinds.stream ? 5 + streamFactsBytes : 5;
 }
 
-/** Bytes of a stream's metadata. See streams/metadata.ts. */
+/** The size of a stream's metadata in bytes. See structures/streams/metadata.ts. */
 const streamFactsBytes = 52;
 
-/** The first byte of a collection's value. */
+/** Returns the first header byte of a collection: its kind, tree bit and encoding. */
 function formOf(arena: Arena, handle: number): number {
   return viewOfPage(arena, handle).getUint8(valueStart(arena, handle));
 }
 
-/** What a key holds: 0 for a string, else one of `kinds`. */
+/** Returns the type of a record's value: 0 for a string, otherwise one of `kinds`. */
 export function kindOf(arena: Arena, handle: number): number {
   return isCollection(arena, handle) ? formOf(arena, handle) & 7 : 0;
 }
@@ -145,7 +145,7 @@ export function countOf(arena: Arena, handle: number): number {
   return isTree(arena, handle) ? view.getUint32(start, true) : view.getUint16(start, true);
 }
 
-/** Bytes of a collection's items as they are stored in its packs. Not for streams. */
+/** The total stored size of a collection's elements in bytes. Not for streams. */
 export function itemBytesOf(arena: Arena, handle: number): number {
   if (!isTree(arena, handle)) return valueLength(arena, handle) - smallHeadBytes;
   const at = valueStart(arena, handle) + itemBytesAt(kindOf(arena, handle));
@@ -154,7 +154,7 @@ export function itemBytesOf(arena: Arena, handle: number): number {
 
 /**
  * Redis' reply to OBJECT ENCODING under its default thresholds, except for long lists. See
- * collections/encodings.ts.
+ * structures/collections/encodings.ts.
  */
 export function collectionEncodingOf(arena: Arena, handle: number): string {
   const form = formOf(arena, handle);
@@ -162,8 +162,8 @@ export function collectionEncodingOf(arena: Arena, handle: number): string {
 }
 
 /**
- * Redis' names for the encodings of each kind, smallest first. The class of each kind applies Redis'
- * thresholds.
+ * Redis' encoding names, by kind and stored encoding number. `Hash`, `MemberSet` and `SortedSet` set that
+ * number by Redis' thresholds.
  */
 const encodings: readonly (readonly string[])[] = [
   [],
@@ -174,10 +174,7 @@ const encodings: readonly (readonly string[])[] = [
   ["stream"],
 ];
 
-/**
- * The bit of a hash's encoding that is set when a field gets a TTL. It is never cleared, as with Redis' own
- * encoding for that.
- */
+/** The bit of a hash's encoding that is set when a field gets a TTL. As in Redis, it is never cleared. */
 export const timedEncoding = 2;
 
 /** Whether a key holds a hash of which some fields may expire. */
@@ -192,7 +189,7 @@ export function isTree(arena: Arena, handle: number): boolean {
   return isCollection(arena, handle) && (formOf(arena, handle) & treeBit) !== 0;
 }
 
-/** Whether bytes from a snapshot can be the value of a collection. */
+/** Whether bytes from a snapshot have a valid collection header. */
 export function isCollectionHead(bytes: Buffer, from: number, to: number): boolean {
   const form = bytes[from]!;
   const kind = form & 7;

@@ -1,4 +1,4 @@
-/** A long read, which sees trees as they were when it began. */
+/** A long-running read, which sees the trees as they were when it began. */
 export interface Hold {
   /** The revision that the read sees. */
   readonly revision: number;
@@ -7,9 +7,8 @@ export interface Hold {
 }
 
 /**
- * The nodes that writes have replaced and long reads may still visit. A read needs those that were replaced
- * after it began. The nodes are queued in replacement order, so the end of the oldest read frees the first
- * ones.
+ * Copy-on-write tree nodes that were replaced but may still be visible to long-running reads. They are queued
+ * in replacement order and freed as the oldest read ends.
  */
 export class HeldNodes {
   /**

@@ -24,7 +24,7 @@ export class Span {
     return this.set(bytes, from, to, view);
   }
 
-  /** Copies the bytes, for a caller that needs them after the next change. */
+  /** Returns a copy of the bytes, which stays valid after the underlying memory changes. */
   copy(): Buffer {
     const copy = Buffer.allocUnsafe(this.length);
     copyBytes(this.bytes, this.from, this.to, copy, 0);
@@ -38,7 +38,7 @@ export class Span {
   }
 }
 
-/** The layout and order of a pack's items. See pack.ts. */
+/** The layout and sort order of the items in a `Pack`, a contiguous sequence of elements. */
 export interface Shape {
   /**
    * The size of the numeric prefix before the key, by which items are ordered: 0 (none), 4 (a hash) or 8 (a
@@ -48,20 +48,20 @@ export interface Shape {
   /** Whether a value follows the key. */
   readonly isValued: boolean;
   /**
-   * Set if new items mostly follow all others with their prefix. A full leaf then stays full and a new one is
-   * added, instead of being split in the middle.
+   * Set if new items are mostly appended after all others with the same prefix. A full leaf then gets a new
+   * sibling instead of being split in half.
    */
   readonly growsAtEnds?: true;
 }
 
 /** An element to insert or to search for. The object is mutable so that it can be reused. */
 export class Item {
-  /** The numbers of the prefix: a hash in `high`, or the two halves of a score (scores.ts). */
+  /** The sort prefix: a hash in `high`, or the two halves of a score (scores.ts). */
   high = 0;
   low = 0;
   readonly key: Span = new Span();
   readonly value: Span = new Span();
-  /** The time at which a field of a hash expires, in the form of ../keys/deadline.ts; 0: never. */
+  /** The expiry time of a hash field, encoded as described in ../keys/deadline.ts; 0 for none. */
   deadline = 0;
 }
 

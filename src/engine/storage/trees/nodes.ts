@@ -8,12 +8,12 @@ import type { Item, Shape } from "./item.ts";
 import { Pack, stride } from "./pack.ts";
 
 /**
- * A node of a tree: a pack in its own arena slot.
+ * A B+ tree node: a `Pack` of items in its own arena slot. Its layout, by byte offset:
  *
- *     0  u32  revision of the write that made the node, low 32 bits
- *     4  u16  the same, high 16 bits
+ *     0  u32  revision of the write that created the node, low 32 bits
+ *     4  u16  that revision, high 16 bits
  *     6  u16  number of items
- *     8  u32  bytes of the items
+ *     8  u32  total bytes of the items
  *    12  …    items
  */
 export class Node extends Pack {
@@ -27,15 +27,14 @@ export class Node extends Pack {
     return nodeHeaderBytes + this.end - this.first;
   }
 
-  /** Writes the number of items and their bytes into the header, after a change. */
+  /** Writes the item count and the total item size to the header. Call this after a change. */
   writeHeader(): void {
     const start = this.first - nodeHeaderBytes;
     this.view.setUint16(start + 6, this.count, true);
     this.view.setUint32(start + 8, this.end - this.first, true);
   }
 
-  // For inner nodes, where the 8-byte value of an item is the child's handle and the number of elements under
-  // it.
+  // Inner nodes only: each item's 8-byte value is the child's handle and the element count of its subtree.
 
   get child(): number {
     return this.view.getUint32(this.#afterChild(this.at) - 8, true);
@@ -57,7 +56,7 @@ export class Node extends Pack {
     this.view.setUint32(at, this.view.getUint32(at, true) + change, true);
   }
 
-  /** The offset after an item, whose value is one length byte and 8 more. */
+  /** Returns the offset after an inner node's item, whose value takes 9 bytes including its length. */
   #afterChild(at: number): number {
     return this.afterKey(at) + 9;
   }
@@ -116,18 +115,16 @@ export class Node extends Pack {
 
 export const nodeHeaderBytes = 12;
 /**
- * A node grows beyond this only for a single large element. A CPU searches this many bytes in about 50 ns.
+ * Target maximum node size in bytes; a leaf exceeds it only for a single large element. Searching this many
+ * bytes takes about 50 ns.
  */
 export const nodeBytesMax = 1016;
-/**
- * An inner node with fewer children than this grows instead of being split, which happens if their keys are
- * long.
- */
+/** Minimum number of children for an inner node to be split. A node with fewer (long keys) grows instead. */
 export const childrenMin = 4;
 
 /**
- * What determines whether an old node is still needed: the running transaction and the running image. A
- * keyspace has both.
+ * The transaction and the snapshot in progress, which determine whether an old node is still needed. A
+ * `Keyspace` satisfies this interface.
  */
 export interface Readers {
   readonly context: { readonly revision: number; readonly isUndoable: boolean };
@@ -135,13 +132,13 @@ export interface Readers {
 }
 
 /**
- * The nodes of all large collections of a keyspace. A node that something may still need is never changed:
- * the tree writes a copy, and the old node is freed later. The revision in a node's header gives its age, so
+ * Allocates and frees the tree nodes of all large collections of a keyspace. Nodes are copy-on-write: one
+ * that is still needed is copied before a change and freed later. The revision in its header decides that, so
  * no marks need to be set or cleared:
  *
- *     in a transaction     nodes of earlier revisions are immutable until the commit
- *     during an image      nodes up to the image's revision are kept until the image ends
- *     during a long read   the same (held-nodes.ts)
+ *     in a transaction             nodes of earlier revisions are immutable until the commit
+ *     during a snapshot            nodes up to its revision are retained until it ends
+ *     during a long-running read   as during a snapshot (held-nodes.ts)
  *
  * A dropped tree is freed a few nodes at a time, so that deleting a million elements does not block the
  * server.
@@ -155,10 +152,10 @@ export class Nodes {
   readonly #replaced: number[] = [];
   /** Trees that the running transaction has dropped, in the format of `#garbage`. */
   readonly #dropped: number[] = [];
-  /** Nodes that only the running image needs. */
+  /** Replaced nodes that only the snapshot in progress still needs. */
   #heldByImage: number[] = [];
   readonly #held = new HeldNodes();
-  /** Nodes to be freed, three numbers each: the node, the levels below it, and the bytes of its items' prefixes. */
+  /** Nodes waiting to be freed, as triples: handle, number of levels below it, and item prefix size. */
   #garbage: number[] = [];
 
   constructor(pages: PagePool, readers: Readers) {
@@ -201,25 +198,22 @@ export class Nodes {
     return handle;
   }
 
-  /** Preserves all nodes as they are at `revision`, until the long read calls `endRead`. */
+  /** Preserves all nodes as of `revision` for a long-running read, until `endRead` is called. */
   beginRead(revision: number): Hold {
     return this.#held.begin(revision);
   }
 
-  /** Ends a long read. The nodes that only it needed are freed, a few with each write. */
+  /** Ends a long-running read. The nodes that only it needed are freed incrementally by later writes. */
   endRead(hold: Hold): void {
     for (const handle of this.#held.end(hold)) this.#garbage.push(handle, 0, unread);
   }
 
-  /** Whether a long read is running. */
+  /** Whether a long-running read is in progress. */
   get isHeld(): boolean {
     return this.#held.upTo >= 0;
   }
 
-  /**
-   * Whether a node is immutable, because the running transaction may be undone or an image or a long read
-   * needs it.
-   */
+  /** Whether a node is immutable, because an undo, a snapshot or a long-running read may need it. */
   isShared(handle: number): boolean {
     const { context, saver } = this.#readers;
     const { upTo } = this.#held;
@@ -231,7 +225,7 @@ export class Nodes {
 
   /** Frees a node that its tree has replaced, as soon as nothing else needs it. */
   release(handle: number): void {
-    // A node that the running transaction has made itself is needed by nothing else.
+    // A node that the running transaction created is not needed for an undo, so free it now.
     if (this.#readers.context.isUndoable && !this.#made.delete(handle)) this.#replaced.push(handle);
     else this.#free(handle);
   }
@@ -242,7 +236,7 @@ export class Nodes {
     if (root !== 0) list.push(root, height, prefixBytes);
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction, and releases the nodes that it replaced or dropped. */
   commit(): void {
     if (this.#made.size + this.#replaced.length + this.#dropped.length === 0) return;
     for (const handle of this.#replaced) this.#free(handle);
@@ -262,7 +256,7 @@ export class Nodes {
     this.#dropped.length = 0;
   }
 
-  /** Frees the nodes that only the image needed, now that it has ended: a few with each write. */
+  /** Called when the snapshot ends. Queues the nodes that only it needed for incremental freeing. */
   imageEnded(): void {
     for (const handle of this.#heldByImage) this.#garbage.push(handle, 0, 0);
     this.#heldByImage = [];
@@ -298,7 +292,7 @@ export class Nodes {
     this.#garbage = [];
   }
 
-  /** Frees a node unless an image needs it or, if `mayBeRead`, a long read does. */
+  /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
     if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#heldByImage.push(handle);
@@ -313,7 +307,7 @@ export class Nodes {
   }
 }
 
-/** Replaces the prefix size in `#garbage` for a node that no running read can reach. */
+/** Stored instead of the prefix size in `#garbage`, to mark a node that no running read can reach. */
 const unread = -1;
-/** The inner node whose children are being added to the garbage. */
+/** Scratch cursor over the inner node whose children are being queued for freeing. */
 const parent: Node = new Node();

@@ -3,23 +3,24 @@ import { type Item, type Shape, Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
 /**
- * Elements stored contiguously: a whole small collection in its record, or one node of a large
- * collection's tree. An element costs one byte of overhead; there is no object for it.
+ * Elements stored contiguously, like a Redis listpack: either a whole small collection, or one node of a
+ * large collection's tree. An element has one byte of overhead and no JavaScript object. The encoding, where
+ * a "text" is a length-prefixed byte string:
  *
- *     item       prefix | text: key | text: value        the shape says which are present
+ *     item       prefix | text: key | text: value        the `Shape` says which are present
  *     prefix     hash i32, or the two halves of a score i32 i32
  *     text       length u8 (below 253) | bytes
  *                254 | length u16 | bytes
  *                255 | length u32 | bytes
- *                253 | deadline f64 | text              a field of a hash that expires
+ *                253 | deadline f64 | text              the value of a hash field with a TTL
  *
- * A pack is read from its front. It is a kilobyte or a few, so a search takes some tens of nanoseconds and touches memory in
- * the order in which the CPU prefetches it.
+ * A pack is scanned from the front. It holds a few kilobytes at most, so a search takes tens of nanoseconds
+ * and benefits from CPU prefetching.
  */
 export class Pack {
   bytes: Buffer = noBytes;
   view: DataView = noView;
-  /** First byte of the first item, and the byte after the last one. */
+  /** The byte offsets at which the items start and end (exclusive). */
   first = 0;
   end = 0;
   count = 0;
@@ -96,8 +97,8 @@ export class Pack {
   }
 
   /**
-   * The offset after `count` texts from `at` on, if all are short and can be copied into a reply as they are;
-   * otherwise 0. Only for a pack without prefixes.
+   * Returns the offset after `count` strings starting at `at`, or 0 unless all have a one-byte length and can
+   * be copied into a reply unchanged. Only for a pack without prefixes.
    */
   afterShortTexts(at: number, count: number): number {
     const { bytes } = this;
@@ -265,7 +266,7 @@ export class Pack {
     this.slot++;
   }
 
-  /** The deadline of a field; 0: none. */
+  /** Returns the deadline of the hash field at offset `at`; 0 for none. */
   deadlineAt(at: number): number {
     const value = this.afterKey(at);
     return this.bytes[value] === timedMark ? this.view.getFloat64(value + 1, true) : 0;
@@ -364,7 +365,7 @@ export class Pack {
     if (this.#indexed > slot) this.#indexed = slot;
   }
 
-  /** Moves all bytes from the offset `from` on to the offset `to`. */
+  /** Moves the bytes in [from, end) to the offset `to`, and adjusts `end`. */
   #shift(from: number, to: number): void {
     const { bytes, end } = this;
     if (from < end) bytes.copyWithin(to, from, end);
@@ -381,7 +382,7 @@ export class Pack {
     this.#writeText(at + 9, value);
   }
 
-  /** Writes a text and returns the offset after it. */
+  /** Writes a length-prefixed string and returns the offset after it. */
   #writeText(at: number, text: Span): number {
     const length = text.to - text.from;
     const start = this.#writeLength(at, length);
@@ -389,7 +390,7 @@ export class Pack {
     return start + length;
   }
 
-  /** Writes the length of a text and returns the offset of the text. */
+  /** Writes a length prefix and returns the offset after it. */
   #writeLength(at: number, length: number): number {
     const { view } = this;
     if (length < timedMark) {
@@ -421,9 +422,9 @@ function textBytes(length: number): number {
   return length + (length < 65_536 ? 3 : 5);
 }
 
-/** A text shorter than this has a one-byte length. */
+/** Strings shorter than this have a one-byte length prefix. */
 export const shortTextEnd = 253;
-/** Marker bytes, which start a text that has no one-byte length. */
+/** Marker bytes that replace a one-byte length: a deadline, a u16 length or a u32 length follows. */
 const timedMark: number = shortTextEnd;
 const shortMark = 254;
 const longMark = 255;
@@ -432,11 +433,11 @@ const longMark = 255;
  * comparing its key.
  */
 export const stride = 5;
-/** Longer keys are compared by one native call. */
+/** Maximum key length in bytes that is compared in a loop. Longer keys use a native call. */
 const loopBytesMax = 128;
 
 const noOffsets: Int32Array = new Int32Array(0);
 const noBytes: Buffer = Buffer.alloc(0);
 const noView: DataView = new DataView(noBytes.buffer, 0, 0);
-/** The key that is compared. */
+/** Scratch span for a stored key or value. */
 const stored: Span = new Span();

@@ -20,7 +20,7 @@ export function scoreOf(high: number, low: number): number {
 
 /** Compares two scores. The result is negative if the first is smaller. */
 export function compareScores(high: number, low: number, otherHigh: number, otherLow: number): number {
-  // Negative zero has both halves −1, just below zero. It keeps its sign but compares as zero.
+  // Negative zero is encoded with both halves −1. It keeps its sign but compares equal to zero.
   if (high === -1 && low === -1) return compareScores(0, 0, otherHigh, otherLow);
   if (otherHigh === -1 && otherLow === -1) return compareScores(high, low, 0, 0);
   if (high !== otherHigh) return high < otherHigh ? -1 : 1;
@@ -29,5 +29,5 @@ export function compareScores(high: number, low: number, otherHigh: number, othe
 }
 
 const doubles = new Float64Array(1);
-/** The halves of the double, in the order of a little-endian machine, which all platforms of Node.js are. */
+/** The two halves of the double, low half first. This assumes a little-endian platform. */
 const words = new Int32Array(doubles.buffer);

@@ -9,8 +9,8 @@ export const innerShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
 };
 
 /**
- * A separator that is about to be written to an inner node. Its key is the smallest that may be under a
- * child, and its value is that child's handle and element count.
+ * A separator item to be written to an inner node. Its key is the lower bound of a child's subtree, and its
+ * value is that child's handle and element count.
  */
 export class Separator extends Item {
   readonly #child: Buffer = Buffer.alloc(8);
@@ -27,14 +27,14 @@ export class Separator extends Item {
     return this;
   }
 
-  /** Uses the key of an item. */
+  /** Sets the separator to the prefix and key of an item. */
   assign({ high, low, key }: Item): void {
     this.high = high;
     this.low = low;
     this.key.assign(key);
   }
 
-  /** Uses the shortest key that is greater than `before` and not greater than `after`. */
+  /** Sets the separator to the shortest key that is greater than `before` and not greater than `after`. */
   between(before: Item, after: Item, prefixBytes: Shape["prefixBytes"]): void {
     this.assign(after);
     const { key } = this;
@@ -46,7 +46,7 @@ export class Separator extends Item {
     else key.to = Math.min(key.to, key.from + sharedBytes(before.key, key) + 1);
   }
 
-  /** Uses a key that comes before all others. */
+  /** Sets the separator to an empty key, for the first child of a node. */
   clear(): void {
     this.high = 0;
     this.low = 0;

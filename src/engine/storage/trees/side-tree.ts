@@ -4,12 +4,12 @@ import { Nodes, type Readers } from "./nodes.ts";
 import { Tree } from "./tree.ts";
 
 /**
- * A tree that has its own memory and belongs to no key: the system tables, or the ordered index of keys. It
- * supports undo, and an image can read it during writes.
+ * A B+ tree with its own memory that belongs to no key. It holds the system tables or the ordered key index.
+ * It supports undo, and a snapshot can read it during writes.
  *
- * Nodes record their age as a revision (nodes.ts). But this tree is also written by commands that take no
- * revision, and by reads that build the ordered index. So it has its own revision counter, which each image
- * and each transaction that changes it increments.
+ * Copy-on-write compares node revisions (nodes.ts), but this tree is also changed without a new revision: by
+ * some commands, and by reads that build the ordered index. It therefore has its own revision counter,
+ * incremented by each snapshot and by each transaction that changes it.
  */
 export class SideTree implements Readers {
   readonly tree: Tree = new Tree();
@@ -50,7 +50,7 @@ export class SideTree implements Readers {
     return true;
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction. */
   commit(): void {
     if (this.#before === undefined) return;
     this.#nodes.commit();
@@ -71,7 +71,7 @@ export class SideTree implements Readers {
     this.context.isUndoable = false;
   }
 
-  /** Preserves all current nodes until `endImage`. */
+  /** Starts a snapshot: preserves all current nodes until `endImage`. */
   beginImage(): void {
     this.saver = { revision: this.context.revision++ };
   }
@@ -82,7 +82,7 @@ export class SideTree implements Readers {
     this.#nodes.imageEnded();
   }
 
-  /** Frees a few nodes that nothing needs any more. */
+  /** Frees up to `limit` nodes that are no longer needed. */
   collectGarbage(limit: number): void {
     if (this.#nodes.hasGarbage) this.#nodes.collectGarbage(limit);
   }

@@ -14,8 +14,8 @@ export class TreeBuilder {
   readonly #nodes: Nodes;
   readonly #shape: Shape;
   /**
-   * The last node of each level, from the leaf up to the root. The current item of an inner node points to
-   * the node before it in this list.
+   * The rightmost node of each level, from the leaf to the root. The current item of `#path[i]` points to
+   * `#path[i - 1]`.
    */
   readonly #path: Node[] = [new Node()];
   /** For each inner node of `#path`, the number of elements under it, not counting its last child. */
@@ -31,7 +31,7 @@ export class TreeBuilder {
     return this.#path.at(-1)!.handle;
   }
 
-  /** Levels above the leaves. */
+  /** Number of levels above the leaves. */
   get height(): number {
     return this.#path.length - 1;
   }
@@ -56,7 +56,7 @@ export class TreeBuilder {
     for (const [level, node] of this.#path.entries()) this.#close(level, node);
   }
 
-  /** Starts the next node of a level because the last one is full. `border` is its separator. */
+  /** Starts a new node at a level whose last node is full. The scratch item `border` holds its separator. */
   #startNext(level: number, bytes: number): void {
     const node = this.#path[level]!;
     if (level === this.height) this.#addRoot(node.handle);
@@ -67,7 +67,7 @@ export class TreeBuilder {
     append(parent, border.pointTo(node.handle, 0));
   }
 
-  /** Makes space for `border` in an inner node, or starts the next node. */
+  /** Makes space for the separator `border` in an inner node, by growing it or starting a new node. */
   #makeSpace(level: number): void {
     const node = this.#path[level]!;
     const bytes = node.bytesFor(border);

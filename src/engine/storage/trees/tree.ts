@@ -5,35 +5,33 @@ import { innerShapes, Separator } from "./separator.ts";
 
 /**
  * A counted B+ tree, which holds the elements of a large collection in order. It finds the rank of an
- * element, and the element at a rank, in O(log n).
+ * element, and the element at a rank, in O(log n). An item of an inner node holds the lower bound of a
+ * child's keys, the child's handle and its element count. Example:
  *
- *     level 2                    [ ·  k ]            an item of an inner node: the smallest key that may be below it,
- *     level 1         [ ·  d  g ]       [ ·  p ]     the child, and the number of elements under the child
+ *     level 2                    [ ·  k ]
+ *     level 1         [ ·  d  g ]       [ ·  p ]
  *     level 0    [a c] [d e f] [g h] [k m] [p q r]
  *
  * The tree of a list has no keys in its inner nodes and is searched by rank alone.
  *
- * One object is a cursor that opens one tree after another. `seek` or `seekRank` sets `path`, from the leaf
- * up to the root; `insert`, `replace` and `remove` work at that position. After a change the caller stores
- * `root`, `height` and `count`.
+ * An instance is a reusable cursor, which `open` points at a tree. `seek` or `seekRank` sets `path`;
+ * `insert`, `replace` and `remove` work at that position. After a change, the caller must store `root`,
+ * `height` and `count`.
  */
 export class Tree {
   /** The handle of the root; 0 if the tree is empty. */
   root = 0;
-  /** Levels above the leaves. */
+  /** Number of levels above the leaves. */
   height = 0;
   /** Number of elements. */
   count = 0;
-  /**
-   * The nodes from the leaf up to the root. The current item of each inner node points to the node before it
-   * in this list.
-   */
+  /** The cursor's nodes, from the leaf to the root. The current item of `path[i]` points to `path[i - 1]`. */
   readonly path: Node[] = [new Node()];
 
   #nodes!: Nodes;
   #shape!: Shape;
   #innerShape!: Shape;
-  /** The number of elements before the leaf of the path. */
+  /** The number of elements before the current leaf. */
   #before = 0;
 
   open(nodes: Nodes, shape: Shape, root: number, height: number, count: number): void {
@@ -45,7 +43,7 @@ export class Tree {
     this.count = count;
   }
 
-  /** The node with the element that was found. Its `slot` and `at` are the element's. */
+  /** The current leaf. Its `slot` and `at` are the index and byte offset of the current element. */
   get leaf(): Node {
     return this.path[0]!;
   }
@@ -250,8 +248,8 @@ export class Tree {
   }
 
   /**
-   * Whether the leaf holds a single large element. Such a leaf takes no other element, so that it is never
-   * copied when a neighbour changes or it is replaced.
+   * Whether the leaf holds a single large element. Such a leaf accepts no other element, so the large one is
+   * never copied when a neighbour changes or when it is replaced.
    */
   get #hasOneLargeElement(): boolean {
     const { leaf } = this;
@@ -271,7 +269,7 @@ export class Tree {
     this.#nodes.release(handle);
   }
 
-  /** Copies the nodes of the path that a transaction or an image still needs, down to the level `lowest`. */
+  /** Copies the path's nodes that a transaction, snapshot or read still needs, down to the level `lowest`. */
   #copyOnWrite(lowest: number = this.#hasOneLargeElement ? 1 : 0): void {
     for (let level = this.height; level >= lowest; level--) {
       const node = this.path[level]!;
@@ -337,7 +335,7 @@ export class Tree {
     return false;
   }
 
-  /** Whether the path leads to the first leaf, or to the last one. */
+  /** Whether the current leaf is the tree's first leaf (if `isFirst`) or its last leaf (otherwise). */
   #isOuter(isFirst: boolean): boolean {
     for (let level = 1; level <= this.height; level++) {
       const { slot, count } = this.path[level]!;
@@ -379,7 +377,7 @@ export class Tree {
     return true;
   }
 
-  /** Inserts a child after the current one, with `border` as its separator, and moves to it. */
+  /** Inserts a child after the current one and moves to it. The scratch item `border` holds its separator. */
   #addChild(parent: Node, handle: number, below: number): void {
     parent.forward();
     parent.insert(border.pointTo(handle, below));
@@ -499,12 +497,12 @@ export function copyTree(from: Nodes, to: Nodes, shape: Shape, root: number, hei
   return copy;
 }
 
-/** The slot size for a growing node with `bytes` of items: an eighth more. */
+/** Returns the slot size for a node with `bytes` of items, plus an eighth for growth. */
 function withHeadroom(bytes: number): number {
   return nodeHeaderBytes + bytes + (bytes >> 3);
 }
 
-/** Bytes for the first items of a new tree. */
+/** Initial capacity for the items of a new tree's root, in bytes. */
 const initialItemBytes = 64;
 
 // Scratch objects, each used within a single step.

@@ -23,12 +23,15 @@ import { addWork } from "../added-work.ts";
 import type { CommandContext } from "../command-context.ts";
 import { SecondTree } from "./second-tree.ts";
 
-/** The steps of an argument cover a search through this many elements, which is also Redis' largest default for a packed value. */
+/**
+ * Number of elements that a linear search may visit at no cost beyond that of its argument. It equals Redis'
+ * largest default listpack size.
+ */
 const shortPackElements = 512;
 
 /**
- * A cursor over the elements of one collection, small or large. One object opens one collection after
- * another:
+ * A reusable cursor over the elements of one collection. A small collection is one contiguous `Pack`; a large
+ * one is a B+ tree of packs. Call order:
  *
  *     open ──► find, seekRank ──► read `pack` at `pack.at`, forward, back
  *                             └─► insert, replace, remove        removing the last element deletes the key
@@ -37,7 +40,7 @@ const shortPackElements = 512;
  */
 export class Elements {
   readonly kind: Kind;
-  /** Number of elements; 0: the key is absent. */
+  /** Number of elements; 0 if the key does not exist. */
   count = 0;
   /** Whether the elements are in a tree. */
   isTree = false;
@@ -45,7 +48,10 @@ export class Elements {
   pack: Pack;
   /** The element to search for or to write. Methods without an argument use it. */
   readonly item: Item = new Item();
-  /** The second tree of a large collection: the members of a sorted set by hash, or the fields of a hash that expire by deadline. */
+  /**
+   * The secondary tree of a large collection: a sorted set's members by hash, or a hash's expiring fields by
+   * deadline.
+   */
   readonly members: Tree = new Tree();
   keyspace!: Keyspace;
 
@@ -53,19 +59,19 @@ export class Elements {
   readonly #small: Pack = new Pack();
   readonly #tree: Tree = new Tree();
   #x!: Writer;
-  /** The key's record; 0: the key is absent. */
+  /** The handle of the key's record; 0 if the key does not exist. */
   #handle = 0;
   /** Index of the argument that names the key. */
   #key = 0;
   #encoding = 0;
-  /** Bytes of the items in the first tree. */
+  /** Total bytes of the items in the primary tree. */
   #treeBytes = 0;
   #isTouched = false;
   /**
    * Set while changes go to a private copy of the trees instead of the key's record. See `openPrivateCopy`.
    */
   #privateCopy: "unchanged" | "changed" | undefined = undefined;
-  /** Bytes of elements that the command is about to add. */
+  /** The value capacity in bytes that `expect` has reserved for the running command. */
   #expected = 0;
   /** The deadline that the key gets if the first element creates it. */
   #deadline = 0;
@@ -75,7 +81,7 @@ export class Elements {
     this.pack = this.#small;
   }
 
-  /** Opens the collection of the key in argument `key`. Returns false if the key holds something else. */
+  /** Opens the collection named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
@@ -83,13 +89,13 @@ export class Elements {
     return isOpen;
   }
 
-  /** Counts a linear search through the pack for each further argument of a command with one key. */
+  /** Charges a single-key command for one linear search of the pack per argument beyond the fourth. */
   #countSearches(x: CommandContext): void {
     if (this.kind === kinds.list || x.command.lastKey !== 1 || x.command.keyCount !== undefined) return;
     addWork(x, Math.max(0, x.args.count - 4) * (this.count - shortPackElements) * stepsPerSearchedElement);
   }
 
-  /** Opens the collection of a record; 0: the key that the argument `key` names is absent. */
+  /** Like `open`, for a record that was already looked up. `handle` is 0 if the key does not exist. */
   openAt(x: Writer, keyspace: Keyspace, handle: number, key: number): boolean {
     this.#x = x;
     this.#key = key;
@@ -100,9 +106,8 @@ export class Elements {
   }
 
   /**
-   * Opens an empty collection, for a command that stores a result. Its first element replaces whatever the
-   * key in argument `key` holds. Without an element, the key is unchanged. `deadline` is the key's; 0 for
-   * none.
+   * Opens an empty collection, for a command that stores a result. Inserting the first element overwrites the
+   * key in argument `key` and sets its `deadline` (0 for none). If nothing is inserted, the key is unchanged.
    */
   openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.openAt(x, x.keyspace, 0, key);
@@ -110,8 +115,9 @@ export class Elements {
   }
 
   /**
-   * Opens the large collection that `other` has open, for a write in slices. Such a write is a transaction,
-   * so it changes copies of the nodes. Readers see the old nodes until `publish`. Not for hashes.
+   * Opens the large collection that `other` has open, for a write that spans several time slices. Such a
+   * write runs as a transaction, so it changes copies of the nodes. Readers see the old nodes until
+   * `publish`. Not for hashes.
    */
   openPrivateCopy(x: Writer, other: Elements): void {
     this.openAt(x, other.keyspace, other.#handle, other.#key);
@@ -123,7 +129,7 @@ export class Elements {
     const privateCopy = this.#privateCopy;
     if (privateCopy === undefined) return;
     this.#privateCopy = undefined;
-    // The record may have moved before the first slice.
+    // Look up the key again, since its record may have moved before the write's first time slice.
     const { args } = this.#x;
     this.#handle = this.keyspace.locate(args.bytes, args.start[this.#key]!, args.end[this.#key]!);
     if (privateCopy === "unchanged") return;
@@ -159,7 +165,7 @@ export class Elements {
     return true;
   }
 
-  /** The record of the key; 0: the key is absent. Valid until the next change. */
+  /** The handle of the key's record; 0 if the key does not exist. Valid until the next change. */
   get handle(): number {
     return this.#handle;
   }
@@ -172,7 +178,7 @@ export class Elements {
     return this.#encoding;
   }
 
-  /** Bytes of all elements, as they are in the packs. */
+  /** The total stored size of the elements in bytes. */
   get bytes(): number {
     if (this.isTree) return this.#treeBytes;
     return this.count === 0 ? 0 : this.#small.end - this.#small.first;
@@ -225,7 +231,7 @@ export class Elements {
     return this.kind === kinds.zset ? this.#small.seek(this.item) : this.#small.search(this.item.key);
   }
 
-  /** Moves to the first element of a large set or hash whose hash is at least this one. */
+  /** Moves to the first element of a large set or hash whose hash value is at least `hash`. */
   seekHash(hash: number): void {
     const { item } = this;
     item.high = hash;
@@ -238,7 +244,10 @@ export class Elements {
     return this.pack.view.getInt32(this.pack.at, true);
   }
 
-  /** Whether there is a current element. Call this after `forward`, and after `seekRank` or `find` that may lead to an end. */
+  /**
+   * Whether the cursor is on an element. Call this after `forward`, `seekRank` or `find`, which can stop at
+   * the end of a leaf; it then advances to the next leaf.
+   */
   get isAtElement(): boolean {
     if (this.isTree) return this.#tree.settle();
     return this.count > 0 && this.#small.slot < this.#small.count;
@@ -321,7 +330,9 @@ export class Elements {
     this.#saveTree();
   }
 
-  /** Whether a higher score leaves the current element before its successor, as is common with counters. */
+  /**
+   * Whether `item` has a higher score but still sorts before the next element, as is common with counters.
+   */
   #keepsOrder(): boolean {
     const { leaf } = this.#tree;
     if (this.count === 1) return true;
@@ -384,7 +395,7 @@ export class Elements {
     this.isTree = false;
   }
 
-  /** Appends the elements of a pack from a snapshot, which come after all that are here. The key keeps its version. */
+  /** Appends elements from a snapshot, which must sort after all existing ones. The key keeps its version. */
   append(from: Pack): void {
     const tree = this.#tree;
     tree.seekRank(tree.count);
@@ -398,7 +409,7 @@ export class Elements {
     this.#saveTree();
   }
 
-  /** Finds a member of a small sorted set, which is in the order of scores. */
+  /** Finds a member of a small sorted set by linear search, since the set is ordered by score. */
   searchSmall(member: Span): boolean {
     return this.#small.search(member);
   }
@@ -536,7 +547,7 @@ export class Elements {
     }
   }
 
-  /** Sets and hashes that are trees are in the order of hashes. */
+  /** Sets the sort prefix of an item to its hash, by which large sets and hashes are ordered. */
   #setHash(item: Item): void {
     if (this.kind !== kinds.zset) item.high = this.hashOf(item.key);
   }
@@ -576,7 +587,7 @@ export class Elements {
   }
 }
 
-/** What a collection reads from the command that changes it, and sets on it. */
+/** The parts of the running command that a collection needs in order to write. */
 export type Writer = Pick<CommandContext, "args" | "changed">;
 
 const moving: Item = new Item();

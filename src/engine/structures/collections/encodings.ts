@@ -18,7 +18,7 @@ export interface FormLimits {
   setBytes: number;
   zsetEntries: number;
   zsetBytes: number;
-  /** Elements of a list; if negative, a size in bytes: −1 is 4 KiB, and each further one doubles it, up to −5. */
+  /** Redis' list-max-listpack-size: an element count, or −1 to −5 for 4, 8, 16, 32 or 64 KiB. */
   listSize: number;
 }
 
@@ -61,7 +61,7 @@ export function encodingNameOf(keyspace: Keyspace, handle: number, forms: Readon
     : name;
 }
 
-/** The most entries and bytes of a listpack, and the most entries of an intset. */
+/** Returns a kind's thresholds: maximum listpack entries, element bytes, and intset entries. */
 function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, number, number] {
   if (kind === kinds.hash) return [forms.hashEntries, forms.hashBytes, 0];
   if (kind === kinds.zset) return [forms.zsetEntries, forms.zsetBytes, 0];
@@ -109,7 +109,7 @@ function isOfNumbers(elements: Elements): boolean {
   return true;
 }
 
-/** Whether Redis would keep a list as several packs. */
+/** Whether Redis would store the list as a quicklist rather than a single listpack. */
 function isLong(elements: Elements, listSize: number): boolean {
   if (listSize >= 0 && elements.count > Math.max(1, listSize)) return true;
   const bytesMax = listSize >= 0 ? safeBytesMax : leastBytesMax << Math.min(-listSize - 1, 4);
@@ -124,14 +124,14 @@ function isLong(elements: Elements, listSize: number): boolean {
 }
 
 /**
- * A larger collection never has a compact encoding, whatever the settings. Checking this many elements takes
- * a millisecond.
+ * Maximum number of elements checked, which takes about 1 ms. A larger collection is never reported as
+ * compact, whatever the settings.
  */
 const entriesCheckedMax = 20_000;
 const leastBytesMax = 4_096;
-/** The size limit of one pack of a list when `listSize` is a number of elements. */
+/** Maximum bytes of a list's listpack when `listSize` is an element count. */
 const safeBytesMax = 8_192;
-/** Measures how many bytes elements take in Redis. */
+/** Scratch listpack for measuring how many bytes the elements would take in Redis. */
 const packed: ListpackWriter = new ListpackWriter();
 const current: Span = new Span();
 const elementsByKind: readonly (Elements | undefined)[] = [

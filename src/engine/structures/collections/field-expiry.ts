@@ -28,8 +28,8 @@ function countUpTo({ isTree, members, pack, count, keyspace }: Elements, timeMs:
 }
 
 /**
- * Removes up to `limit` expired fields from the hash with the earliest deadline, and the key with its last
- * field. Returns their number.
+ * Removes up to `limit` expired fields from the hash with the earliest deadline, and deletes the key if it
+ * becomes empty. Returns the number of fields removed.
  */
 export function removeExpiredFields(keyspace: Keyspace, limit: number): number {
   const { expiring } = keyspace;

@@ -16,12 +16,12 @@ import { encodingShift, kinds, smallHeadBytes, timedEncoding, treeBit } from "..
 import { shortTextEnd } from "../../storage/trees/pack.ts";
 
 /**
- * Finds the value of a field directly in the record of a hash. Most hashes are small and have no field TTLs,
- * and one scan of their bytes is faster than opening them (hash.ts).
+ * Fast path that finds a field's value directly in the record of a hash. Most hashes are small and have no
+ * field TTLs, and one scan of their bytes is faster than opening them with `Hash`.
  *
- * Returns the offset of the value in the record's page, after its length byte. Returns `absent` if there is
- * no such field, or `elsewhere` if the record must be opened, because it is not such a hash or has long
- * texts.
+ * Returns the offset of the value in the record's page, after its length byte, or `absent` if there is no
+ * such field. Returns `elsewhere` if the caller must use `Hash`, because the record is not such a hash or has
+ * a long field or value.
  */
 export function findInPlace(arena: Arena, handle: number, field: Buffer, from: number, to: number): number {
   const words = wordsOf(arena, handle);

@@ -2,12 +2,12 @@ import type { Span } from "../../storage/trees/item.ts";
 import type { HashWalk } from "./hash-walk.ts";
 
 /**
- * A k-way merge of several sets in hash order, which is how large sets are stored. The
- * members that the sets have in common are found without a search:
+ * A k-way merge of sets in hash order, the order in which large sets are stored. It finds common members
+ * without lookups. Example with two sets:
  *
  *     first    a   c d   g
  *     second     b   d e g
- *     next()   a b c d e g       `found` sets have d
+ *     next()   a b c d e g       at d, `found` is 2
  */
 export class HashMerge {
   /** How many sets have the current member. */
@@ -16,10 +16,10 @@ export class HashMerge {
    * The first `found` entries are the sets that have the current member, in index order. The rest are stale.
    */
   readonly having: HashWalk[] = [];
-  /** A min-heap of the sets that have only later members. */
+  /** A min-heap of the iterators that are already past the current member. */
   readonly #heap: HashWalk[] = [];
 
-  /** Adds a set whose members are still to come. */
+  /** Adds the iterator of a set to the merge, unless it is exhausted. */
   add(walk: HashWalk): void {
     if (walk.settle()) this.#push(walk);
   }

@@ -27,7 +27,7 @@ export class HashWalk {
   readonly pack: Pack;
   /** The hash of the current member. */
   hash = 0;
-  /** Undefined: the set is small, and `pack` has all of it. */
+  /** The tree of a large set. Undefined for a small set, whose members are all in `pack`. */
   readonly #tree: Tree | undefined;
 
   /** Opens the set of a record. Call `settle` before the first member is read. */
@@ -45,7 +45,7 @@ export class HashWalk {
     this.pack = this.#tree.leaf;
   }
 
-  /** The score of the current member: 1 in a set, as Redis has it. */
+  /** The score of the current member. As in Redis, members of an unsorted set have the score 1. */
   get score(): number {
     const { pack } = this;
     if (!pack.isValued) return 1;
@@ -73,14 +73,16 @@ export class HashWalk {
     return this.compareMembers(other) || this.index - other.index;
   }
 
-  /** Orders the current members, which have the same hash. */
+  /** Compares the current members of two sets bytewise. Used when their hashes are equal. */
   compareMembers(other: HashWalk): number {
     other.pack.readKey(other.pack.at, compared);
     return this.pack.compareKey(this.pack.at, compared);
   }
 }
 
-/** Copies the members of a small collection in the order of their hashes, in the form that they have in a tree. */
+/**
+ * Copies the members of a small collection into a new pack, in hash order and in the layout of a tree leaf.
+ */
 function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
   const elements = new Elements(kind);
   elements.openRecord(keyspace, handle);
@@ -88,7 +90,7 @@ function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
   const order = new Float64Array(count);
   for (let slot = 0; slot < count; slot++, small.forward()) {
     small.readKey(small.at, item.key);
-    // The hash and the slot together fit in the 53 bits of a number.
+    // Pack the hash and the index into one sort key. Together they fit in a double's 53 bits.
     order[slot] = elements.hashOf(item.key) * slotsMax + slot;
   }
   order.sort();
@@ -122,7 +124,7 @@ const compared: Span = new Span();
 const item: Item = new Item();
 const score: Buffer = Buffer.alloc(8);
 const scoreView: DataView = viewOf(score);
-/** More than a small collection can have. */
+/** An exclusive upper bound for the number of elements in a small collection. */
 const slotsMax = 65_536;
-/** The size of a hash and a score with its length. A score takes less than that in a small sorted set. */
+/** Bytes for a hash (4) and a length-prefixed score (9): a bound on how much the copy adds per member. */
 const hashAndScoreBytes = 13;

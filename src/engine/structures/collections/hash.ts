@@ -11,10 +11,10 @@ const listpackFieldsMax = 512;
 export const listpackBytesMax = 64;
 
 /**
- * A hash. A small one keeps its fields in insertion order, a large one in hash order.
+ * A cursor over a Redis hash. A small one keeps its fields in insertion order, a large one in the order of
+ * their hash values.
  *
- * A field may have a deadline. From then on this class treats it as missing, although it may be removed
- * slightly later.
+ * A field whose deadline has passed is treated as missing, although it may be removed slightly later.
  */
 export class Hash {
   readonly elements: Elements = new Elements(kinds.hash);
@@ -27,13 +27,13 @@ export class Hash {
   #hasLeft = false;
   #isHeld = false;
 
-  /** Opens the hash in argument `key`. Returns false if the key holds something else. */
+  /** Opens the hash named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     return this.openAt(x, key, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
-  /** Opens the hash in argument `key`, and whose record was found already; 0: the key is absent. */
+  /** Like `open`, for a record that was already looked up. `handle` is 0 if the key does not exist. */
   openAt(x: CommandContext, key: number, handle: number): boolean {
     assert(!this.#hasLeft, "a command that holds a hash releases it");
     this.#expected = 0;
@@ -84,18 +84,18 @@ export class Hash {
     return false;
   }
 
-  /** Whether the current field has not expired. Only `find`, `first` and `next` check that themselves. */
+  /** Whether the current field has not expired. `find`, `first`, `next` and `take` already check this. */
   get isLive(): boolean {
     return !this.#isTimed || !hasExpired(this.elements.keyspace.context, this.deadline);
   }
 
-  /** The deadline of the current element; 0: none. */
+  /** The expiry time of the current field; 0 for none. */
   get deadline(): number {
     const { pack } = this.elements;
     return pack.deadlineAt(pack.at);
   }
 
-  /** Reads the field and the value of the current element. */
+  /** Reads the name of the current field. */
   readField(into: Span): void {
     const { pack } = this.elements;
     pack.readKey(pack.at, into);
@@ -115,7 +115,7 @@ export class Hash {
     this.elements.expect(bytes);
   }
 
-  /** Gives a field a value and a deadline; 0: none. Returns whether the field is new. */
+  /** Sets a field's value and deadline (0 for none). Returns whether the field is new. */
   set(field: Span, value: Span, deadline: number = 0): boolean {
     this.elements.item.key.assign(field);
     const exists = this.elements.find();
@@ -139,10 +139,10 @@ export class Hash {
     this.#enterOrder();
   }
 
-  /** Gives a field that `find` has found another deadline; 0: none. */
+  /** Changes the deadline (0 for none) of the field that `find` has just found. */
   expire(field: Span, deadline: number): void {
     this.readValue(current);
-    // Copy the value, since a deadline takes space and moves it within its pack.
+    // Copy the value first, because adding or removing a deadline shifts its stored bytes.
     const value = current.copy();
     this.#write(true, field, current.set(value, 0, value.length), deadline);
   }
@@ -180,7 +180,7 @@ export class Hash {
   }
 
   #isLarge(field: Span, value: Span): boolean {
-    // Redis chooses its large encoding by the number of fields in the command, even if some are duplicates.
+    // Redis converts to a hashtable by the number of fields in the command, even if some are duplicates.
     if (Math.max(this.elements.count, this.#expected) > listpackFieldsMax) return true;
     return field.length > listpackBytesMax || value.length > listpackBytesMax;
   }

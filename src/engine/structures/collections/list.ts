@@ -3,11 +3,11 @@ import { Span } from "../../storage/trees/item.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Elements } from "./elements.ts";
 
-/** A list: elements in the order that clients give them. */
+/** A cursor over a Redis list. */
 export class List {
   readonly elements: Elements = new Elements(kinds.list);
 
-  /** Opens the list in argument `key`. Returns false if the key holds something else. */
+  /** Opens the list named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -43,7 +43,7 @@ export class List {
     return this.elements.isAtElement;
   }
 
-  /** Whether the current element is equal to another one. */
+  /** Whether the current element equals `element`. */
   isAt(element: Span): boolean {
     const { length } = this.read(current);
     const { pack } = this.elements;
@@ -58,7 +58,7 @@ export class List {
     elements.replace();
   }
 
-  /** Removes elements from one rank on. */
+  /** Removes `count` elements, starting at `rank`. */
   remove(rank: number, count: number): void {
     if (count === this.count) {
       this.elements.empty();
@@ -71,5 +71,5 @@ export class List {
   }
 }
 
-/** The element that is compared. */
+/** Scratch span for comparing the current element. */
 const current: Span = new Span();

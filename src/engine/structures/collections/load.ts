@@ -17,8 +17,8 @@ import { Stream } from "../streams/stream.ts";
 import { Elements } from "./elements.ts";
 
 /**
- * Iterates over the leaves of a large collection as it was at the start. The caller ensures that no node is
- * changed or freed meanwhile, as an image does while it is the saver of the keyspace.
+ * Iterates over the leaves of a large collection, as of the iterator's creation. The caller must keep the
+ * nodes from being changed or freed meanwhile, as a snapshot does by setting `Keyspace.saver`.
  */
 export class TreeWalk {
   readonly db: number;
@@ -47,8 +47,8 @@ export class TreeWalk {
 }
 
 /**
- * Adds the record of a large collection from a snapshot, without its elements, which are counted as they come. `head` is the part of its
- * value that snapshots have. Returns false if the key exists already.
+ * Restores the record of a large collection from a snapshot, with no elements; `appendElements` adds them.
+ * `head` is the part of the header that snapshots store. Returns false if the key already exists.
  */
 export function restoreTree(keyspace: Keyspace, facts: RecordFacts, key: Buffer, head: Buffer): boolean {
   const record = Buffer.alloc(key.length + treeHeadBytes(head[0]! & 7));

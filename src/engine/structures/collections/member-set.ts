@@ -10,13 +10,13 @@ const listpackMembersMax = 128;
 const listpackBytesMax = 64;
 
 /**
- * A set. As in Redis, a small one keeps its members in insertion order, or in numeric order while all are
- * integers. A large one keeps them in hash order.
+ * A cursor over a Redis set. As in Redis, a small one keeps its members in insertion order, or in numeric
+ * order while all are integers. A large one keeps them in hash order.
  */
 export class MemberSet {
   readonly elements: Elements = new Elements(kinds.set);
 
-  /** Opens the set in argument `key`. Returns false if the key holds something else. */
+  /** Opens the set named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -34,7 +34,7 @@ export class MemberSet {
     const isOfNumbers =
       elements.encoding === 0 &&
       (elements.count > 0 || isNumber(args.bytes, args.start[first]!, args.end[first]!));
-    // Redis chooses its large encoding by the number of members in the command, even if some are duplicates.
+    // Redis converts to a hashtable by the number of members in the command, even if some are duplicates.
     if (given > (isOfNumbers ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
   }
 
@@ -46,7 +46,7 @@ export class MemberSet {
     return this.#findNumber(member);
   }
 
-  /** Searches for a member of a small set whose members are integers in rising order. */
+  /** Searches a small set of integers, which are stored in ascending order. */
   #findNumber(member: Span): boolean {
     const { elements } = this;
     if (!isNumber(member.bytes, member.from, member.to)) {
@@ -123,7 +123,7 @@ function isNumber(bytes: Buffer, from: number, to: number): boolean {
   return parseInt64(bytes, from, to) !== undefined;
 }
 
-/** Orders two integers by their texts, which have no leading zeros. */
+/** Compares two integers by their decimal text, which must have no leading zeros. */
 function compareNumbers(a: Span, b: Span): number {
   const isNegative = a.bytes[a.from] === MINUS;
   if (isNegative !== (b.bytes[b.from] === MINUS)) return isNegative ? -1 : 1;
@@ -132,5 +132,5 @@ function compareNumbers(a: Span, b: Span): number {
 }
 
 const MINUS = 45;
-/** The member that is compared. */
+/** Scratch span for the current member. */
 const current: Span = new Span();

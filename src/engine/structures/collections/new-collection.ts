@@ -13,13 +13,13 @@ import { TreeBuilder } from "../../storage/trees/tree-builder.ts";
 import type { CommandContext } from "../command-context.ts";
 
 /**
- * A large collection that is built separately, in any number of slices. Once complete, it replaces whatever
- * its key holds. Readers see the old value until then.
+ * Builds a large collection outside the keyspace, possibly over several time slices. `put` then overwrites
+ * the key with it; readers see the old value until then.
  */
 export class NewCollection {
-  /** The elements in their order. */
+  /** Builds the primary tree, which holds the elements in order. */
   readonly elements: TreeBuilder;
-  /** Of a sorted set, its members by hash, each with its score as value. */
+  /** For a sorted set, builds the secondary tree: its members by hash, with their scores as values. */
   readonly members: TreeBuilder;
   readonly #kind: Kind;
 

@@ -4,14 +4,14 @@ import type { Pack } from "../../storage/trees/pack.ts";
 import type { Tree } from "../../storage/trees/tree.ts";
 
 /**
- * Keeps the second tree of a large collection in step with the first one:
+ * Maintains the secondary index of a large collection. Its contents depend on the type:
  *
- *     sorted set   all members by hash, each with its score: the first tree is in the order of scores
- *     hash         the fields that expire, by deadline (deadline-order.ts)
+ *     sorted set   all members by hash, with their scores (the primary tree is ordered by score)
+ *     hash         the fields with a TTL, by deadline (storage/trees/deadline-order.ts)
  */
 export class SecondTree {
   readonly #tree: Tree;
-  /** Whether the sorted set has the member that was searched for. */
+  /** Whether the last `findMember` call found its member. */
   #isMember = false;
 
   constructor(tree: Tree) {
@@ -26,7 +26,7 @@ export class SecondTree {
     return this.#isMember;
   }
 
-  /** Gives the member that was searched for the score of an item. */
+  /** Stores an item's score for the member that `findMember` was just called for. */
   scoreMember({ high, low, key }: Item, hash: number): void {
     entry.high = hash;
     entry.key.assign(key);
@@ -53,7 +53,7 @@ export class SecondTree {
   }
 }
 
-/** The item of the tree that is sought or written. */
+/** Scratch item for searching and writing the tree. */
 const entry: Item = new Item();
 const score: Buffer = Buffer.alloc(8);
 const scoreView: DataView = new DataView(score.buffer, score.byteOffset, 8);

@@ -16,9 +16,7 @@ export function treeBytesOf(keyspace: Keyspace, handle: number): number {
   return Math.ceil((items + second) * nodeBytesPerItemByte);
 }
 
-/**
- * The additional bytes that a sorted set member takes in the tree by hash, compared with the tree by score.
- */
+/** Extra bytes per sorted set member in the hash-ordered tree, compared with the score-ordered tree. */
 const moreBytesByHash = 5;
-/** Accounts for node headers, spare capacity and inner nodes. */
+/** The ratio of node memory to item bytes. It covers node headers, spare capacity and inner nodes. */
 const nodeBytesPerItemByte = 1.15;

@@ -8,7 +8,7 @@ import { Elements } from "./elements.ts";
 const listpackMembersMax = 128;
 const listpackBytesMax = 64;
 
-/** A sorted set: members with scores, in the order of scores, and of the members' bytes where scores are equal. */
+/** A cursor over a Redis sorted set. Members are ordered by score, then bytewise. */
 export class SortedSet {
   readonly elements: Elements = new Elements(kinds.zset);
   /** The score of the member that `find` has found. */
@@ -17,7 +17,7 @@ export class SortedSet {
   #high = 0;
   #low = 0;
 
-  /** Opens the sorted set in argument `key`. Returns false if the key holds something else. */
+  /** Opens the sorted set named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     return this.elements.open(x, key);
   }
@@ -26,7 +26,10 @@ export class SortedSet {
     return this.elements.count;
   }
 
-  /** Finds the score of a member. Where the set is large, the member does not become the current element: see `rankOf`. */
+  /**
+   * Looks up a member and sets `score`. Returns whether it exists. In a large set this does not move the
+   * cursor; `rankOf` does.
+   */
   find(member: Span): boolean {
     this.#isFound = this.#find(member);
     return this.#isFound;
@@ -51,7 +54,7 @@ export class SortedSet {
     this.#read(view.getInt32(at, true), view.getInt32(at + 4, true));
   }
 
-  /** Reads the score at the cursor of a large set's tree of members. */
+  /** Reads the score at the cursor of `elements.members`, a large set's hash-ordered tree, into `score`. */
   readScoreOfMember(): void {
     const { leaf } = this.elements.members;
     leaf.readValue(leaf.at, value);
@@ -99,7 +102,7 @@ export class SortedSet {
     const isLarge = elements.encoding === 1 || (isNew && this.#makesLarge(member));
     if (!isNew && elements.isTree) this.#seekMember(member);
     item.key.assign(member);
-    // Redis keeps the sign of zero only in its large encoding.
+    // Redis preserves negative zero only in the skiplist encoding. Adding 0 turns -0 into 0.
     setScore(item, isLarge ? score : score + 0);
     if (!isNew) {
       elements.move();
@@ -110,7 +113,7 @@ export class SortedSet {
     if (isLarge) elements.raiseEncoding(1);
   }
 
-  /** Adds a member that comes after all others, to a set that a command makes. */
+  /** Appends a member that sorts after all others. For building the result set of a command. */
   append(member: Span, score: number): void {
     const { elements } = this;
     elements.seekRank(elements.count);
@@ -161,7 +164,7 @@ export class SortedSet {
     return true;
   }
 
-  /** Removes the elements from one rank on. */
+  /** Removes `count` elements, starting at `rank`. */
   removeRange(rank: number, count: number): void {
     const { elements } = this;
     for (let left = count; left > 0; ) {
@@ -170,7 +173,10 @@ export class SortedSet {
     }
   }
 
-  /** Removes the elements of a leaf from the tree of members, from the current one on. Returns how many they are. */
+  /**
+   * Removes up to `limit` members from the hash-ordered tree, starting at the cursor and staying within its
+   * leaf. Returns their number.
+   */
   #removeMembers(limit: number): number {
     const { elements } = this;
     const { pack } = elements;
@@ -200,7 +206,7 @@ export class SortedSet {
     this.elements.find();
   }
 
-  /** The number of elements with a smaller score, or with `isAbove` also those with the same one. */
+  /** Counts the elements with a score below `score`, or at most `score` if `isAbove`. */
   rankOfScore(score: number, isAbove: boolean): number {
     const { elements } = this;
     if (elements.count === 0) return 0;
@@ -269,5 +275,5 @@ export class SortedSet {
 }
 
 const visited: Span = new Span();
-/** The score of a member, or a member that is removed. */
+/** Scratch span for a stored score, or for a member that is being removed. */
 const value: Span = new Span();

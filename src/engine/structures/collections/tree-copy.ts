@@ -16,14 +16,14 @@ interface Root {
 }
 
 /**
- * Copies the trees of a large collection in any number of slices, possibly into another keyspace. Other
- * values have no trees.
+ * Copies the trees of a large collection over several time slices, possibly into another keyspace. It does
+ * nothing for other values.
  */
 export class TreeCopy {
   readonly #from: Keyspace;
   readonly #to: Keyspace;
   readonly #roots: Root[] = [];
-  /** Bytes that were copied since the last pause. */
+  /** Bytes copied since the last yield. */
   #bytes = 0;
 
   constructor(from: Keyspace, handle: number, to: Keyspace) {
@@ -44,7 +44,7 @@ export class TreeCopy {
     }
   }
 
-  /** Copies all nodes, with pauses. The trees must not change meanwhile. */
+  /** Copies all nodes, yielding between time slices. The trees must not change meanwhile. */
   *steps(): Generator<void, void> {
     for (const root of this.#roots) root.handle = yield* this.#copy(root.handle, root.height, root.shape);
   }
@@ -72,5 +72,5 @@ export class TreeCopy {
   }
 }
 
-/** Bytes that are copied in the time that other commands take for an element. */
+/** Bytes copied in the time that other commands spend on one element. Used to size a time slice. */
 const bytesPerElement = 64;

@@ -2,13 +2,14 @@ import { type Int64, toInt64 } from "../../../base/int64.ts";
 import { headerBytes, isDense, registerCount } from "./registers.ts";
 import { eachRun } from "./sparse.ts";
 
-/** The highest rank of an element: all 50 bits of its hash after the register's number are 0. */
+/** Maximum rank of an element, reached when all 50 hash bits after the register index are 0. */
 const rankMax = 51;
 
 /**
- * Estimates how many different elements were added, from the number of registers that have each rank in `ranks`. The method is that of
- * Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284). It uses only operations
- * that IEEE 754 defines exactly, in Redis' order, so that all members and Redis get the same number.
+ * Estimates the cardinality from the histogram of register values in `ranks`. The method is from Otmar Ertl,
+ * "New cardinality estimation algorithms for HyperLogLog sketches" (arXiv:1702.01284). It uses only
+ * operations that IEEE 754 defines exactly, in Redis' order, so that all members and Redis get the same
+ * result.
  */
 function estimate(): Int64 {
   let sum = registerCount * tau((registerCount - ranks[rankMax]!) / registerCount);
@@ -19,10 +20,10 @@ function estimate(): Int64 {
   return elements < 2 ** 63 ? toInt64(BigInt(elements)) : -(2n ** 63n);
 }
 
-/** 0.5 / ln 2. */
+/** The estimator's constant alpha, 0.5 / ln 2. */
 const halfByLogarithm = 0.7213475204444817;
 
-/** x + x² + 2x⁴ + 4x⁸ + … */
+/** Ertl's correction for zero registers: σ(x) = x + x² + 2x⁴ + 4x⁸ + … */
 function sigma(share: number): number {
   if (share === 1) return Infinity;
   let [x, factor, sum, last] = [share, 1, share, Number.NaN];
@@ -35,7 +36,7 @@ function sigma(share: number): number {
   return sum;
 }
 
-/** A third of 1 − x − (1 − √x)²/2 − (1 − ⁴√x)²/4 − … */
+/** Ertl's correction for saturated registers: τ(x) = (1 − x − (1 − √x)²/2 − (1 − ⁴√x)²/4 − …) / 3. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0;
   let [x, factor, sum, last] = [share, 1, 1 - share, Number.NaN];
@@ -49,8 +50,8 @@ function tau(share: number): number {
 }
 
 /**
- * How many registers have each rank, in four rows of 64. Neighbouring registers count in different rows: often their rank is the
- * same, and the CPU would wait for one count before the next. `joinRows` adds all up in the first row.
+ * A histogram of register values, split into four rows of 64 counters. Adjacent registers often have the same
+ * value, so separate rows keep the CPU from stalling on one counter. `joinRows` sums them into the first row.
  */
 const ranks = new Int32Array(256);
 
@@ -60,7 +61,7 @@ function joinRows(): void {
   }
 }
 
-/** Estimates the elements of the HyperLogLog in bytes [start, end). Undefined if its runs are corrupted. */
+/** Estimates the cardinality of the HyperLogLog in bytes [start, end). Returns undefined if it is corrupt. */
 export function estimateOf(bytes: Uint8Array, start: number, end: number): Int64 | undefined {
   ranks.fill(0);
   if (!isDense(bytes, start)) {
@@ -94,7 +95,10 @@ export function estimateOfRanks(all: Uint8Array): Int64 {
   return estimate();
 }
 
-/** Raises each of `highest`, a byte for a register, to the rank that it has in a HyperLogLog. Returns false if that is corrupted. */
+/**
+ * Merges a HyperLogLog into `highest` (one byte per register), keeping the maximum of each register. Returns
+ * false if the HyperLogLog is corrupt.
+ */
 export function raiseAll(highest: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {
   if (!isDense(bytes, start)) {
     return eachRun(bytes, start, end, (first, length, rank) => {

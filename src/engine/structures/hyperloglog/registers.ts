@@ -1,15 +1,16 @@
 import { murmurHash64 } from "../../../base/hash/murmur-hash.ts";
 
 /**
- * A HyperLogLog is a string in Redis' format. Each element belongs to one of 16,384 registers by its hash, and has a rank by
- * the zeros in the rest of the hash. A register keeps the highest rank, from which `estimate` derives the number of elements.
+ * A HyperLogLog is a string in Redis' format. An element's hash selects one of 16,384 registers, and its rank
+ * is 1 + the number of trailing zeros in the remaining bits. Each register stores the highest rank seen. The
+ * layout:
  *
- *     "HYLL" | encoding 1 byte | 0 0 0 | the last estimate, 8 bytes | registers
+ *     "HYLL" | encoding 1 byte | 0 0 0 | cached cardinality, 8 bytes | registers
  *
- *     dense    6 bits for each register, the first one in the lowest bits
- *     sparse   runs of equal registers: sparse.ts
+ *     dense    6 bits per register, starting at the least significant bit
+ *     sparse   run-length encoded (sparse.ts)
  *
- * The highest bit of the last estimate says that registers have changed since.
+ * The highest bit of the cached cardinality marks it as stale.
  */
 export const registerCount = 16_384;
 export const headerBytes = 16;
@@ -20,7 +21,7 @@ const estimateAt = 8;
 const dense = 0;
 const sparse = 1;
 
-/** Whether bytes [start, end) are a HyperLogLog by their header. A sparse one may still have wrong runs. */
+/** Whether bytes [start, end) have a valid HyperLogLog header. Sparse runs are not validated. */
 export function isSketch(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start < headerBytes) return false;
   for (let i = 0; i < magic.length; i++) if (bytes[start + i] !== magic[i]) return false;
@@ -28,7 +29,7 @@ export function isSketch(bytes: Uint8Array, start: number, end: number): boolean
   return encoding === sparse || (encoding === dense && end - start === denseBytes);
 }
 
-/** "HYLL". */
+/** The magic bytes "HYLL". */
 const magic: readonly number[] = [72, 89, 76, 76];
 
 export function isDense(bytes: Uint8Array, start: number): boolean {
@@ -60,7 +61,9 @@ const seed = 0xadc83b19;
 const hash = new Int32Array(2);
 const indexBits = 14;
 
-/** Finds the register and the rank of an element. Returns both in one number: see `indexOf` and `rankOf`. */
+/**
+ * Hashes an element. Returns its register index and rank packed in one number; see `indexOf` and `rankOf`.
+ */
 export function registerAndRankOf(bytes: DataView, start: number, end: number): number {
   murmurHash64(bytes, start, end - start, seed, hash);
   const [low, high] = [hash[0]!, hash[1]!];
@@ -77,12 +80,12 @@ export function rankOf(packed: number): number {
   return packed >>> indexBits;
 }
 
-/** The number of zeros below the lowest 1; 32 for a word without any. */
+/** Counts the trailing zero bits of a 32-bit word; 32 if the word is 0. */
 function trailingZeros(word: number): number {
   return word === 0 ? 32 : 31 - Math.clz32(word & -word);
 }
 
-/** A register of a dense HyperLogLog. */
+/** Reads a register of a dense HyperLogLog. */
 export function registerOf(bytes: Uint8Array, start: number, index: number): number {
   const bit = index * 6;
   const at = start + headerBytes + (bit >>> 3);
@@ -95,6 +98,6 @@ export function setRegister(bytes: Uint8Array, start: number, index: number, ran
   const at = start + headerBytes + (bit >>> 3);
   const pair = ((bytes[at]! | (bytes[at + 1]! << 8)) & ~(63 << shift)) | (rank << shift);
   bytes[at] = pair;
-  // The last register ends with its byte, after which other data begins.
+  // Write the next byte only if the register extends into it. Other data follows the last register.
   if (shift > 2) bytes[at + 1] = pair >>> 8;
 }

@@ -3,12 +3,12 @@ import { indexOf, rankOf, registerAndRankOf, registerCount } from "./registers.t
 import { Sketch } from "./sketch.ts";
 
 const elementsMax = 10_000;
-/** The estimate's standard error, as a share of the elements. */
+/** The relative standard error of the cardinality estimate. */
 const standardError: number = 1.04 / Math.sqrt(registerCount);
 
 /**
- * Adds the same numbers to a sparse and a dense HyperLogLog, and checks the estimates after 1, 10, 100 … of
- * them. Returns an error message, or undefined. Takes a few milliseconds.
+ * Self-test: adds the same numbers to a sparse and a dense HyperLogLog, and checks the estimates after 1, 10,
+ * 100 … elements. Returns an error message, or undefined on success. Takes a few milliseconds.
  */
 export function testSketches(): string | undefined {
   const [sparse, dense] = [new Sketch(), new Sketch()];

@@ -23,21 +23,21 @@ import {
   valueRun,
 } from "./sparse.ts";
 
-/** A sparse HyperLogLog that is longer than this has too many runs: each has a register at least. */
+/** Maximum size of a valid sparse HyperLogLog, since each run covers at least one register. */
 const sparseBytesMax: number = headerBytes + 2 * registerCount;
 
 /**
- * A copy of a HyperLogLog that a command changes before it writes it back. Changes lead to the same bytes as in Redis, where
- * runs are split and joined step by step, so that a value depends on the order of its elements.
+ * A mutable copy of a HyperLogLog, which a command changes and then writes back. It splits and merges sparse
+ * runs exactly as Redis does, so it produces the same bytes, which depend on insertion order.
  */
 export class Sketch {
-  /** The value is bytes[0, length). */
+  /** The serialized HyperLogLog, in bytes[0, length). */
   bytes: Buffer = Buffer.alloc(sparseBytesMax + 8);
   length = 0;
   #spare: Buffer = Buffer.alloc(sparseBytesMax + 8);
   /**
-   * A search for a register from #resumeIndex on may start at the run at offset #resumeAt, whose first
-   * register is #resumeFirst.
+   * Cached search position: a search for a register at or after `#resumeIndex` may start with the run at
+   * offset `#resumeAt`, whose first register is `#resumeFirst`.
    */
   #resumeIndex = 0;
   #resumeAt = headerBytes;
@@ -50,7 +50,7 @@ export class Sketch {
     this.#resume(0, headerBytes, 0);
   }
 
-  /** Copies bytes [start, end). Returns false if they are too many for a sparse HyperLogLog. */
+  /** Loads a HyperLogLog from bytes [start, end). Returns false if it exceeds the maximum sparse size. */
   load(bytes: Buffer, start: number, end: number): boolean {
     if (end - start > sparseBytesMax) return false;
     bytes.copy(this.bytes, 0, start, end);
@@ -63,7 +63,10 @@ export class Sketch {
     return isDense(this.bytes, 0);
   }
 
-  /** Raises a register to a rank that is higher. Returns whether it was lower before; undefined if the runs are corrupted. */
+  /**
+   * Raises a register to `rank` if it is lower. Returns whether it changed, or undefined if the data is
+   * corrupt.
+   */
   raise(index: number, rank: number): boolean | undefined {
     if (this.isDense) return this.#raiseDense(index, rank);
     const raised = rank <= runRankMax ? this.#raiseSparse(index, rank) : "no room";
@@ -88,7 +91,7 @@ export class Sketch {
     return true;
   }
 
-  /** Gives all registers their ranks, a byte for each, in the dense form. */
+  /** Switches to the dense encoding and sets all registers from `ranks`, which has one byte per register. */
   setAll(ranks: Uint8Array): void {
     const { bytes } = this;
     markDense(bytes);
@@ -118,9 +121,9 @@ export class Sketch {
     const { bytes, length } = this;
     if (index < this.#resumeIndex) this.#resume(0, headerBytes, 0);
     let at = this.#resumeAt;
-    /** Registers between the beginning of the run at `at` and the one that is searched for. */
+    /** The distance in registers from the start of the run at `at` to the target register. */
     let left = index - this.#resumeFirst;
-    // The two runs before the one that has the register. A change may join the nearer one, but never the other.
+    // Offsets of the two runs before the target's run. A change may merge with `nearer`, but never `farther`.
     let nearer = -1;
     let farther = -1;
     while (at < length) {
@@ -164,8 +167,8 @@ export class Sketch {
   }
 
   /**
-   * Merges adjacent runs of the same rank. Checks only five runs from `from` on, as Redis does, since the
-   * bytes depend on it.
+   * Merges adjacent runs of the same rank. Checks only five runs from `from` on, to produce the same bytes as
+   * Redis.
    */
   #joinRuns(from: number): void {
     const { bytes } = this;
@@ -186,10 +189,10 @@ export class Sketch {
   }
 }
 
-/** The runs that replace a split one. */
+/** Scratch buffer for the runs that replace a split run. */
 const parts = new Uint8Array(8);
 
-/** Writes `count` registers of the same rank as one run, and returns its bytes. */
+/** Writes `count` registers of the same rank as one run. Returns the number of bytes written. */
 function writeRun(bytes: Uint8Array, at: number, rank: number, count: number): number {
   if (count === 0) return 0;
   if (rank === 0) return writeZeros(bytes, at, count);

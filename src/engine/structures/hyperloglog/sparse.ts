@@ -1,13 +1,13 @@
 import { headerBytes, registerCount } from "./registers.ts";
 
 /**
- * The runs of a sparse HyperLogLog, one after the other:
+ * A sparse HyperLogLog is a sequence of runs of equal registers, with Redis' opcodes:
  *
- *     00nnnnnn             n + 1 registers are 0
- *     01nnnnnn nnnnnnnn    the same, for long runs
- *     1vvvvvnn             n + 1 registers are v + 1
+ *     00nnnnnn             ZERO: n + 1 registers are 0
+ *     01nnnnnn nnnnnnnn    XZERO: the same, for long runs
+ *     1vvvvvnn             VAL: n + 1 registers are v + 1
  *
- * Together they must have exactly 16,384 registers.
+ * The runs must cover exactly 16,384 registers.
  */
 export const longRun = 0x40;
 export const valueRun = 0x80;
@@ -16,14 +16,17 @@ export const runValuesMax = 4;
 /** The highest rank that a run can hold. */
 export const runRankMax = 32;
 
-/** Registers of the run at `at`. The second byte of a long run that is cut off by `end` counts as 0, as in Redis. */
+/** Number of registers in the run at `at`. As in Redis, a second byte that `end` cuts off counts as 0. */
 export function runLength(bytes: Uint8Array, at: number, end: number): number {
   const byte = bytes[at]!;
   const short = shortRunLengths[byte]!;
   return short > 0 ? short : (((byte & 0x3f) << 8) | (at + 1 < end ? bytes[at + 1]! : 0)) + 1;
 }
 
-/** Registers of a run by its only byte; 0 for the first byte of a long run. A search reads a thousand of them. */
+/**
+ * Lookup table from a run's first byte to its register count, or 0 for a two-byte run. It is a table because
+ * one search reads about a thousand runs.
+ */
 export const shortRunLengths: Uint8Array = Uint8Array.from({ length: 256 }, (_, byte) => {
   if (byte >= valueRun) return (byte & 3) + 1;
   return byte < longRun ? byte + 1 : 0;
@@ -35,14 +38,14 @@ export function runRank(bytes: Uint8Array, at: number): number {
   return byte >= valueRun ? ((byte >>> 2) & 0x1f) + 1 : 0;
 }
 
-/** Bytes of the run at `at`. */
+/** The encoded size of the run at `at`: 1 or 2 bytes. */
 export function runBytes(bytes: Uint8Array, at: number): number {
   return (bytes[at]! & 0xc0) === longRun ? 2 : 1;
 }
 
 /**
- * Calls `visit` with each run of a sparse HyperLogLog in bytes [start, end). Returns false where the runs have more or fewer
- * registers than they must have; then the value is corrupted.
+ * Calls `visit` for each run of the sparse HyperLogLog in bytes [start, end). Returns false if it is corrupt,
+ * that is, if the runs do not cover exactly `registerCount` registers.
  */
 export function eachRun(
   bytes: Uint8Array,

@@ -8,8 +8,8 @@ import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 
 /**
- * Reads the entries of a block, which has the format of Redis' stream nodes (src/rdb/packed/stream-node.ts). The bytes were
- * written by this engine, so nothing is validated.
+ * A cursor over the entries of a block, which is a listpack in the format of Redis' stream nodes
+ * (src/rdb/packed/stream-node.ts). This engine wrote the bytes, so nothing is validated. Call order:
  *
  *     open ──► first, last ──► id, isDeleted, fields ──► readField, readValue … ──► next, back
  */
@@ -17,12 +17,12 @@ export class Block {
   /** The number of live entries, and of deleted ones that still take space. */
   count = 0;
   deleted = 0;
-  /** The current entry. */
+  /** The ID of the current entry. */
   readonly id: StreamId = new StreamId();
   isDeleted = false;
-  /** Number of its fields. */
+  /** Number of fields in the current entry. */
   fields = 0;
-  /** The offsets in the leaf of the block's bytes and of the current entry. */
+  /** The byte offsets of the block (`from`) and of the current entry (`at`) in the leaf's buffer. */
   from = 0;
   at = 0;
 
@@ -32,14 +32,17 @@ export class Block {
   /** The offset of the end marker. */
   #end = 0;
   /**
-   * The block's shared fields: their number, the offset of the first, and the offset of the first entry after
-   * them.
+   * The field names that entries can share (Redis' master entry): their count, their offset, and the offset
+   * of the first entry after them.
    */
   #sharedFields = 0;
   #sharedAt = 0;
   #entriesAt = 0;
   #hasSharedFields = false;
-  /** The next shared field, the next text of the entry, and how many of its texts come after that. */
+  /**
+   * Read position in the current entry: the offsets of the next shared field name and of the entry's next
+   * string, and the number of its unread strings.
+   */
   #fieldAt = 0;
   #textAt = 0;
   #textsLeft = 0;
@@ -54,7 +57,7 @@ export class Block {
     this.#view = view;
     this.from = span.from;
     this.#end = span.to - 1;
-    // The first two numbers are below 128, so each takes two bytes.
+    // The live and deleted entry counts are below 128, so each takes two bytes.
     let at = span.from + listpackHeadBytes;
     this.count = view.getUint8(at);
     this.deleted = view.getUint8(at + 2);
@@ -66,12 +69,12 @@ export class Block {
     this.#entriesAt = at + 2;
   }
 
-  /** The id with which the block begins. */
+  /** The block's base ID: that of the first entry added to it. */
   get firstId(): StreamId {
     return this.#first;
   }
 
-  /** Bytes of the block as Redis counts them. */
+  /** The size of the block in bytes, as Redis counts it. */
   get size(): number {
     return this.#end + 1 - this.from;
   }
@@ -84,7 +87,7 @@ export class Block {
   next(): boolean {
     let at = this.#textAt;
     for (let left = this.#textsLeft; left > 0; left--) at = partAfter(this.#view, at);
-    // After the texts stands the number of parts.
+    // Skip the entry's trailing count of listpack elements (Redis' lp-count).
     at = partAfter(this.#view, at);
     if (at === this.#end) return false;
     this.#read(at);
@@ -139,7 +142,7 @@ export class Block {
     if (more !== 0) this.id.addSequence(more < 0 ? -1 : 0, more);
   }
 
-  /** Reads the next field of the current entry, and `readValue` the value after it. Both are called in turn. */
+  /** Reads the next field name of the current entry. Calls must alternate with `readValue`. */
   readField(into: EntryText): void {
     if (this.#hasSharedFields) {
       into.read(this.#bytes, this.#view, this.#fieldAt);
@@ -153,7 +156,7 @@ export class Block {
     this.#textsLeft--;
   }
 
-  /** Whether texts of a request, every second one from `first` on, are the fields of the block. */
+  /** Whether a new entry's field names (every second argument from `first`) equal the block's shared ones. */
   hasFields(bytes: Buffer, start: Int32Array, end: Int32Array, first: number, fields: number): boolean {
     if (fields !== this.#sharedFields) return false;
     let at = this.#sharedAt;
@@ -169,8 +172,8 @@ export class Block {
 }
 
 /**
- * A field or value. Integers are stored in binary and are formatted here. Valid until the next change of any
- * key.
+ * A field name or value of a stream entry. One that is stored as an integer is converted to decimal text.
+ * Valid until the next change of any key.
  */
 export class EntryText extends Span {
   readonly #digits: Buffer = Buffer.alloc(digitsMax);
@@ -201,7 +204,7 @@ export class EntryText extends Span {
 /** The listpack encoding byte of a 64-bit integer. */
 const longNumber = 0xf4;
 
-/** Reads a number of up to 32 bits. */
+/** Reads a listpack integer of up to 32 bits. */
 function numberAt(view: DataView, at: number): number {
   const first = view.getUint8(at);
   if (first < 0x80) return first;
@@ -234,7 +237,7 @@ function partBefore(view: DataView, end: number): number {
   return at - size;
 }
 
-/** Characters of the longest number of 64 bits, with its sign. */
+/** Maximum length of a 64-bit integer in decimal, including its sign. */
 const digitsMax = 20;
 const noBytes: Buffer = Buffer.alloc(0);
 const span: Span = new Span();

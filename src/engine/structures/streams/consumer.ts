@@ -4,11 +4,11 @@ import { takeNumber } from "./group.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * A consumer of a group. One object reads one consumer after another. Its row is:
+ * A reusable view of one consumer of a consumer group. The layout of its row's value:
  *
- *     0  u32  number of the consumer
- *     4  f64  cluster time of its last attempt to get entries
- *    12  f64  cluster time when it last got one; -1: never
+ *     0  u32  internal number of the consumer (rows.ts)
+ *     4  f64  cluster time of its last attempt to read entries
+ *    12  f64  cluster time when it last received an entry; -1 if never
  */
 export class Consumer {
   number = 0;
@@ -16,14 +16,14 @@ export class Consumer {
   activeAt: number = never;
   readonly name: Span = new Span();
 
-  /** Finds the consumer with a name in the group with a number. Returns false if there is none. */
+  /** Loads the consumer `name` of the group numbered `group`. Returns false if there is none. */
   find(stream: Stream, group: number, name: Span): boolean {
     if (!stream.seek(-group, name)) return false;
     this.read(stream);
     return true;
   }
 
-  /** Reads the current row of a stream, which is that of a consumer. */
+  /** Loads the consumer from the row at the stream's cursor. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readKey(leaf.at, this.name);
@@ -33,10 +33,7 @@ export class Consumer {
     this.activeAt = row.view.getFloat64(row.from + 12, true);
   }
 
-  /**
-   * Adds a consumer with a new name. The caller has called `Stream.touch`, and calls `Stream.save`
-   * afterwards.
-   */
+  /** Adds a consumer whose name is not in use. Call `Stream.touch` before and `Stream.save` afterwards. */
   add(stream: Stream, group: number, name: Span, now: number): void {
     this.number = takeNumber(stream, name);
     this.seenAt = now;

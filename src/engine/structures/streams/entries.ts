@@ -29,7 +29,7 @@ export function addEntry(stream: Stream, entry: NewEntry): void {
   stream.wakeWaiters();
 }
 
-/** Opens the current block, which is the last one, and returns whether an entry fits in it. */
+/** Opens the block at the cursor, which must be the last one, and returns whether the entry fits in it. */
 function fitsInLastBlock({ tree }: Stream, { texts, first, fields }: NewEntry): boolean {
   block.open(tree.leaf);
   let size = block.size;
@@ -68,8 +68,7 @@ function appendTo({ tree }: Stream, entry: NewEntry): void {
 }
 
 /**
- * Deletes the entry with an ID. Returns false if there is none. After its last deletion, the caller must call
- * `Stream.save`.
+ * Deletes the entry with this ID. Returns false if there is none. Call `Stream.save` after the last deletion.
  */
 export function deleteEntry(stream: Stream, id: StreamId): boolean {
   if (!walk.find(stream, id)) return false;
@@ -95,7 +94,7 @@ export function markDeleted(leaf: Stream["tree"]["leaf"], at: number): void {
   view.setUint8(from + countAt + 2, view.getUint8(from + countAt + 2) + 1);
 }
 
-/** The offset of a block's number of entries. The number of deleted ones follows. */
+/** The offset of the live entry count in a block. The deleted entry count follows it. */
 const countAt = listpackHeadBytes;
 
 const block: Block = new Block();

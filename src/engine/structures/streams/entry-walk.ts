@@ -15,12 +15,12 @@ export class EntryWalk {
     return this.block.id;
   }
 
-  /** Moves to the first entry that has this id or a later one. */
+  /** Moves to the first entry with an ID of at least `from`. Returns false if there is none. */
   seek(stream: Stream, from: StreamId): boolean {
     this.#stream = stream;
     if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
     this.block.open(stream.tree.leaf);
-    // Consumers that keep up ask for the last entries, which are found sooner from the end.
+    // Consumers that are caught up read the newest entries, so search the last block backwards.
     if (stream.tree.rank === stream.tree.count - 1 && from.compare(this.block.firstId) > 0) {
       this.block.last();
       while (this.id.compare(from) > 0 && this.block.back());
@@ -30,7 +30,7 @@ export class EntryWalk {
     return isFound;
   }
 
-  /** Moves to the last entry that has this id or an earlier one. */
+  /** Moves to the last entry with an ID of at most `from`. Returns false if there is none. */
   seekBack(stream: Stream, from: StreamId): boolean {
     this.#stream = stream;
     if (stream.facts.length === 0 || !stream.seekBlock(from)) return false;
@@ -41,7 +41,7 @@ export class EntryWalk {
     return isFound;
   }
 
-  /** Finds the entry with an id. */
+  /** Moves to the entry with this ID. Returns false if there is none. */
   find(stream: Stream, id: StreamId): boolean {
     return this.seek(stream, id) && this.id.compare(id) === 0;
   }
@@ -51,7 +51,7 @@ export class EntryWalk {
     while (block.next()) if (!block.isDeleted) return true;
     const { tree } = this.#stream;
     tree.leaf.forward();
-    // Blocks are the last rows of a stream, and each of them has an entry.
+    // Blocks are the last rows of a stream, so any next row is a block, and it has a live entry.
     if (!tree.settle()) return false;
     block.open(tree.leaf);
     block.first();

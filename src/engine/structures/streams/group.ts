@@ -7,20 +7,20 @@ import { groupsPart, numberMax } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * A consumer group, whose consumers each receive different entries. One object reads one group after another. Its row is:
+ * A reusable view of one consumer group of a stream. The layout of its row's value:
  *
- *     0  u32  number of the group
- *     4  …    the last id that a consumer got, 16 bytes
- *    20  i64  how many entries there ever were up to that id; -1: unknown
+ *     0  u32  internal number of the group (rows.ts)
+ *     4  …    last delivered ID, 16 bytes
+ *    20  i64  number of entries ever added up to that ID; -1 if unknown
  */
 export class Group {
   number = 0;
   readonly lastId: StreamId = new StreamId();
-  /** How many entries there ever were up to the last id, as far as that is known; -1: it is not. */
+  /** Number of entries ever added up to `lastId` (Redis' entries-read); -1 if unknown. */
   entriesRead: Int64 = unknown;
   readonly name: Span = new Span();
 
-  /** Finds the group with a name. Returns false if there is none. */
+  /** Loads the group with this name. Returns false if there is none. */
   find(stream: Stream, name: Span): boolean {
     this.name.assign(name);
     if (!stream.seek(groupsPart, name)) return false;
@@ -28,7 +28,7 @@ export class Group {
     return true;
   }
 
-  /** Reads the current row of a stream, which is that of a group. */
+  /** Loads the group from the row at the stream's cursor. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readKey(leaf.at, this.name);
@@ -39,9 +39,7 @@ export class Group {
     this.entriesRead = joinInt64(view.getInt32(from + 24, true), view.getUint32(from + 20, true));
   }
 
-  /**
-   * Adds a group with a new name. The caller has called `Stream.touch`, and calls `Stream.save` afterwards.
-   */
+  /** Adds a group whose name is not in use. Call `Stream.touch` before and `Stream.save` afterwards. */
   add(stream: Stream, name: Span, lastId: StreamId, entriesRead: Int64): void {
     this.number = takeNumber(stream, name);
     this.lastId.assign(lastId);
@@ -66,7 +64,7 @@ export class Group {
     stream.write(stream.seek(groupsPart, name), written);
   }
 
-  /** Records that a consumer has received an entry after all that the group had before. */
+  /** Advances `lastId` and `entriesRead` after the new entry `id` was delivered to a consumer. */
   advance(stream: Stream, id: StreamId, firstId: StreamId): void {
     const isCounted = this.entriesRead !== unknown && this.lastId.compare(firstId) >= 0;
     if (isCounted && !hasGapAfter(stream, this.lastId))
@@ -89,7 +87,7 @@ export class Group {
 /** The value of an unknown entry count. */
 export const unknown = -1;
 
-/** Allocates the number of a new group or consumer, and stores its name under that number. */
+/** Allocates the internal number of a new group or consumer, and stores its name under that number. */
 export function takeNumber(stream: Stream, name: Span): number {
   const { facts } = stream;
   do facts.lastNumber = facts.lastNumber >= numberMax ? 1 : facts.lastNumber + 1;
@@ -98,7 +96,7 @@ export function takeNumber(stream: Stream, name: Span): number {
   return facts.lastNumber;
 }
 
-/** The number of pending entries of a group or a consumer. */
+/** Counts the pending entries of the group or consumer with this internal number. */
 export function pendingOf(stream: Stream, number: number): number {
   return stream.rowsBefore(number + 1) - stream.rowsBefore(number) - 1;
 }
@@ -113,7 +111,7 @@ function hasGapAfter({ facts }: Stream, id: StreamId): boolean {
   return facts.length > 0 && !facts.deletedId.isZero && id.compare(facts.deletedId) <= 0;
 }
 
-/** How many entries there ever were up to an id, where that follows from the ends of the stream; else -1. */
+/** Number of entries ever added up to `id`, if the stream's metadata determines it; otherwise -1. */
 function entriesUpTo({ facts }: Stream, id: StreamId, firstId: StreamId): Int64 {
   const { length, added, lastId, deletedId } = facts;
   const order = id.compare(lastId);

@@ -2,13 +2,13 @@ import { addInt64, type Int64, joinInt64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 
 /**
- * The metadata of a stream, stored in the value of its record (storage/trees/head.ts):
+ * The metadata of a stream, stored in the value of its record (storage/trees/head.ts). Its layout:
  *
  *     0  f64  number of entries
- *     8  …    the last id that an entry got, 16 bytes
- *    24  …    the greatest id that XDEL has deleted, 16 bytes
- *    40  i64  how many entries were ever added
- *    48  u32  the number that the last group or consumer got (rows.ts)
+ *     8  …    last generated ID, 16 bytes
+ *    24  …    greatest ID that XDEL has deleted, 16 bytes
+ *    40  i64  number of entries ever added
+ *    48  u32  last internal number assigned to a group or consumer (rows.ts)
  */
 export class StreamMetadata {
   length = 0;

@@ -6,25 +6,26 @@ import { IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
 /**
- * An entry that a consumer has received and not acknowledged yet. It has a row in its group and one with its consumer. The first one is:
+ * An entry of a pending entries list (PEL): delivered but not yet acknowledged. It has one row under its
+ * group and one under its consumer. The layout of the group row's value:
  *
- *     0  u32  number of the consumer
+ *     0  u32  internal number of the consumer (rows.ts)
  *     4  f64  cluster time of the last delivery
- *    12  u32  how often it was delivered, or i64 where that is more
+ *    12  u32  delivery count; an i64 if it does not fit
  */
 export class Pending {
   consumer = 0;
   deliveredAt = 0;
   deliveries: Int64 = 0;
 
-  /** Finds the pending entry of a group with an id. Returns false if there is none. */
+  /** Loads the pending entry `id` of the group numbered `group`. Returns false if there is none. */
   find(stream: Stream, group: number, id: StreamId): boolean {
     if (!stream.seek(group, key.of(id))) return false;
     this.read(stream);
     return true;
   }
 
-  /** Reads the current row of a stream, which is that of a pending entry in its group. */
+  /** Loads the pending entry from the group's row at the stream's cursor. */
   read({ tree }: Stream): void {
     const { leaf } = tree;
     leaf.readValue(leaf.at, row);

@@ -30,9 +30,9 @@ export function isNeeded(stream: Stream, id: StreamId, groups: readonly Reader[]
 }
 
 /**
- * Trims with DELREF or ACKED, and adds the steps to `counter`. Removes whole blocks up to the first pending
- * entry, and then a limited number of single entries. Returns how many were removed. The caller must then
- * call `Stream.save`.
+ * Trims with DELREF or ACKED, and adds the cost to `counter.work`. Removes whole blocks up to the first
+ * pending entry, and then a limited number of single entries. Returns the number of entries removed. The
+ * caller must then call `Stream.save`.
  */
 export function trimByReferences(stream: Stream, trim: Trim, counter: { work: number }): number {
   const { facts } = stream;
@@ -53,7 +53,7 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
     id.assign(walk.id);
     const isFarEnough = trim.by === "length" ? facts.length <= trim.length : id.compare(trim.id) >= 0;
     if (isFarEnough || id.compare(last) > 0) break;
-    // As in Redis, LIMIT leaves a block alone unless all its entries would fit.
+    // As in Redis, stop before a block unless removing all its entries stays within LIMIT.
     const isNewBlock = blockId.compare(walk.block.firstId) !== 0;
     if (isNewBlock && trim.limit > 0 && length - facts.length + walk.block.count > trim.limit) break;
     blockId.assign(walk.block.firstId);
@@ -65,12 +65,12 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
     }
     if (!id.forward()) break;
   }
-  // Only XDEL and its like count as deletions.
+  // Trimming must not advance the greatest deleted ID; only commands such as XDEL do.
   facts.deletedId.assign(deletedId);
   return length - facts.length;
 }
 
-/** The least id of an entry that is pending in a group, or `otherwise` if that is less. */
+/** Returns the smallest ID that is pending in any group, or `otherwise` if that is smaller. */
 function firstPending(stream: Stream, groups: readonly Reader[], otherwise: StreamId): StreamId {
   const least = new StreamId().assign(otherwise);
   const found = new StreamId();

@@ -3,23 +3,24 @@ import { viewOf } from "../../../base/words.ts";
 import { Span } from "../../storage/trees/item.ts";
 
 /**
- * A stream is one tree of rows, in the order of a number and of the bytes of a key. Each group and each consumer has a number of its own
- * in the stream, from 1 on, so that rows are short.
+ * A stream is one B+ tree of rows, sorted by a number and then by key. Each group and consumer has a unique
+ * internal number from 1 up, which rows use instead of its name to stay short. The row types:
  *
- *     number       key                 value
- *     −group       name of a consumer  number of the consumer | times: consumer.ts
- *     0            name of a group     number of the group | how far it has read: group.ts
- *     group        (none)              name of the group
- *     group        id                  a pending entry: who has it, since when, how often it was delivered: pending.ts
- *     consumer     (none)              name of the consumer
- *     consumer     id                  (none): a pending entry that this consumer has
- *     2^31 − 1     first id            a block of entries: block.ts
+ *     number       key             value
+ *     −group       consumer name   consumer number, seen and active times (consumer.ts)
+ *     0            group name      group number, read position (group.ts)
+ *     group        (empty)         group name
+ *     group        entry ID        pending entry: owner, delivery time and count (pending.ts)
+ *     consumer     (empty)         consumer name
+ *     consumer     entry ID        (empty): marks a pending entry that this consumer owns
+ *     2^31 − 1     first entry ID  a block of entries (block.ts)
  *
- * The tree knows the rank of every row, so the number of consumers or of pending entries is a difference of two ranks.
+ * The tree tracks the rank of every row, so consumers and pending entries are counted by subtracting two
+ * ranks.
  */
 export const blocksPart: number = 2 ** 31 - 1;
 export const groupsPart = 0;
-/** The greatest number of a group or consumer. After it, freed numbers are reused. */
+/** Maximum internal number of a group or consumer. After it, freed numbers are reused. */
 export const numberMax: number = blocksPart - 1;
 
 /** A reusable row key that holds a stream ID. */

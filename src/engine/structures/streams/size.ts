@@ -25,13 +25,13 @@ export function rowBytesOf(keyspace: Keyspace, handle: number): number {
 
 function blockBytes(): number {
   block.open(stream.tree.leaf);
-  // A block that grows has an eighth to spare, most of which it uses.
+  // A growing block is allocated an eighth more and uses most of that, so add a sixteenth.
   return slotBytes(block.size + (block.size >> 4) + blockOverheadBytes);
 }
 
 /** The overhead of a block: its node, its row, and the inner item that points to it. */
 const blockOverheadBytes = 60;
-/** Half the size of a pending entry's two rows, in its group and with its consumer. */
+/** Estimated bytes per row other than a block: the average of a pending entry's two rows. */
 const bytesPerRow = 40;
 /** The number of blocks that MEMORY USAGE samples, as in Redis. */
 const samples = 5;

@@ -10,8 +10,7 @@ import { StreamMetadata } from "./metadata.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
 
 /**
- * A cursor over one stream: its metadata and its tree of rows (rows.ts). One object opens one stream after
- * another:
+ * A reusable cursor over one stream: its metadata and its tree of rows (rows.ts). Call order:
  *
  *     open ──► seek, seekBlock ──► read `tree.leaf`
  *                              └─► touch ──► change metadata and rows ──► save
@@ -25,15 +24,15 @@ export class Stream {
   readonly row: Item = new Item();
   keyspace!: Keyspace;
   #x!: Pick<CommandContext, "args" | "changed">;
-  /** The key's record; 0: the key is absent. */
+  /** The handle of the key's record; 0 if the key does not exist. */
   #handle = 0;
   /** Index of the argument that names the key. */
   #key = 0;
   #isTouched = false;
-  /** The deadline that the key gets if it is made; 0: none. */
+  /** The deadline to set if the key is created; 0 for none. */
   #deadline = 0;
 
-  /** Opens the stream of the key in argument `key`. Returns false if the key holds something else. */
+  /** Opens the stream named by the argument at index `key`. Returns false if the key has another type. */
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     this.openNew(x, key);
@@ -49,7 +48,7 @@ export class Stream {
     this.openRecord(x.keyspace, 0);
   }
 
-  /** Opens the stream of a record; 0: an empty one. */
+  /** Opens the stream in a record, or an empty one if `handle` is 0. Returns false for another type. */
   openRecord(keyspace: Keyspace, handle: number): boolean {
     this.keyspace = keyspace;
     this.#handle = handle;
@@ -128,14 +127,16 @@ export class Stream {
     return this.tree.seek(this.row);
   }
 
-  /** Whether there is a current row, and it has this number. Call this after `seek`, and after going forward. */
+  /**
+   * Whether the cursor is on a row with the number `part`. Call this after `seek` or after moving forward.
+   */
   isAt(part: number): boolean {
     if (!this.tree.settle()) return false;
     const { view, at } = this.tree.leaf;
     return view.getInt32(at, true) === part;
   }
 
-  /** The number of rows before the first one that has this number or a higher one. */
+  /** Counts the rows whose number is less than `part`. */
   rowsBefore(part: number): number {
     this.seek(part);
     return this.tree.root === 0 ? 0 : this.tree.rank;
@@ -154,7 +155,7 @@ export class Stream {
     else this.tree.insert(this.row);
   }
 
-  /** Moves to the last block that begins with this id, or with an earlier one. Returns false if there is none. */
+  /** Moves to the last block whose first ID is at most `id`. Returns false if there is none. */
   seekBlock(id: StreamId): boolean {
     return this.seek(blocksPart, idKey.of(id)) || this.backToBlock();
   }
@@ -178,7 +179,7 @@ export class Stream {
     return this.isAt(blocksPart);
   }
 
-  /** Appends rows from a snapshot, which come after all that are here. The key keeps its version. */
+  /** Appends rows from a snapshot, which must sort after all existing rows. The key keeps its version. */
   append(from: Pack): void {
     const { tree, row } = this;
     tree.seekRank(tree.count);

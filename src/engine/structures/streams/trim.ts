@@ -10,25 +10,23 @@ export class Trim {
   by: "length" | "id" | "nothing" = "nothing";
   /** The number of entries to keep. */
   length = 0;
-  /** Entries with this id or a later one stay. */
+  /** The MINID threshold: entries with this ID or a greater one are kept. */
   readonly id: StreamId = new StreamId();
   /** Whether only whole blocks are removed (`~`), so that a few more entries may stay. */
   isApproximate = false;
-  /** The most entries to remove; 0 for no limit. Only with `isApproximate`. */
+  /** Maximum number of entries to remove (LIMIT); 0 for no limit. Only with `isApproximate`. */
   limit = 0;
   references: References = "keepref";
 }
 
 /**
- * What removing an entry does to groups: KEEPREF leaves it pending, DELREF removes it from them, and ACKED
- * removes only entries that all groups have acknowledged.
+ * How trimming affects consumer groups: KEEPREF keeps PEL references, DELREF removes them, and ACKED trims
+ * only entries acknowledged by all groups.
  */
 export const references = ["keepref", "delref", "acked"] as const;
 export type References = (typeof references)[number];
 
-/**
- * Removes the first entries of a stream and returns their number. The caller must then call `Stream.save`.
- */
+/** Trims the oldest entries of a stream and returns their number. The caller must then call `Stream.save`. */
 export function trimStream(stream: Stream, trim: Trim): number {
   const { facts } = stream;
   const { length } = facts;
@@ -41,8 +39,8 @@ export function trimStream(stream: Stream, trim: Trim): number {
 }
 
 /**
- * Removes the first blocks that may be removed whole and have only entries before `end`. Returns their number
- * of entries.
+ * Removes whole leading blocks that `trim` allows and whose IDs are all less than `end`. Returns the number
+ * of entries removed.
  */
 export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): number {
   const first = stream.rowsBefore(blocksPart);
@@ -64,7 +62,7 @@ function removeWhole(stream: Stream, first: number): void {
   stream.facts.length -= whole.entries;
 }
 
-/** The first blocks that are selected for removal as a whole, and their number of entries. */
+/** The number of leading blocks selected for removal, and the number of entries in them. */
 const whole = { blocks: 0, entries: 0 };
 
 function findWhole(stream: Stream, trim: Trim, first: number): void {
@@ -111,8 +109,8 @@ function takeFromFront(stream: Stream, first: number, accepts: (entries: number)
 }
 
 /**
- * Selects all blocks except the last ones that hold `entries` entries. For trimming that keeps a small part
- * of the stream.
+ * Selects all blocks for removal except the last ones that hold at least `entries` entries. Used when
+ * trimming keeps only a small part of the stream.
  */
 function leaveAtEnd(stream: Stream, first: number, entries: number): void {
   const { tree, facts } = stream;
@@ -127,7 +125,7 @@ function leaveAtEnd(stream: Stream, first: number, entries: number): void {
   whole.entries = facts.length - left;
 }
 
-/** The number of rows before the first block that has an entry with this id or a later one, deleted ones counted. */
+/** Returns the rank of the first block with an ID of at least `id`, including IDs of deleted entries. */
 function firstToStay(stream: Stream, id: StreamId): number {
   if (!stream.seekBlock(id)) return 0;
   block.open(stream.tree.leaf);
@@ -135,7 +133,7 @@ function firstToStay(stream: Stream, id: StreamId): number {
   return stream.tree.rank + (block.id.compare(id) < 0 ? 1 : 0);
 }
 
-/** Selects the blocks before the rank `end`. Counts the entries on the shorter side. */
+/** Selects the blocks before rank `end` for removal. Counts entries on whichever side has fewer blocks. */
 function takeUpTo(stream: Stream, first: number, end: number): void {
   const { tree, facts } = stream;
   if (end <= first) return;
@@ -166,7 +164,7 @@ function trimBlock(stream: Stream, { by, length, id }: Trim): void {
   if (offsets.length === 0) return;
   stream.touch();
   facts.length -= offsets.length;
-  // The last entries of the block may have been deleted before.
+  // Remove the block if no live entry remains, which can happen if its last entries were deleted earlier.
   if (offsets.length === block.count) tree.remove();
   else {
     tree.edit();
