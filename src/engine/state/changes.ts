@@ -28,7 +28,7 @@ export interface Change {
  */
 export type ChangeListener = (changes: readonly Change[], by: ReplyWriter | undefined) => void;
 
-/** A read of a key that does not exist. */
+/** A keyspace miss: a read of a key that does not exist. */
 export interface Miss {
   readonly db: number;
   readonly key: Buffer;
@@ -43,8 +43,8 @@ export interface ChangeNames {
 }
 
 /**
- * Notifies listeners of changed keys. Without a listener, a change costs one check of `isHeard`; with one, an
- * object for each key that changes.
+ * Notifies listeners of changed keys. Without listeners, a change costs only a check of `isHeard`; with
+ * listeners, it allocates one object per changed key. The flow of events:
  *
  *     handler ──► Keyspace ──► set, removed … ──► pending ──► flush, with the revision ──► listeners
  *                                                    └─ drop, if a transaction is undone
@@ -59,7 +59,7 @@ export class Changes {
    * applied before. One-time effects, such as Pub/Sub messages, are skipped for such an entry.
    */
   isRepeated = false;
-  /** What scripts and transactions publish. */
+  /** Pub/Sub messages from scripts and transactions, held until the commit. */
   readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: Omit<Change, "revision">[] = [];
@@ -80,7 +80,7 @@ export class Changes {
     this.#names = names;
   }
 
-  /** Reports that a record gets another value or another deadline, or that it is new. */
+  /** Reports that a key was created, or that its value or deadline changes. */
   set(keyspace: Keyspace, handle: number, isNew: boolean): void {
     this.#pending.push({ ...changeOf(keyspace, handle, this.#names.set, false), isNew });
   }
@@ -118,7 +118,7 @@ export class Changes {
     this.flush(revision);
   }
 
-  /** Hands the changes of a finished write or transaction to all listeners. */
+  /** Delivers the changes of a finished write or transaction to all listeners. */
   flush(revision: number, by?: ReplyWriter): void {
     if (this.#pending.length === 0) return;
     const changes = this.#pending.map((change) => ({ ...change, revision }));
@@ -126,7 +126,7 @@ export class Changes {
     for (const listener of this.#listeners) listener(changes, by);
   }
 
-  /** Forgets the changes of a transaction that was undone. */
+  /** Discards the pending changes of a transaction that was undone. */
   drop(): void {
     this.#pending = [];
   }
@@ -136,7 +136,7 @@ export class Changes {
 export const eviction = "evicted";
 /** The event for a key whose TTL or lease has expired. */
 export const expiry = "expired";
-/** The event for a removed key, unless its command names another one: RENAME and MOVE do. */
+/** The default event for a removed key. RENAME and MOVE use their own events. */
 export const defaultRemovalEvent = "del";
 
 function changeOf(

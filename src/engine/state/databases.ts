@@ -12,7 +12,8 @@ type Parts = KeyDependents & Pick<Shared, "pages" | "segments" | "context" | "ac
 
 /**
  * Maps database numbers to keyspaces. FLUSHDB and SWAPDB change the mapping, and a transaction can undo that.
- * A keyspace that no longer belongs to a database is freed once no transaction, image or long read needs it.
+ * A keyspace that no longer belongs to a database is freed once no transaction, snapshot or long-running read
+ * needs it.
  */
 export class Databases {
   /** The keyspaces by database number. */
@@ -34,15 +35,18 @@ export class Databases {
     for (let db = 0; db < limits.databases; db++) this.keyspaces.push(new Keyspace(this.#shared, db));
   }
 
-  /** Sets the cluster's hash key, which a new member learns only after it starts. All databases must be empty. */
+  /**
+   * Sets the cluster's secret hash function key, which a new member learns only after it starts. All
+   * databases must be empty.
+   */
   rekey(hashKey: readonly [number, number]): void {
     this.#shared = { ...this.#shared, hashKey };
     for (const keyspace of this.keyspaces) keyspace.rekey(hashKey);
   }
 
   /**
-   * Removes all keys of a database. Returns false if there were none. The time hardly depends on their number.
-   * While an image, a long read or an unfinished transaction needs the old keys, the database gets a new keyspace.
+   * Removes all keys of a database in nearly constant time. Returns false if there were none. If a snapshot,
+   * a long-running read or an uncommitted transaction needs the old keys, the database gets a new keyspace.
    */
   clear(db: number, version: number): boolean {
     const { history, leases, changes, waiters } = this.#parts;
@@ -51,7 +55,7 @@ export class Databases {
     if (history.isKept(db)) history.clears(keyspace, version);
     if (leases.hasKeysIn(db)) leases.detachAll(db);
     this.#saveMapping();
-    // A keyspace that the running transaction created can be cleared at once.
+    // A keyspace that the running transaction created is not needed for an undo, so it can be cleared.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
     if (changes.isHeard) changes.database(db, "flushdb", true);
     waiters.databaseChanged(db);
@@ -81,14 +85,14 @@ export class Databases {
     for (const keyspace of this.keyspaces) this.#empty(keyspace, false);
   }
 
-  /** Does background work in the next database, or, if that one has none, in the last one that had some. */
+  /** Does background work in the next database (round robin), or, if that has none, in the last busy one. */
   maintain(): void {
     this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
     if (this.keyspaces[this.#lastChecked]!.maintain()) this.#lastBusy = this.#lastChecked;
     else this.keyspaces[this.#lastBusy]!.maintain();
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction. */
   commit(): void {
     for (const keyspace of this.keyspaces) keyspace.commit();
     const before = this.#before;
@@ -113,7 +117,7 @@ export class Databases {
     for (const keyspace of made) this.retireUnused(keyspace);
   }
 
-  /** Frees a keyspace if it belongs to no database and no image or long read uses it. */
+  /** Frees a keyspace if it belongs to no database and no snapshot or long-running read uses it. */
   retireUnused(keyspace: Keyspace): void {
     if (!keyspace.isRead && !this.keyspaces.includes(keyspace)) keyspace.clear();
   }

@@ -5,9 +5,9 @@ import type { Leases } from "./leases.ts";
 
 /** Removes the keys, hash fields and leases that have expired by cluster time, in deadline order. */
 export class Expiry {
-  /** Number of expired keys removed since the start. */
+  /** Number of expired keys removed since startup. */
   keys = 0;
-  /** Number of expired hash fields removed since the start. */
+  /** Number of expired hash fields removed since startup. */
   fields = 0;
   readonly #keyspaces: readonly Keyspace[];
   readonly #leases: Leases;
@@ -19,7 +19,7 @@ export class Expiry {
     this.#changes = changes;
   }
 
-  /** Whether a key or field that has expired by wall time still awaits removal. */
+  /** Whether an expired key or field with an absolute deadline (EXPIREAT) still awaits removal. */
   get hasPendingByWallTime(): boolean {
     return this.#keyspaces.some(
       ({ deadlines, expiring, context }) =>
@@ -27,7 +27,10 @@ export class Expiry {
     );
   }
 
-  /** Removes up to `limit` expired keys, fields and leases, and returns their number. */
+  /**
+   * Removes expired keys, fields and leases until their count reaches `limit`, and returns that count. Leases
+   * and their keys are weighted more.
+   */
   remove(limit: number): number {
     let removed = 0;
     let movedBytes = 0;
@@ -43,7 +46,7 @@ export class Expiry {
       if (movedBytes < movedBytesMax) movedBytes += first.defragment();
     }
     if (this.#changes.isHeard) this.#changes.namedBy(leaseExpired);
-    // A lease and each of its keys have rows in two tables, so they count twice.
+    // Leases and their keys have rows in two system tables, so they count extra toward the limit.
     for (let ended = 1; ended > 0 && removed < limit; removed += 2 * ended)
       ended = this.#leases.expireFirst(this.#keyspaces);
     return removed;
@@ -69,5 +72,5 @@ export class Expiry {
 const leaseExpired: ChangeNames = { set: "set", removed: expiry };
 /** Redis' event for a hash that loses expired fields. */
 const fieldsExpired: ChangeNames = { set: "hexpired", removed: defaultRemovalEvent };
-/** Bytes of records that one call may move to defragment memory: under a millisecond. */
+/** Maximum bytes of records that one `remove` call moves for defragmentation, which takes under 1 ms. */
 const movedBytesMax = 1 << 20;

@@ -16,7 +16,7 @@ export interface KeyDependents {
   readonly waiters: Waiters;
 }
 
-/** Passes the changes of one keyspace on to listeners, the history, leases and blocked commands. Usually there are none. */
+/** Forwards the changes of one keyspace to listeners, the history, leases and blocked commands, if in use. */
 export class KeyNotifier implements KeyObserver {
   readonly #keyspace: Keyspace;
   readonly #changes: Changes;
@@ -54,7 +54,7 @@ export class KeyNotifier implements KeyObserver {
     this.#detachFromLease(handle);
   }
 
-  /** Wakes the blocked readers of a stream, which must learn that it is gone. */
+  /** If the key holds a stream, wakes its blocked readers so that they learn of its deletion. */
   droppingCollection(handle: number): void {
     if (this.#waiters.count > 0 && kindOf(this.#keyspace.arena, handle) === kinds.stream) this.ready(handle);
   }

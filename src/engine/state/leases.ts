@@ -18,8 +18,9 @@ export interface LeaseTimes {
 }
 
 /**
- * Leases own keys, which are deleted when the lease expires, so the keys of a service disappear soon after it
- * stops renewing. A lease expires by cluster time, so a leader change neither lengthens nor shortens it.
+ * The etcd-style leases. When a lease expires, its attached keys are deleted, so the keys of a service
+ * disappear soon after it stops renewing. Leases expire by cluster time, so a leader change neither extends
+ * nor shortens them.
  *
  * A key has at most one lease. It is detached when it is overwritten or removed, but not by a command that
  * changes part of its value.
@@ -40,7 +41,7 @@ export class Leases {
     this.#rows = new Rows(store);
   }
 
-  /** Whether any key of a database has a lease. If none has, writes to that database skip the row lookup. */
+  /** Whether any key of a database has a lease. If not, writes to that database skip the lease lookup. */
   hasKeysIn(db: number): boolean {
     return this.#keys[db] !== 0;
   }
@@ -60,12 +61,14 @@ export class Leases {
     rows.readValue(found);
     const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
     if (times.deadline > this.#context.estimate) return times;
-    // A read's estimate is ahead of the log, where a renewal may still come first: the read is repeated.
+    // The lease expired only by the read's estimated time and may still be renewed, so request a retry.
     if (times.deadline > this.#context.now) this.#context.metOverdue = true;
     return undefined;
   }
 
-  /** The lowest unused ID from `first` on. An expired lease keeps its ID while it still has keys. */
+  /**
+   * Returns the lowest unused ID that is at least `first`. An expired lease keeps its ID while it has keys.
+   */
   firstUnused(first: number): number {
     const id = Buffer.alloc(8);
     const rankOf = (offset: number): number => {
@@ -73,7 +76,8 @@ export class Leases {
       this.#rows.seek(tables.leases, rowKeyOf(id));
       return this.#rows.rank;
     };
-    // The first `count` ids are all in use if that many rows lie between them, so a binary search finds the first gap.
+    // The first `count` IDs are all in use if their range has `count` rows, so binary search for the first
+    // gap.
     const start = rankOf(0);
     const areUsed = (count: number): boolean => rankOf(count) - start === count;
     let used = 0;
@@ -150,7 +154,7 @@ export class Leases {
     return this.ownerOf(db, bytes, from, to) !== undefined;
   }
 
-  /** The lease of a key; undefined: it has none. */
+  /** Returns the lease that a key is attached to, or undefined. */
   ownerOf(db: number, bytes: Buffer, from: number, to: number): LeaseId | undefined {
     if (!this.hasKeysIn(db)) return undefined;
     const isOwned = this.#rows.seek(tables.owners, row.clear().byte(db).rest(bytes, from, to));
@@ -158,8 +162,9 @@ export class Leases {
   }
 
   /**
-   * Revokes a lease: removes its keys in order, and then the lease. If it has very many keys, the rest are
-   * left for later entries. Returns the work done, as the equivalent number of removed keys without a lease.
+   * Revokes a lease: removes its keys in order, and then the lease. At most `limits.keysPerSlice` keys are
+   * removed per call; later log entries remove the rest. Returns the cost, in units of removing one key
+   * without a lease.
    */
   revoke(id: LeaseId, keyspaces: readonly Keyspace[]): number {
     const keys = this.keysOf(id, limits.keysPerSlice);
@@ -183,7 +188,7 @@ export class Leases {
     for (const { key } of this.#owned(db)) this.detach(db, key);
   }
 
-  /** Moves the attachments of two databases that are about to be swapped. */
+  /** Updates the lease attachments of the keys in two databases that are about to be swapped. */
   swap(one: number, other: number): void {
     const owned = [one, other].map((db) => this.#owned(db));
     this.detachAll(one);

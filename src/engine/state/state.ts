@@ -29,26 +29,29 @@ import { endWaiters } from "./waiters/replies.ts";
 import { Waiters } from "./waiters/waiters.ts";
 import { WriteTimes } from "./write-times.ts";
 
-/** A point-in-time image of the state that is being read, for a snapshot or a state check. */
+/**
+ * A point-in-time snapshot of the state that is being read, to save or send it or for a consistency check.
+ */
 export interface ActiveImage {
-  /** Whether the image is closed when another one begins. */
+  /** Whether this snapshot is closed when another one begins. */
   readonly isBackground: boolean;
   readonly residentBytes: number;
-  /** Whether the image still has to read the memory of this argument. */
+  /** Whether the snapshot still has to read the buffer of this argument. */
   reads(argument: LongArgument): boolean;
   close(): void;
 }
 
 /**
- * The replicated data: sixteen databases, sessions, leases, history, users and scripts, with one revision and one cluster time.
- * It reads no clock, since each log entry carries its time. Members marked "local" are not replicated.
+ * The replicated state machine's data: sixteen databases, sessions, leases, history, users and scripts, with
+ * one revision and one cluster time. It reads no clock, since each log entry carries its time. Fields marked
+ * "Local" are not replicated.
  */
 export class State {
   /** The revision of the last write that changed anything. */
   revision = 0;
   /** The engine version under which entries are applied, so that members of different releases agree. See version.ts. */
   version = 1;
-  /** Number of keys evicted since the start. */
+  /** Number of keys evicted since startup. */
   evictedKeys = 0;
 
   readonly context: ApplyContext = {
@@ -83,12 +86,14 @@ export class State {
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
   readonly users: Users;
-  /** Long arguments whose parts are still arriving. */
+  /** Large command arguments that are split across log entries and have not fully arrived yet. */
   readonly longArguments: LongArguments;
 
-  /** The long argument of the running command, if SET may use its memory as the record instead of copying it. */
+  /**
+   * The reassembled large argument of the running command, if SET may adopt its buffer instead of copying it.
+   */
   adoptedBuffer: LongArgument | undefined;
-  /** Whether a long write is between two slices. Records must not move until it ends. */
+  /** Whether a long-running write is paused between time slices. Records must not move until it ends. */
   isWritingInSlices = false;
   /** Local: notifies listeners of changed keys. */
   readonly changes: Changes = new Changes();
@@ -98,14 +103,14 @@ export class State {
   readonly accesses: Accesses = new Accesses();
   readonly writeTimes: WriteTimes = new WriteTimes();
   readonly eviction: Eviction = new Eviction(this, this.accesses);
-  /** Local: the thresholds by which OBJECT ENCODING names the encoding of a collection. */
+  /** Local: the size thresholds that determine which encoding OBJECT ENCODING reports. */
   forms: Readonly<FormLimits> = defaultEncodingLimits;
-  /** Local: the image that is being read. The image sets and clears this field. */
+  /** Local: the snapshot in progress, if any. `Image` sets and clears this field. */
   image: ActiveImage | undefined = undefined;
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
   onScriptLog: (level: number, message: string) => void = () => {};
 
-  /** Number of scripts that the current entry has run. */
+  /** Number of scripts that the current log entry has run. */
   #scriptsRun = 0;
   /** Local: number of scripts that this member has run as reads. */
   #readScriptsRun = 0;
@@ -129,7 +134,7 @@ export class State {
     this.expiry = new Expiry(this.keyspaces, this.leases, this.changes);
   }
 
-  /** Bytes of resident memory that the state takes. */
+  /** Resident memory of the state, in bytes. */
   get residentBytes(): number {
     let bytes = this.pages.spareBytes + this.segments.spareBytes;
     bytes += this.sessions.residentBytes + this.accesses.residentBytes + this.tables.residentBytes;
@@ -153,12 +158,14 @@ export class State {
     return bytes;
   }
 
-  /** Cluster time of the last entry, in ms since 1970. */
+  /** Cluster time of the last applied log entry, in ms since 1970. */
   get now(): number {
     return this.context.now;
   }
 
-  /** The time that the running command sees: that of the last entry, or the estimate of a read. */
+  /**
+   * The cluster time that the running command sees: that of the last log entry, or an estimate for a read.
+   */
   get estimate(): number {
     return this.context.estimate;
   }
@@ -173,12 +180,18 @@ export class State {
     return this.context.isUndoable;
   }
 
-  /** The size limit of a value. Releases without long arguments cannot hold more than `limits.elementBytesMax`. */
+  /**
+   * Maximum size of a value in bytes. It is lower under engine versions that cannot split an argument across
+   * log entries.
+   */
   get valueBytesMax(): number {
     return this.version < broughtBy.longArguments ? limits.elementBytesMax : limits.valueBytesMax;
   }
 
-  /** The cluster time at which the next key, field, lease, session or long argument expires; Infinity if none does. */
+  /**
+   * The cluster time at which the next key, field, lease, session or partly received argument expires;
+   * Infinity if none does.
+   */
   get earliestDeadline(): number {
     const { sessions, leases, longArguments } = this;
     let earliest = Math.min(sessions.earliestDeadline, leases.earliest, longArguments.earliestDeadline);
@@ -194,7 +207,10 @@ export class State {
     return context.quietUntil <= timeMs;
   }
 
-  /** Returns `timeMs`, or the last ms before the earliest deadline if that is earlier. A read at that time finds nothing expired. */
+  /**
+   * Caps `timeMs` at 1 ms before the earliest deadline, so that a read at the returned time finds nothing
+   * expired.
+   */
   quietTimeUpTo(timeMs: number): number {
     return this.isDue(timeMs) ? this.context.quietUntil - 1 : timeMs;
   }
@@ -212,8 +228,9 @@ export class State {
   }
 
   /**
-   * Advances cluster time to `now`; it never goes back. Removes up to `limit` expired keys, hash fields, leases and sessions
-   * (sessions last, each kind in deadline order) and returns their number. Also does one step of compaction.
+   * Advances cluster time to `now`, unless that is in the past. Removes up to `limit` expired keys, hash
+   * fields, leases and sessions (sessions last, each kind in deadline order) and returns their number. Also
+   * times out blocked commands and does one step of background work.
    */
   advance(now: number, limit: number): number {
     const { context } = this;
@@ -233,8 +250,9 @@ export class State {
   }
 
   /**
-   * Does a few microseconds of background work in one keyspace: compacts its memory or builds its ordered index. No reply
-   * depends on it. Writes do the same, and the replica's tick calls this in case they have stopped.
+   * Does a few microseconds of background work in one keyspace: defragments its memory or builds its ordered
+   * index. No reply depends on it. It runs with each write, and on the replica's timer tick in case there are
+   * no writes.
    */
   maintain(): void {
     if (this.isWritingInSlices) return;
@@ -279,8 +297,9 @@ export class State {
   }
 
   /**
-   * Returns the random seed of the next script. For a script that may write, it derives from the revision and is the same on all
-   * members. A script that uses random numbers takes a revision, so the next script gets another seed.
+   * Returns the random seed of the next script. For a script that may write, it derives from the revision and
+   * is the same on all members. A script that uses random numbers advances the revision, so the next script
+   * gets a different seed.
    */
   nextScriptSeed(): number {
     const isWrite = this.isInTransaction;
@@ -288,7 +307,10 @@ export class State {
     return Math.imul(this.revision + 1, 0x9e3779b1) ^ Math.imul(count, isWrite ? 0x85ebca6b : 0xc2b2ae35);
   }
 
-  /** Opens the session in which a member numbers its batches. Returns its id, or 0 if too many sessions are open. */
+  /**
+   * Opens a session that deduplicates a member's forwarded batches. Returns its ID, or 0 if too many are
+   * open.
+   */
   openSession(ttlMs: number): number {
     if (this.sessions.openRefusal !== "") return 0;
     this.revision++;
@@ -366,5 +388,7 @@ export class State {
   }
 }
 
-/** Rows of compacted history that one `advance` may remove: about 0.1 ms. */
+/**
+ * Maximum number of compacted changes that one `advance` deletes from the history, which takes about 0.1 ms.
+ */
 const historyRowsRemovedPerEntry = 32;

@@ -5,7 +5,7 @@ import { Rows, type Tables, tables } from "./tables/tables.ts";
 
 export interface StoredSetting {
   readonly value: string;
-  /** The wall time of the change, which orders it against changes that reach the log late. */
+  /** The wall time of the change in ms. It lets a newer change win over one that reaches the log late. */
   readonly changedAtMs: number;
 }
 
@@ -14,7 +14,7 @@ export interface StoredSetting {
  * applied. Names and values are latin1 text; a row holds "TIME VALUE".
  */
 export class StoredSettings {
-  /** Called when rows or the engine version may have changed. It must not throw. Not part of the state. */
+  /** Called when the settings or the engine version may have changed. It must not throw. Not replicated. */
   onChange: () => void = () => {};
   /** The number of snapshots that have begun to load. Not part of the state. */
   snapshotLoads = 0;

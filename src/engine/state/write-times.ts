@@ -1,6 +1,7 @@
 /**
- * Records when each revision was written, to about a second, so that OBJECT IDLETIME needs no timestamp in
- * each record. Older samples are thinned out. The data is local to this member and is lost on restart.
+ * Maps revisions to write times with a resolution of about one second, so that OBJECT IDLETIME needs no
+ * timestamp in each record. Older samples are downsampled. The data is local to this member and is lost on
+ * restart.
  */
 export class WriteTimes {
   readonly #revisions: number[] = [];
@@ -16,8 +17,9 @@ export class WriteTimes {
   }
 
   /**
-   * The time of the write that took a revision, or the earliest known time. The time is sampled before each
-   * write, so the last sample of an earlier revision is less than a second older than the write.
+   * Returns the approximate time at which `revision` was written, or the earliest known time. The time is
+   * sampled before each write, so the last sample of an earlier revision is less than a second older than the
+   * write.
    */
   timeOf(revision: number, nowMs: number): number {
     let low = 0;

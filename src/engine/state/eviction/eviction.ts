@@ -20,11 +20,11 @@ import type { ActiveImage, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 
-/** Keys of one database that are to be removed. */
+/** The keys chosen for eviction in one database. */
 export interface Victims {
   readonly db: number;
   readonly keys: Buffer[];
-  /** The approximate memory of these keys. */
+  /** The approximate memory usage of these keys, in bytes. */
   bytes: number;
 }
 
@@ -38,12 +38,15 @@ export class Eviction {
   samples = 5;
   /** Whether the last `choose` proved that no key is evictable. An empty result alone may mean that the search is not finished. */
   isExhausted = false;
-  /** Whether any member serves the etcd API. If so, keys that an older release may have stored for etcd clients are not chosen. */
+  /**
+   * Whether any member serves the etcd API. If so, keys that an older release may have written for etcd
+   * clients are exempt from eviction.
+   */
   servesEtcd: () => boolean = () => false;
   readonly accesses: Accesses;
   readonly #state: State;
   #seed = 1;
-  /** Bytes of evicted collections that stay in memory until the running image ends. */
+  /** Bytes of evicted collections that stay in memory until the snapshot in progress ends. */
   readonly #lingering = new WeakMap<ActiveImage, number>();
 
   constructor(state: State, accesses: Accesses) {
@@ -61,7 +64,7 @@ export class Eviction {
     this.accesses.begin(kind, this.#state.now);
   }
 
-  /** Bytes of memory that eviction cannot free: gaps between records, and what only a snapshot needs. */
+  /** Bytes of memory that eviction cannot free: fragmentation, and data retained only for a snapshot. */
   get looseBytes(): number {
     const { gapBytes, image } = this.#state;
     return image === undefined
@@ -69,14 +72,17 @@ export class Eviction {
       : gapBytes + image.residentBytes + (this.#lingering.get(image) ?? 0);
   }
 
-  /** Whether a key may be evicted. Keys of etcd clients and keys with a lease stay: their owners rely on them. */
+  /**
+   * Whether a key may be evicted. Keys written through the etcd API and keys with a lease are exempt, since
+   * their owners rely on them. With `isVolatile`, so are keys without a TTL.
+   */
   mayGo({ arena, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
     const { leases } = this.#state;
     if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
-  /** Accounts for a key that is about to be evicted. */
+  /** Call before evicting a key: tracks its tree memory if the snapshot in progress will retain it. */
   goes(keyspace: Keyspace, handle: number): void {
     const { arena, saver } = keyspace;
     const { image } = this.#state;
@@ -84,17 +90,17 @@ export class Eviction {
     this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(keyspace, handle));
   }
 
-  /** Whether elements of removed collections wait to be freed. */
+  /** Whether tree nodes of removed collections are still waiting to be freed. */
   get hasGarbage(): boolean {
     return this.#state.keyspaces.some(({ nodes }) => nodes.hasGarbage);
   }
 
-  /** Frees some of that garbage and does a step of defragmentation. */
+  /** Frees some tree nodes of removed collections, or runs one defragmentation step. */
   tidy(): void {
     this.#state.maintain();
   }
 
-  /** Releases the empty memory that is kept for reuse. */
+  /** Releases the free pages and index segments that are pooled for reuse. */
   dropSpares(): void {
     this.#state.pages.dropSpares();
     this.#state.segments.dropSpares();
@@ -106,15 +112,15 @@ export class Eviction {
   }
 
   /**
-   * Chooses the coldest keys of a sample: up to `most` that take about `bytes` together. If there are none,
-   * see `isExhausted`.
+   * Samples keys and returns the best eviction candidates: at most `most` keys, which free about `bytes`
+   * together. If the result is empty, check `isExhausted`.
    */
   choose(bytes: number, most: number): Victims[] {
     const { policy } = this;
     this.isExhausted = true;
     if (policy === undefined) return [];
     const { keyspaces, recordBytes, revision } = this.#state;
-    // Members that drew the same numbers would choose the same keys.
+    // Vary the seed, since members with the same random sequence would choose the same keys.
     this.#seed ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
     const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
     if (records === 0) return [];
@@ -150,7 +156,9 @@ export class Eviction {
     }
     const found: Candidate[] = [];
     const seen = new Set<number>();
-    /** By database: protected keys in the sample, less `protectedPerEvictable` for each evictable one. */
+    /**
+     * Per database: the sampled keys exempt from eviction, minus `protectedPerEvictable` per evictable key.
+     */
     const excess = keyspaces.map(() => 0);
     for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
       const total = this.#population(policy);
@@ -178,7 +186,7 @@ export class Eviction {
     return found;
   }
 
-  /** Which keys this member may choose now, by database. */
+  /** Returns the current eviction criteria for each database. */
   #rules({ isVolatile }: EvictionPolicy): Rule[] {
     const unmarked = lastUnmarkedRevision(this.#state);
     return this.#state.keyspaces.map((keyspace) => {
@@ -223,7 +231,7 @@ export class Eviction {
   }
 }
 
-/** Decides which keys of one database may be chosen. Rules with the same name decide the same. */
+/** The criteria for which keys of one database may be evicted. Rules with the same name are equivalent. */
 interface Rule {
   readonly name: string;
   readonly allows: (handle: number) => boolean;
@@ -236,7 +244,10 @@ interface Candidate {
   readonly coldness: number;
 }
 
-/** The `count` coldest candidates, coldest first. Sorting plain numbers to find the bound is faster than sorting all candidates. */
+/**
+ * Returns the `count` candidates with the highest `coldness`, highest first. Finding the cutoff by sorting a
+ * Float64Array is faster than sorting the candidate objects.
+ */
 function coldest(found: readonly Candidate[], count: number): Candidate[] {
   const bound = new Float64Array(found.map(({ coldness }) => coldness)).sort()[
     Math.max(0, found.length - count)
@@ -250,17 +261,20 @@ function sizeOf(keyspace: Keyspace, { isVolatile }: EvictionPolicy): number {
 }
 
 /**
- * Adjacent index entries sampled from each random position. Their keys are unrelated, since the index is in
- * hash order.
+ * Number of adjacent index entries sampled at each random position. Their keys are unrelated, since the index
+ * is in hash order.
  */
 const perRound = 8;
-/** Twice the rounds of the largest sample: some keys are found twice, or are protected. */
+/** Maximum sampling rounds: twice what the largest sample needs, since some keys are duplicates or exempt. */
 const roundsMax = (2 * limits.evictionCandidatesMax) / perRound;
 const candidatesMin = 32;
-/** A database gets a CandidateSet when samples find clearly more than this many protected keys for each evictable one. */
+/**
+ * A database switches to a `CandidateSet` when samples find clearly more than this many exempt keys per
+ * evictable key.
+ */
 const protectedPerEvictable = 7;
 const excessMax = 64;
-/** Redis keeps the best candidates of earlier samples. Here each sample is larger instead. */
+/** Multiplier for maxmemory-samples. It compensates for not keeping a candidate pool as Redis does. */
 const samplesFactor = 2;
 /** Bytes of the index per key, including its access statistics. */
 const entryBytes = 15;

@@ -1,9 +1,9 @@
 /** How keys are chosen for eviction: Redis' `maxmemory-policy`. */
 export interface EvictionPolicy {
   readonly name: string;
-  /** Only keys with a deadline are removed. */
+  /** Whether only keys with a TTL are evicted. */
   readonly isVolatile: boolean;
-  /** The keys that are evicted first: least recently used, least frequently used, any, or next to expire. */
+  /** Which keys are evicted first: least recently used, least frequently used, random, or next to expire. */
   readonly by: "lru" | "lfu" | "random" | "ttl";
 }
 
@@ -20,10 +20,10 @@ const policies: readonly EvictionPolicy[] = [
 
 export const noEviction = "noeviction";
 
-/** The names that the setting `maxmemory-policy` takes. */
+/** The valid values of `maxmemory-policy`. */
 export const policyNames: readonly string[] = [...policies.map(({ name }) => name), noEviction];
 
-/** The policy of a name; undefined: keys are never evicted. */
+/** Returns the policy with this name, or undefined if keys are never evicted. */
 export function policyNamed(name: string): EvictionPolicy | undefined {
   return policies.find((policy) => policy.name === name);
 }

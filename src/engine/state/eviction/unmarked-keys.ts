@@ -8,24 +8,26 @@ import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, tables } from "../tables/tables.ts";
 
 /**
- * Records the revision from which on etcd puts mark their keys, when the engine version is raised. Older keys do not show
- * which API wrote them.
+ * Records the current revision on the upgrade to engine version 8. From then on, etcd puts flag their keys as
+ * exempt from eviction. Older keys do not show which API wrote them.
  */
 export function noteMarksBegin(state: State): void {
   if (state.keyspaces[etcdDatabase]!.records === 0) return;
   state.tables.set(tables.etcdMarks, new RowKey(), new RowKey().number(state.revision));
 }
 
-/** The last revision in which an etcd client may have written a key without marking it; 0: there is none. */
+/** Returns the last revision at which an etcd put may have written a key without the etcd flag; 0 if none. */
 export function lastUnmarkedRevision(state: State): number {
-  // The first call of an etcd client starts the history.
+  // The first etcd request enables the history, so without a history there are no etcd keys.
   if (!state.history.isKept(etcdDatabase)) return 0;
   if (state.version < broughtBy.containment) return Number.POSITIVE_INFINITY;
   const rows = new Rows(state.tables);
   return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;
 }
 
-/** Whether an etcd put up to this revision may have written the record: a plain string without a TTL. */
+/**
+ * Whether an etcd put at or before `revision` may have written the record: an unflagged string without a TTL.
+ */
 export function mayBeEtcdKey(arena: Arena, handle: number, revision: number): boolean {
   return (
     modifiedOf(arena, handle) <= revision && deadlineOf(arena, handle) === 0 && flagsOf(arena, handle) === 0

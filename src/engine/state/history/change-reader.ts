@@ -5,13 +5,13 @@ import { KeyVersion, stateOf } from "./key-version.ts";
 
 export type { KeyState };
 
-/** What one revision did to a key. A key has at most one change in a revision. */
+/** The change of one key in one revision. A key has at most one change per revision. */
 export interface KeyChange {
   readonly revision: number;
   readonly key: Buffer;
   /** The key after the change; undefined if it was deleted or has expired. */
   readonly state: KeyState | undefined;
-  /** The key before the change; undefined: there was none. */
+  /** The key before the change; undefined if it did not exist. */
   readonly previous: KeyState | undefined;
 }
 
@@ -23,12 +23,12 @@ export class ChangeReader {
     this.#state = state;
   }
 
-  /** The last revision. */
+  /** The current revision. */
   get revision(): number {
     return this.#state.revision;
   }
 
-  /** The first revision whose changes can be read; 0: the database has no history. */
+  /** The first revision whose changes can be read; 0 if the database has no history. */
   firstKnown(db: number): number {
     const { history } = this.#state;
     return history.isKept(db) ? history.firstKnown(db) : 0;
@@ -49,20 +49,23 @@ export class ChangeReader {
     return this.#state.history.countChanges(db);
   }
 
-  /** The revision of the change that comes after the fraction `share` (0 to 1) of a database's changes. */
+  /** The revision at the quantile `share` (0 to 1) of the changes in a database's history. */
   revisionOfShare(db: number, share: number): number {
     return this.#state.history.revisionOfShare(db, share);
   }
 
-  /** Calls `wake` whenever a key changes in a database that has a history. Other changes of the revision may follow. */
+  /**
+   * Sets the callback for key changes in databases with a history. It may be called before the revision is
+   * complete.
+   */
   onChange(wake: () => void): void {
     this.#state.history.wake = wake;
   }
 
   /**
-   * Reads the changes of the keys that `isWanted` accepts, from the revision `from` on. Reads whole
-   * revisions, until about `most` changes were scanned or the values are too large. `next` is the revision to
-   * continue from.
+   * Reads the changes of the keys that `isWanted` accepts, starting at revision `from`. Stops between
+   * revisions, once `most` changes were scanned or the values exceed `bytesPerRead`. `next` is the revision
+   * to continue from, and `passed` the number of changes scanned.
    */
   read(
     db: number,
@@ -97,7 +100,7 @@ export class ChangeReader {
   }
 }
 
-/** The limit for the values of one `read`, which clients get in one reply. */
+/** Soft limit on the value bytes that one `read` returns, since clients receive them in one reply. */
 const bytesPerRead = 4_194_304;
 const named: Span = new Span();
 const version: KeyVersion = new KeyVersion();

@@ -20,13 +20,14 @@ import { KeyVersion } from "./key-version.ts";
 import { skipped } from "./skipped-rows.ts";
 
 /**
- * Stores the earlier versions of keys, so that keys can be read at an earlier revision and a watch can
- * resume. Each database has its own history, which starts with `keep`. `forget` compacts it.
+ * The MVCC history: stores earlier versions of keys, for reads at a past revision and for resuming watches.
+ * Each database has its own history; `keep` enables it and `forget` compacts it. Example, where key a changes
+ * from "x" to "y" at revision 7:
  *
- *     revision     5            6            7            now
- *     key a        "x" ───────────────────► "y" ────────► "y"      in the record of the key
- *     replaced                              "x"                    so a was "x" at 5 and 6: the next change replaced that
- *     changes                               a
+ *     revision          5      6      7      now
+ *     value of a        "x"    "x"    "y"    "y"     the current value is in the key's record
+ *     table replaced                  "x"            a read at 5 or 6 uses what the next change replaced
+ *     table changes                   a              lists the keys that each revision changed
  *
  * Each value is therefore stored once. A change costs two rows, or nothing if the database has no history.
  */
@@ -39,13 +40,13 @@ export class History {
   readonly #tables: Tables;
   readonly #context: ApplyContext;
   readonly #rows: Rows;
-  /** The oldest revision that can be read, by database; 0: there is no history. */
+  /** The oldest readable revision of each database; 0 if it has no history. */
   readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
-  /** The first revision whose changes are known. */
+  /** The first revision whose changes are stored, by database. */
   readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
   /** A bit set of the databases that may still have rows of compacted changes, for `removeCompacted`. */
   #hasCompactedRows = 0;
-  /** The revision of the last change, and the number of its changes so far. */
+  /** The revision of the last recorded change. `#changes` counts the changes in that revision so far. */
   #revision = 0;
   #changes = 0;
 
@@ -59,12 +60,12 @@ export class History {
     return ((this.kept >>> db) & 1) !== 0;
   }
 
-  /** The oldest revision at which a database can be read; 0: it has no history. */
+  /** The oldest revision at which a database can be read; 0 if it has no history. */
   oldest(db: number): number {
     return this.#oldest[db]!;
   }
 
-  /** The first revision whose changes are known. A watch can begin there. */
+  /** The first revision whose changes are stored, and so the earliest at which a watch can start. */
   firstKnown(db: number): number {
     return this.#firstKnown[db]!;
   }
@@ -85,7 +86,7 @@ export class History {
     this.#begin(db, revision, revision + 1);
   }
 
-  /** Restarts the history after the running write, which changes too many keys to record them. */
+  /** Discards the history up to and including the running write, whose changes are too many to record. */
   restart(db: number): void {
     this.forgetUpTo(db, this.#context.revision);
   }
@@ -121,7 +122,7 @@ export class History {
   /** Saves the version of a record that is about to change or be removed. */
   replaces(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
-    // No reader sees the middle of a revision, so versions that this revision wrote are not saved.
+    // Readers never see intermediate states of a revision, so skip versions written by this revision.
     if (modifiedOf(arena, handle) === this.#context.revision) return;
     const start = keyStart(arena, handle);
     before.readRecord(keyspace, handle);
@@ -132,8 +133,8 @@ export class History {
   }
 
   /**
-   * Records that all keys of a database are about to be removed. If they are many, the history restarts
-   * instead.
+   * Records that all keys of a database are about to be removed. If they are too many or too large, the
+   * history is discarded instead.
    */
   clears(keyspace: Keyspace, version: number): void {
     const isTooLarge =
@@ -178,7 +179,7 @@ export class History {
     else into.readRecord(keyspace, keyspace.locate(bytes, from, to));
   }
 
-  /** Reads what the change of a key in this revision has replaced. */
+  /** Reads the version of a key that its change at `revision` replaced. */
   readReplaced(db: number, { bytes, from, to }: Span, revision: number, into: KeyVersion): void {
     const rows = this.#rows;
     into.exists = false;
@@ -204,8 +205,8 @@ export class History {
   }
 
   /**
-   * The revision of the change that comes after the fraction `share` (0 to 1) of a database's changes; 0 if
-   * there are none.
+   * The revision at the quantile `share` (0 to 1) of the changes in a database's history; 0 if there are
+   * none.
    */
   revisionOfShare(db: number, share: number): number {
     const rows = this.#rows;
@@ -225,8 +226,9 @@ export class History {
   }
 
   /**
-   * Removes the rows of up to `limit` compacted changes. Each new change removes two and each entry a few
-   * more, so all members have the same rows, and old ones are removed faster than new ones arrive.
+   * Deletes the rows of up to `limit` compacted changes. It runs for two changes with each new change, and
+   * for a few more with each log entry. All members therefore have the same rows, and old rows are deleted
+   * faster than new ones arrive.
    */
   removeCompacted(limit: number): void {
     for (let removed = 0; this.#hasCompactedRows !== 0; ) {
@@ -237,7 +239,7 @@ export class History {
     }
   }
 
-  /** Removes the first change of a database if it is compacted. */
+  /** Deletes the oldest change of a database if it is compacted. Returns whether it did. */
   #removeOldest(db: number): boolean {
     const rows = this.#rows;
     rows.seek(tables.changes, rowKey.clear().byte(db));
@@ -253,7 +255,9 @@ export class History {
   }
 }
 
-/** The keys of a database that have changed after a revision, in order, each as it was at that revision. */
+/**
+ * Iterates in key order over the keys that changed after a revision, with their versions at that revision.
+ */
 export class ChangedKeys {
   /** The current key; undefined after the last one. */
   key: Buffer | undefined;
@@ -262,7 +266,7 @@ export class ChangedKeys {
   readonly #db: number;
   readonly #revision: number;
   readonly #seek: RowKey = new RowKey();
-  /** Rows from this key on are outside the range. */
+  /** The exclusive upper bound of the row keys to scan. */
   readonly #end: RowKey;
   readonly #spend: Spend;
 
@@ -309,7 +313,10 @@ export class ChangedKeys {
   }
 }
 
-/** Bytes of the keys and values of a database. Before engine version 8 it is their memory usage, which can differ between members. */
+/**
+ * The total bytes of a database's keys and string values. Before engine version 8, it returns their memory
+ * usage, which can differ between members.
+ */
 function clearedBytes(keyspace: Keyspace, version: number): number {
   const { arena } = keyspace;
   if (version < broughtBy.containment) return arena.usedBytes;
@@ -320,7 +327,7 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
   return bytes;
 }
 
-/** The most bytes of values that are saved when a database is flushed: about 20 ms of copying. */
+/** Maximum bytes of keys and values copied to the history by a flush, which takes about 20 ms. */
 const clearedBytesMax = 16_777_216;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();

@@ -18,7 +18,7 @@ export interface KeyRange {
 /** Visits a key and its version, and returns false to stop. Both are valid until the next change. */
 export type VisitKey = (key: Span, version: KeyVersion) => boolean;
 
-/** The ordered index of a keyspace, which is completed now if necessary. */
+/** Returns the ordered key index of a keyspace, after building the rest of it if necessary. */
 function orderOf(keyspace: Keyspace): KeyOrder {
   const order = keyspace.orderKeys();
   while (!order.build(limits.keysPerSlice));
@@ -42,8 +42,7 @@ export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = un
   skipped.rows += expired;
   spend(expired * stepsPerLookup);
   if (expired < limits.expiredPerTick) return count;
-  // More keys have expired than were checked, and members differ in which ones, so count the live keys one by
-  // one.
+  // Not all expired keys were checked, and members differ in which were, so count the live keys one by one.
   count = 0;
   forEachKey(keyspace, range, false, () => ++count > 0, spend);
   skipped.rows += count;
@@ -63,7 +62,7 @@ export function countKeysAt(
   return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
 }
 
-/** The number of keys in the part of a range before `next`, or in the whole range if `next` is undefined. */
+/** A partial count: the keys of a range before `next`, or all of its keys if `next` is undefined. */
 export interface PartCount {
   readonly count: number;
   readonly next: Buffer | undefined;
@@ -144,7 +143,7 @@ export function forEachKeyAt(
 ): void {
   const changed = history.changedAfter(keyspace.db, revision, range, spend);
   let continues = true;
-  // Keys that have expired since then still existed at that revision.
+  // Include expired keys, since they still existed at that revision.
   forEachRecord(keyspace, range, false, true, visitCurrent, spend);
   if (continues) visitChangedBefore(undefined);
 

@@ -30,7 +30,7 @@ export class KeyVersion {
   lease: LeaseId | undefined;
   readonly value: Span = new Span();
 
-  /** Reads a record; 0: the key is absent. */
+  /** Reads the version in a record. Handle 0 means that the key does not exist. */
   readRecord({ arena, db, leases }: Keyspace, handle: number): void {
     this.exists = handle !== 0;
     if (handle === 0) return;
@@ -46,13 +46,14 @@ export class KeyVersion {
   }
 
   /**
-   * Writes the value of a row:
+   * Serializes this version as the value of a history row. The value is empty if the key did not exist;
+   * otherwise its layout is:
    *
-   *     0 bytes       the key was absent
-   *     else   0  u8  kind 3 bits | lease 1 bit
-   *            1  3 numbers of 6 bytes: created, modified, version
-   *           19  lease: 8 bytes, if there is one
-   *            …  value
+   *      0  u8   kind 3 bits | has a lease 1 bit
+   *      1  u48  created revision
+   *      7  u48  modified revision
+   *     13  u48  version
+   *     19  …    lease ID (8 bytes, if any), then the value
    */
   writeRow(row: RowKey): RowKey {
     row.clear();
@@ -83,7 +84,9 @@ const leaseBit = 8;
 const leaseBytes = 8;
 const factsBytes = 19;
 
-/** Copies a version of a key, for callers that keep it. */
+/**
+ * Returns a copy of a key version that stays valid after later writes; undefined if the key does not exist.
+ */
 export function stateOf({
   exists,
   kind,

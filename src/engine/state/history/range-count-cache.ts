@@ -1,13 +1,13 @@
-/** The most cached counts. Each client that is paging through a range needs one. */
+/** Maximum number of cached counts. Each client that is paging through a range needs one. */
 const entriesMax = 256;
-/** The longest cache key, in characters. Ranges with longer bounds are not cached. */
+/** Maximum length of a cache key in characters. Ranges with longer bounds are not cached. */
 const cacheKeyLengthMax = 2_048;
 
 /**
- * Caches how many keys remain in ranges that clients read page by page. Each etcd page reports the number of
- * keys from its start to the end of the range. All pages use the revision of the first, and counting at an
- * earlier revision scans all changes since then. The count after a page is known without that scan, and never
- * changes.
+ * Caches how many keys remain in ranges that etcd clients read page by page. Each page reports the number of
+ * keys from its start to the end of the range, at the revision of the first page. Counting at a past revision
+ * scans all changes since then. The count for the next page follows from the current page and never changes,
+ * so caching it avoids that scan.
  */
 export class RangeCountCache {
   readonly #counts = new Map<string, number>();

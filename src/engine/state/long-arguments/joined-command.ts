@@ -3,16 +3,17 @@ import { headerBytesMax } from "../../storage/memory/record.ts";
 import type { LongArgument } from "./long-arguments.ts";
 
 /**
- * The bytes to reserve before a long argument, for the command's other arguments and for a record's header
- * and key. `index` is the index of the long argument and `key` that of the key.
+ * Returns the bytes to reserve in front of a large argument's buffer, for the command's other arguments and
+ * for a record's header and key. `index` and `key` are the indexes of the large argument and of the key.
  */
 export function reservedBytes(args: Arguments, index: number, key: number): number {
   return aligned(bytesExcept(args, 0, index) + headerBytesMax) + args.lengthOf(key);
 }
 
 /**
- * Joins a long argument with the other arguments of its command, which are in `args` from `at` on. `index` is
- * its position among them. Returns undefined if they do not fit before it.
+ * Rebuilds a command from its reassembled large argument and the other arguments, which are in `args` from
+ * `at` on. `index` is the large argument's position among them. Returns undefined if the others do not fit in
+ * the space reserved in front of it.
  */
 export function joinArguments(
   args: Arguments,
@@ -37,7 +38,7 @@ export function joinArguments(
   return joined;
 }
 
-/** Whether a record's aligned header and its key fit between the other arguments and the long one. */
+/** Whether an aligned record header and the key fit between the other arguments and the large argument. */
 export function fitsRecord({ from, wordBytes }: LongArgument, keyBytes: number): boolean {
   const header = from - keyBytes - headerBytesMax;
   return header >= wordBytes && header === aligned(header);

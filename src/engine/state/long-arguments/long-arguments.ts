@@ -2,19 +2,19 @@ import { limits } from "../../../base/limits.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
 
 /**
- * An argument that arrives in parts, one log entry each, so that the entries of other clients can come
- * between them. The last entry carries the command's other arguments and executes it.
+ * A large command argument that is split across several log entries, so that other clients' entries can be
+ * interleaved. The last entry carries the command's other arguments and executes it. The layout of `bytes`:
  *
- *     bytes    other arguments │ space for a record's header and key │ the argument ……………
- *              0                                                      ^from     ^from + length
+ *     other arguments │ space for a record's header and key │ the argument ……………
+ *     0                                                      ^from     ^from + length
  *
- * SET turns this memory into a record, so that copying the value does not block the server.
+ * SET adopts this buffer as the key's record, because copying the value would block the server.
  */
 export class LongArgument {
   readonly id: string;
   readonly bytes: Buffer;
   readonly from: number;
-  /** The number of bytes received so far. These never change. */
+  /** The number of bytes received so far. Bytes that were received are never modified. */
   length = 0;
   /** Cluster time at which the parts are dropped unless another one arrives. */
   deadline = 0;
@@ -33,7 +33,7 @@ export class LongArgument {
   }
 }
 
-/** The partly received long arguments. They are replicated state. */
+/** The large arguments of which only some parts have arrived. They are replicated state. */
 export class LongArguments {
   readonly #context: ApplyContext;
   readonly #byId = new Map<string, LongArgument>();
@@ -43,7 +43,7 @@ export class LongArguments {
     this.#context = context;
   }
 
-  /** The memory of all arguments, including the parts that have yet to arrive. */
+  /** Bytes allocated for all arguments, including the parts that have yet to arrive. */
   get residentBytes(): number {
     return this.#bytes;
   }
@@ -60,8 +60,9 @@ export class LongArguments {
   }
 
   /**
-   * Adds the next part of an argument. `from` and `total` are as in LongArgument. Returns false if an earlier
-   * part is missing, or if another argument would exceed the memory limit.
+   * Adds the part of an argument that starts at `offset`. `from` is the space to reserve in front of the
+   * argument, and `total` its full length. Returns false if the part is out of sequence or too long, or if a
+   * new argument would exceed the memory limit.
    */
   add(id: string, from: number, total: number, offset: number, part: Buffer): boolean {
     let argument = this.#byId.get(id);

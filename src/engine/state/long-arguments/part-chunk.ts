@@ -3,12 +3,12 @@ import { readU32, readU48, writeU32, writeU48 } from "../../../base/numbers.ts";
 import { refuseChunk } from "../chunk-fault.ts";
 import type { LongArgument, LongArguments } from "./long-arguments.ts";
 
-/** Bytes of a part in a snapshot before its id. chunk.ts describes the format. */
+/** The size of a chunk's fixed header, which precedes the argument ID. See ../../snapshot/chunk.ts. */
 const headBytes = 20;
 
 /**
- * Yields the first `length` bytes of an argument as snapshot chunks. They never change, so they are not
- * copied.
+ * Yields the first `length` bytes of a partly received argument as snapshot chunks. Those bytes never change,
+ * so they are not copied.
  */
 export function* partChunks(
   kind: number,
@@ -31,14 +31,14 @@ export function* partChunks(
   }
 }
 
-/** Loads a part and appends it to those loaded before. Throws KvorumError if the chunk is damaged. */
+/** Loads a snapshot chunk with the next part of a large argument. Throws KvorumError if it is corrupt. */
 export function loadPart(longArguments: LongArguments, chunk: Buffer): void {
   const { id, from, total, offset, bytes } = readPart(chunk);
   if (!longArguments.add(id, from, total, offset, bytes)) refuseChunk(0, "parts of an argument are missing");
   longArguments.find(id)!.deadline = readU48(chunk, 14);
 }
 
-/** Reads a chunk with a part. Throws KvorumError if it is damaged. */
+/** Parses a snapshot chunk with a part of a large argument. Throws KvorumError if it is corrupt. */
 export function readPart(chunk: Buffer): {
   readonly id: string;
   readonly from: number;

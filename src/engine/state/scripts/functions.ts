@@ -23,11 +23,11 @@ export interface Library {
   readonly name: string;
   readonly functions: readonly FunctionInfo[];
   readonly bytes: number;
-  /** Compiled when one of its functions is first called on this member. */
+  /** The compiled code; undefined until one of its functions is called on this member. */
   program: CompiledLibrary | undefined;
 }
 
-/** A function that can be called. */
+/** A registered function and its library. */
 export interface KnownFunction {
   readonly library: Library;
   readonly facts: FunctionInfo;
@@ -40,7 +40,7 @@ export interface KnownFunction {
  */
 export class Functions {
   readonly #libraries = new Map<string, Library>();
-  /** By name in lower case. */
+  /** All functions, by lowercase name. */
   readonly #functions = new Map<string, KnownFunction>();
   readonly #tables: Tables;
   readonly #rows: Rows;
@@ -55,7 +55,7 @@ export class Functions {
     return this.#libraries;
   }
 
-  /** The libraries by name. The order of `libraries` depends on whether this member has loaded them from a snapshot. */
+  /** The libraries sorted by name. Unlike the order of `libraries`, this is the same on all members. */
   get sorted(): Library[] {
     return [...this.#libraries.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

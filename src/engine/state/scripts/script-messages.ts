@@ -12,7 +12,7 @@ export interface ScriptMessage {
 export class ScriptMessages {
   deliver: (message: ScriptMessage) => void = () => {};
   readonly #countChanges: () => number;
-  /** Each message with the number of changes that its transaction had made before it. */
+  /** The queued messages, each with the number of key changes that its transaction had made before it. */
   readonly #pending: { readonly send: () => void; readonly changes: number }[] = [];
   #sent = 0;
 

@@ -5,30 +5,31 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
 /**
- * Recently stopped scripts by name, oldest first: the cluster time until which each has a reduced limit, and
- * the length of that period.
+ * Scripts that were recently stopped at a limit, by name and oldest first. Each has a reduced time limit
+ * until the cluster time `until`; `forMs` is the length of that penalty period.
  */
 type Stopped = Map<string, readonly [until: number, forMs: number]>;
 
 /**
- * The time limit of scripts: `busy-reply-threshold`, or less for a script that was recently stopped. Both are
- * replicated, since every member must stop a script at the same step.
+ * The time limit of scripts: `busy-reply-threshold`, or a reduced limit for a script that was recently
+ * stopped for exceeding it. Time is counted in deterministic steps, and the limits are replicated, since
+ * every member must stop a script at the same step.
  *
  * They are stored in one row with an empty key, as JSON: [limit in ms, [[name, until, period] …]]. The row is
  * absent until it is needed.
  */
 export class ScriptTime {
-  /** Why the last script was stopped, for its client. Each transaction begins with "". */
+  /** The error reply for the script that was stopped last. Reset to "" when a transaction begins. */
   reason = "";
   readonly #tables: Tables;
   readonly #rows: Rows;
   #limitMs: number = limits.scriptMs;
   #stopped: Stopped = new Map();
-  /** Scripts that were stopped as reads. Local to this member. */
+  /** Scripts that were stopped while running as reads. Local to this member. */
   readonly #stoppedReads: Stopped = new Map();
-  /** The script that the running transaction has stopped. */
+  /** The script that was stopped in the running transaction, to be penalized after the undo. */
   #culprit: string | undefined;
-  /** The scripts and libraries that the running transaction has used, and their bytes. */
+  /** The scripts and libraries that the running transaction has used. `#usedBytes` is their total size. */
   readonly #used = new Set<string>();
   #usedBytes = 0;
 
@@ -41,7 +42,7 @@ export class ScriptTime {
     return this.#limitMs;
   }
 
-  /** Steps that all scripts of one transaction may take together. */
+  /** Maximum number of steps (about 1 ns each) for all scripts of one transaction together. */
   get steps(): number {
     return this.#limitMs * stepsPerMs;
   }
@@ -55,8 +56,9 @@ export class ScriptTime {
   }
 
   /**
-   * Steps for compiling a script or library that the running transaction uses. They count whether or not this member has it in its cache,
-   * once for each transaction, and only for text beyond what any application uses in one transaction.
+   * Returns the steps to charge for compiling a script or library. Each is charged once per transaction,
+   * whether or not this member has it cached, and only after the transaction has used more than
+   * `freeCompiledBytes` of source, which normal applications never do.
    */
   stepsToCompile(name: string, bytes: number): number {
     if (this.#used.has(name)) return 0;
@@ -73,21 +75,21 @@ export class ScriptTime {
     this.#write();
   }
 
-  /** Steps that this script may take now. */
+  /** Returns the current step limit of a script, which is reduced if it was recently stopped. */
   stepsOf(name: string, now: number, isRead: boolean): number {
     return this.#isStopped(name, now, isRead) ? Math.min(this.steps, stoppedSteps) : this.steps;
   }
 
   /**
-   * Records that a script with a budget of `steps` was stopped. `memory` names the limit if it was a memory
-   * limit.
+   * Records that a script with a budget of `steps` was stopped. If it exceeded a memory limit, `memory`
+   * describes that limit.
    */
   stop(name: string, steps: number, now: number, isRead: boolean, memory?: string): void {
     if (memory !== undefined)
       this.reason = `TOO_LARGE the script allocates more than ${memory}: ${undone}. Split its work`;
     else if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
     else this.reason = this.#defaultReason;
-    // Earlier scripts may have used up the transaction's time, so this one is not penalized.
+    // Do not penalize a script with a small budget: earlier scripts may have used up the transaction's time.
     if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
     if (isRead) remember(this.#stoppedReads, name, now);
     else this.#culprit = name;
@@ -99,7 +101,7 @@ export class ScriptTime {
     return `TOO_LARGE the script takes longer than ${this.#limitMs} ms (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
   }
 
-  /** Records the stopped script after its transaction was undone for taking too long. */
+  /** Called after a transaction was undone for taking too long. Reduces the limit of the stopped script. */
   undone(now: number): void {
     this.reason ||= this.#defaultReason;
     if (this.#culprit === undefined) return;
@@ -145,7 +147,7 @@ function remember(stopped: Stopped, name: string, now: number): void {
   stopped.set(key, [now + forMs, forMs]);
 }
 
-/** Names are truncated to this length, since a function's name may be as long as its library. */
+/** Maximum stored length of a script name. A function's name could otherwise be as long as its library. */
 const nameBytes = 128;
 const freeCompiledBytes = 1_048_576;
 const stepsPerMs = 1_000_000;

@@ -3,30 +3,27 @@ import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
-/** A cached script. Its text is in the row with its hash. */
+/** The metadata of a cached script. Its source is in the system table, under its SHA-1 digest. */
 interface KnownScript {
   readonly bytes: number;
   /**
    * True if it came from SCRIPT LOAD and stays until SCRIPT FLUSH. Other scripts are evicted by newer ones.
    */
   readonly isLoaded: boolean;
-  /**
-   * A logical time that advances with each new script and with some uses. The script with the lowest is
-   * evicted first.
-   */
+  /** A logical timestamp for LRU eviction; the script with the lowest is evicted first. See `Scripts.use`. */
   usedAt: number;
 }
 
 /**
- * The scripts that EVALSHA can run, by the hash of their text. They are replicated state, so every member
- * knows them after a failover or restart.
+ * The script cache for EVALSHA. A script's `name` is the hexadecimal SHA-1 digest of its source. The cache is
+ * replicated state, so scripts survive a failover or restart.
  *
- * A row's key is the hash. Its value is u48 usedAt, u8 isLoaded, and the text.
+ * A row's key is the binary digest. Its value is u48 usedAt, u8 isLoaded, and the source.
  */
 export class Scripts {
-  /** Number of scripts evicted since the start. */
+  /** Number of scripts evicted since startup. */
   evicted = 0;
-  /** All scripts by hexadecimal hash. `#evaluated` has those from EVAL, in the order of `usedAt`. */
+  /** All scripts by SHA-1 digest. `#evaluated` holds those from EVAL, ordered by `usedAt`. */
   readonly #known = new Map<string, KnownScript>();
   readonly #evaluated = new Map<string, KnownScript>();
   readonly #tables: Tables;
@@ -53,7 +50,7 @@ export class Scripts {
     return this.#known.has(name);
   }
 
-  /** The text of a script. Undefined: it is not known. */
+  /** Returns the source of the script with this SHA-1 digest, or undefined if it is not cached. */
   textOf(name: string): string | undefined {
     if (!this.#known.has(name)) return undefined;
     this.#rows.seek(tables.scripts, keyOf(name));
@@ -87,8 +84,8 @@ export class Scripts {
   }
 
   /**
-   * Records that a script runs. Only a script that may soon be evicted is moved up, so that steady use does
-   * not change the state.
+   * Records a use of a script. Its LRU position is updated only if it is close to eviction, so that repeated
+   * use does not change the replicated state.
    */
   use(name: string): void {
     const script = this.#evaluated.get(name);
@@ -158,7 +155,7 @@ function keyOf(name: string): RowKey {
 }
 
 const headBytes = 7;
-/** The overhead of a loaded script in bytes. */
+/** Bytes of overhead that each script from SCRIPT LOAD counts toward the size limit. */
 const overheadBytes = 256;
 const row: RowKey = new RowKey();
 const value: RowKey = new RowKey();

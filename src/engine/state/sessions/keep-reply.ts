@@ -3,7 +3,10 @@ import { type KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Session, Sessions } from "./session.ts";
 
-/** Stores the reply of a finished numbered write, which is in `from`, in its session and writes it to `out`. */
+/**
+ * Stores the reply in `from` in the session under `sequence`, for retries of the write, and copies it to
+ * `out`.
+ */
 export function keepReply(
   sessions: Sessions,
   session: Session,
@@ -17,7 +20,7 @@ export function keepReply(
   sessions.keep(session, sequence, isKept ? buffer.toString("latin1", 0, length) : undefined);
   out.hits += hits;
   out.misses += misses;
-  // The reply exceeds the limit for any client, so the connection is closed.
+  // The reply exceeded the output limit of every client, so flag `out` to have the connection closed.
   if (overflowed) out.overflowed = true;
   else write(out, buffer, length);
   from.clear();

@@ -20,7 +20,9 @@ export class SessionOwners {
     this.#tables.set(tables.sessionOwners, row.clear().number(id), name.set(user, 0, user.length));
   }
 
-  /** The name of the user as latin1 text; undefined: the session has no owner, or is not open. */
+  /**
+   * Returns the owner's user name as latin1 text, or undefined if the session has no owner or is not open.
+   */
   find(id: number): string | undefined {
     if (!this.#rows.seek(tables.sessionOwners, row.clear().number(id))) return undefined;
     const { bytes, from, to } = this.#rows.readValue(name);

@@ -4,7 +4,7 @@ import { writeText } from "../../../protocol/text-bytes.ts";
 import { refuseChunk } from "../chunk-fault.ts";
 import { Session } from "./session.ts";
 
-/** Bytes of a session in a snapshot before its replies. chunk.ts describes the format. */
+/** The size of a session's header in a snapshot; its replies follow. See ../../snapshot/chunk.ts. */
 const headBytes = 28;
 const replyHeadBytes = 10;
 /** The length that marks a reply which was too long to store. */
@@ -16,7 +16,7 @@ export function sessionLength({ replies }: Session): number {
   return bytes;
 }
 
-/** Writes a session at `at`. Returns the end of its bytes. */
+/** Serializes a session at offset `at`. Returns the end offset. */
 export function writeSession(into: Buffer, at: number, session: Session): number {
   writeU48(into, at, session.id);
   writeU32(into, at + 6, session.ttlMs);
@@ -35,8 +35,8 @@ export function writeSession(into: Buffer, at: number, session: Session): number
 }
 
 /**
- * Reads a session at `at`. Returns it with the end of its bytes. `revision` is the snapshot's. Throws KvorumError if the
- * session is damaged or impossible.
+ * Reads a session at offset `at`, and returns it with its end offset. `revision` is the snapshot's revision.
+ * Throws KvorumError if the session is corrupt or inconsistent.
  */
 export function readSession(
   chunk: Buffer,
@@ -62,7 +62,7 @@ function checkSession({ id, ttlMs, deadline, low }: Session, at: number, revisio
   if (low < 1) refuseChunk(at, `a session whose lowest sequence is ${low}`);
 }
 
-/** Reads a kept reply into the session. Returns the end of its bytes. */
+/** Reads a stored reply into the session. Returns its end offset. */
 function readReply(session: Session, chunk: Buffer, at: number): number {
   const from = at + replyHeadBytes;
   if (from > chunk.length) refuseChunk(at, "the chunk ends within a session");

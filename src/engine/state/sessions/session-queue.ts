@@ -16,7 +16,7 @@ export class SessionQueue {
     this.#siftUp(session, this.#heap.length - 1);
   }
 
-  /** Moves a session whose deadline became later. */
+  /** Restores the heap order after a session's deadline was extended. */
   postponed(session: Session): void {
     this.#siftDown(session, session.heapIndex);
   }

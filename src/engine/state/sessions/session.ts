@@ -6,12 +6,12 @@ import type { SessionOwners } from "./owners.ts";
 import { SessionQueue } from "./session-queue.ts";
 
 /**
- * Makes writes idempotent: remembers which writes of a client, or which batches of a node, were applied. The client or
- * the node gives each a sequence number.
+ * Makes writes idempotent by remembering which writes of a client, or which batches of a member, were
+ * applied. The sender gives each a sequence number, whose status is:
  *
- *     sequence   1 … low − 1       finished: never applied from now on
- *                low …             in `replies`: applied; the client may still ask for the reply
- *                                  else: not applied yet
+ *     below `low`                finished; never applied again
+ *     from `low`, in `replies`   applied; the client may still ask for the reply
+ *     from `low`, otherwise      not applied yet
  */
 export class Session {
   /**
@@ -24,7 +24,10 @@ export class Session {
   deadline: number;
   /** The lowest sequence number that may still be applied or retried. It never decreases. */
   low = 1;
-  /** Replies by sequence, in the format of kept-reply.ts as latin1; undefined: the reply was too long to be kept. */
+  /**
+   * Stored replies by sequence number, encoded as in protocol/kept-reply.ts and held as latin1 text. The
+   * value is undefined if the reply was too long to store.
+   */
   readonly replies: Map<number, string | undefined> = new Map();
   /** Bytes of memory that `replies` take. */
   replyBytes = 0;
@@ -38,23 +41,23 @@ export class Session {
   }
 }
 
-/** Receives each session just before its first change, while an image is taken: image.ts. */
+/** Copy-on-write hook of a snapshot in progress, which receives each session just before it changes. */
 export interface SessionSaver {
   save(session: Session): void;
 }
 
-/** Whether a member's numbered batch is applied: "apply", or the reason why not. */
+/** The deduplication result for a member's batch: "apply", or the reason why it is skipped. */
 export type Admission = "apply" | "duplicate" | "gap" | "unknown";
 
 /**
- * All sessions. Expired ones are removed in the order of their deadlines (ties by id), a bounded number at a time. Which
- * ones are removed already is therefore state, and part of a snapshot.
+ * All open sessions. Expired ones are removed in deadline order (ties by ID), a limited number at a time, so
+ * those that await removal are still replicated state and part of snapshots.
  *
- * Every member checks the limits of sessions while it applies a write. They belong to engine version 1, and can change
- * only with a later version.
+ * Every member checks the session limits while applying a write, so they can change only with a new engine
+ * version. The current ones date from version 1.
  */
 export class Sessions {
-  /** Set while an image is taken that still needs sessions. */
+  /** Set while a snapshot in progress still needs sessions. */
   saver: SessionSaver | undefined = undefined;
 
   readonly #context: ApplyContext;
@@ -86,7 +89,7 @@ export class Sessions {
     return this.#byId.values();
   }
 
-  /** The error for a client that opens a session while too many are open; "" where another one may be opened. */
+  /** The error reply for opening a session while too many are open, or "" if one may be opened. */
   get openRefusal(): string {
     if (this.#byId.size < limits.sessionsMax) return "";
     return `BUSY ${limits.sessionsMax} sessions are open, and no more may be: close some, or wait until they expire`;
@@ -112,7 +115,10 @@ export class Sessions {
     session.low = low;
   }
 
-  /** The error for a new write whose reply might not fit into the session; "" where the write may be applied. */
+  /**
+   * Returns the error reply for a new write if its reply might exceed the session limits, or "" if it may
+   * run.
+   */
   writeRefusal(session: Session): string {
     if (session.replies.size >= limits.sessionRepliesMax)
       return `BUSY the session has ${limits.sessionRepliesMax} replies that may be asked for, ${tooMany}`;
@@ -123,7 +129,9 @@ export class Sessions {
     return "";
   }
 
-  /** Keeps the reply of an applied write, after `use`. `reply` is undefined if it is too long to be kept. */
+  /**
+   * Stores the reply of an applied write; call `use` first. `reply` is undefined if it is too long to store.
+   */
   keep(session: Session, sequence: number, reply: string | undefined): void {
     assert(!session.replies.has(sequence) && sequence >= session.low, "a write is applied once");
     const bytes = replyBytes(reply);
@@ -137,7 +145,7 @@ export class Sessions {
     this.#remove(session);
   }
 
-  /** Removes up to `most` expired sessions. Returns how many were removed. */
+  /** Removes up to `limit` expired sessions. Returns how many were removed. */
   expire(limit: number): number {
     let removed = 0;
     for (; removed < limit; removed++) {
@@ -149,8 +157,8 @@ export class Sessions {
   }
 
   /**
-   * Decides whether a numbered batch of a node is applied. Only the next one of its session is, so that no batch is
-   * applied twice, left out, or in another order. Its replies are not kept.
+   * Decides whether a member's batch is applied. Only the session's next sequence number is accepted, so no
+   * batch is duplicated, skipped or reordered. Replies to batches are not stored.
    */
   admit(id: number, sequence: number): Admission {
     const session = this.find(id);
@@ -214,9 +222,9 @@ function replyBytes(reply: string | undefined): number {
   return replyOverhead + (reply?.length ?? 0);
 }
 
-/** The memory overhead of a stored reply: a map entry and object headers. */
+/** The memory overhead of a stored reply in bytes: a map entry and object headers. */
 const replyOverhead = 64;
-/** The memory of a session without its replies. */
+/** The estimated memory of a session in bytes, without its replies. */
 const sessionBytes = 256;
 const largestReply: number = replyOverhead + limits.sessionReplyBytesMax;
 const tooMany = "and no more may be kept: raise the lowest outstanding sequence, or wait";

@@ -2,10 +2,12 @@ import { copyBytes } from "../../../base/words.ts";
 import { Span } from "../../storage/trees/item.ts";
 
 /**
- * Builds a row key from parts, so that rows sort by their parts: integers by value, texts by bytes.
+ * Builds a composite row key that sorts by its parts: integers numerically, strings bytewise. The encodings:
  *
  *     integer   6 bytes, big-endian
- *     text      its bytes with each 0 as 0 255, then 0 0; so "a" followed by any part sorts before "a!"
+ *     text      its bytes with each 0 escaped as 0 255, then the terminator 0 0
+ *
+ * The terminator makes "a" followed by any part sort before "a!".
  */
 export class RowKey extends Span {
   #buffer: Buffer = Buffer.alloc(256);

@@ -8,13 +8,13 @@ import { Tree } from "../../storage/trees/tree.ts";
 
 /** The system tables. Their numbers are stored in memory and in snapshots. */
 export const tables = {
-  /** Which databases have a history, and from which revision on: history.ts. */
+  /** Which databases have a history, and from which revision on: ../history/history.ts. */
   kept: 1,
-  /** What each revision changed: history.ts. */
+  /** The keys that each revision changed: ../history/history.ts. */
   changes: 2,
-  /** What each change replaced: history.ts. */
+  /** The key version that each change replaced: ../history/history.ts. */
   replaced: 3,
-  /** Leases with their times: leases.ts. */
+  /** The TTL and deadline of each lease: ../leases.ts. */
   leases: 4,
   /** The deadlines of leases, earliest first. */
   ends: 5,
@@ -38,9 +38,12 @@ export const tables = {
   users: 14,
   /** The owner of each session that a user with restricted permissions has opened: ../sessions/owners.ts. */
   sessionOwners: 15,
-  /** How long scripts may take: ../scripts/script-time.ts. */
+  /** The time limits of scripts: ../scripts/script-time.ts. */
   scriptTime: 16,
-  /** The last revision before etcd puts began to mark their keys: ../eviction/unmarked-keys.ts. */
+  /**
+   * The last revision before etcd puts began to flag their keys as exempt from eviction:
+   * ../eviction/unmarked-keys.ts.
+   */
   etcdMarks: 20,
   /** Cluster-wide settings: ../stored-settings.ts. */
   settings: 21,
@@ -81,7 +84,7 @@ export class Tables {
     return this.#side.usedBytes;
   }
 
-  /** The approximate memory of the history: its rows and the free space in their nodes. */
+  /** The approximate memory of the history in bytes: its rows and the free space in their nodes. */
   get historyBytes(): number {
     return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * memoryPerByte));
   }
@@ -91,7 +94,7 @@ export class Tables {
     this.#side.open(reader);
   }
 
-  /** Adds a row, or gives it another value. */
+  /** Inserts a row, or replaces its value. */
   set(table: Table, key: Span, value: Span): void {
     const exists = this.#seek(table, key);
     this.#item.value.assign(value);
@@ -117,8 +120,8 @@ export class Tables {
   }
 
   /**
-   * Accounts for the current row, which was just added or is about to be deleted. The history never replaces
-   * rows.
+   * Updates `#historyBytes` for the row at the cursor, which was just added (`sign` 1) or is about to be
+   * deleted (-1). `set` need not call this, since history rows are never replaced.
    */
   #count(table: number, sign: 1 | -1): void {
     if (table !== tables.changes && table !== tables.replaced) return;
@@ -134,7 +137,7 @@ export class Tables {
     return this.#side.tree.seek(this.#item);
   }
 
-  /** Ends a transaction that succeeded. */
+  /** Commits the running transaction. */
   commit(): void {
     this.#side.commit();
   }
@@ -146,7 +149,7 @@ export class Tables {
     return true;
   }
 
-  /** Frees a little memory that nothing needs any more. */
+  /** Frees a few tree nodes that are no longer needed. */
   collectGarbage(): void {
     this.#side.collectGarbage(limits.nodesFreedPerWrite);
   }
@@ -156,7 +159,7 @@ export class Tables {
     this.#historyBytes = 0;
   }
 
-  /** Preserves all current rows for a reader that is already open, until `endImage`. */
+  /** Starts a snapshot: preserves all current rows for an already open cursor, until `endImage`. */
   beginImage(): void {
     this.#side.beginImage();
   }
@@ -180,7 +183,7 @@ export class Tables {
   }
 }
 
-/** Whether bytes from a snapshot are valid rows. If so, `loaded` is open on them. */
+/** Whether bytes from a snapshot are valid rows. As a side effect, opens the pack `loaded` on them. */
 export function areRows(bytes: Buffer): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   loaded.open(bytes, view, 0, bytes.length, 0, rowShape);
@@ -188,16 +191,16 @@ export function areRows(bytes: Buffer): boolean {
 }
 
 const loaded: Pack = new Pack();
-/** Bytes of memory for each byte of a row. */
+/** The estimated ratio of allocated memory to row bytes. */
 const memoryPerByte = 1.2;
 
 /**
- * Reads rows in order:
+ * A cursor over the rows of the system tables. Call order:
  *
  *     seek(table, key) ─► isAt(table) ─► readKey, readValue ─► next ─► isAt(table) …
  *
- * What is read is valid until the next change of any table. While an image is taken, `firstLeaf` and `nextLeaf` also work across
- * changes, since the rows stay (Tables.beginImage).
+ * Results are valid until the next change of any table. During a snapshot, `firstLeaf` and `nextLeaf` stay
+ * valid across changes, since `Tables.beginImage` preserves the rows.
  */
 export class Rows {
   readonly #tables: Tables;

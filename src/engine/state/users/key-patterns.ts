@@ -41,14 +41,17 @@ export class KeyPatterns {
     );
   }
 
-  /** Whether one pattern allows every key that a range can have. */
+  /** Whether a single pattern allows every possible key in a range. */
   allowsRange(range: KeyRange, rights: number): boolean {
     const { from, to } = range;
     if (to?.equals(keyAfter(from))) return this.allowsKey(from, 0, from.length, rights);
     return this.allowsPrefix(sharedPrefix(range), rights);
   }
 
-  /** The first key after `allowed` that has to be checked again. */
+  /**
+   * Returns the next key to check after the permitted key `allowed`, skipping those covered by the same
+   * prefix pattern.
+   */
   nextToCheck(allowed: Buffer, rights: number): Buffer {
     for (const pattern of this.#patterns) {
       const { prefix } = pattern;

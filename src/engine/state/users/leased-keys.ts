@@ -18,7 +18,7 @@ export class LeasedKeys {
    */
   areAllowed(id: LeaseId, patterns: KeyPatterns, access: number): boolean {
     const rows = this.#rows;
-    // A row has the lease, one byte for the database, and the key.
+    // A row key consists of the lease ID, one byte for the database, and the key.
     const keyAt = id.length + 1;
     for (let next = id; ; ) {
       rows.seek(tables.leased, sought.clear().rest(next, 0, next.length));

@@ -11,12 +11,12 @@ import { reachedKeyChecks } from "./reached-keys.ts";
 import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
 /**
- * Why a command is denied. Later reasons are closer to being allowed; ACL LOG and errors report the closest
- * one.
+ * Why the ACL denies a command. The checks run in the order command, key, channel. If several selectors deny
+ * it, ACL LOG and errors report the one that got furthest.
  */
 export interface Denial {
   readonly reason: "command" | "key" | "channel";
-  /** Index of the argument with the key or the channel; 0 for a command. */
+  /** Index of the denied key or channel argument; 0 if the command itself is denied. */
   readonly at: number;
 }
 
@@ -26,8 +26,8 @@ interface Pattern {
 }
 
 /**
- * The rules of one selector, compiled for fast checks. All members check the commands of a script, so the
- * meaning of a rule can change only with a new engine version.
+ * The rules of one ACL selector, compiled for fast checks. Every member checks the commands that a script
+ * calls, so the meaning of a rule can change only with a new engine version.
  */
 export class Permissions {
   /** Whether everything is allowed. */
@@ -76,7 +76,7 @@ export class Permissions {
     }
   }
 
-  /** Returns why a command is denied by the rules of an engine version; undefined: it is allowed. */
+  /** Returns why a command is denied under this engine version, or undefined if it is allowed. */
   check(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.isAll || command.flags.includes("no_auth")) return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
@@ -120,7 +120,7 @@ export class Permissions {
   }
 }
 
-/** Returns what is wrong with the names of commands and categories in the rules of a selector, or "". */
+/** Validates the command and category names in a selector's rules. Returns an error message, or "". */
 export function unknownIn({ commands: rules }: SelectorRules): string {
   for (const rule of rules) {
     const name = rule.slice(1);

@@ -8,7 +8,10 @@ import type { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { READ, WRITE } from "./selector-rules.ts";
 
-/** Returns the index of the argument that leads to a forbidden key, 0 if the command as a whole does, or undefined. */
+/**
+ * An ACL check for keys that a command accesses indirectly. Returns undefined if they are allowed, otherwise
+ * the index of the offending argument, or 0 for the command as a whole.
+ */
 type Check = (args: Arguments, patterns: KeyPatterns, leased: LeasedKeys) => number | undefined;
 
 /** The check for each value of `reaches` in a command definition. */
@@ -25,7 +28,7 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   joinsLockQueue: () => placeInQueue,
 };
 
-/** The checks of keys that key specifications do not name, by command id. */
+/** By command ID, the ACL checks for keys that the command's key specifications do not cover. */
 export const reachedKeyChecks: readonly (Check | undefined)[] = commands.map(
   (command) => command.reaches && checks[command.reaches](command),
 );
@@ -49,13 +52,16 @@ function keysOfLease(rights: number, at: number = 2): Check {
   };
 }
 
-/** LOCK attaches a key below the lock's name to a lease, which only users with the right to that key may renew from then on. */
+/**
+ * LOCK attaches a key under the lock's name to a lease, which from then on only users with access to that key
+ * may renew. So it needs write access to the lock's queue and to the lease's keys.
+ */
 function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
   if (args.count < 4) return undefined;
   return keysOfQueue(WRITE)(args, patterns, leased) ?? keysOfLease(WRITE, 3)(args, patterns, leased);
 }
 
-/** The queue of a lock is the keys below its name. */
+/** Checks access to a lock's queue, which consists of all keys with the prefix "NAME/". */
 function keysOfQueue(rights: number): Check {
   return (args, patterns) =>
     args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), rights)
@@ -63,7 +69,10 @@ function keysOfQueue(rights: number): Check {
       : 2;
 }
 
-/** GEORADIUS stores behind the last of these words, while its key specification names the key behind the first. */
+/**
+ * Checks every STORE destination. GEORADIUS writes to the last one, but its key specification covers only the
+ * first.
+ */
 function destinations(storeOptions: readonly string[], firstOption: number): Check {
   const words = storeOptions.map((word) => word.toLowerCase());
   return (args, patterns) => {
@@ -73,7 +82,10 @@ function destinations(storeOptions: readonly string[], firstOption: number): Che
   };
 }
 
-/** BY and GET put an element in the place of their star, so they can read any key that begins as they do. */
+/**
+ * Checks SORT's options. BY and GET substitute an element for "*", so they can read any key with the prefix
+ * before it.
+ */
 function sortOptions(args: Arguments, patterns: KeyPatterns): number | undefined {
   let destination: number | undefined;
   for (let at = 2; at + 1 < args.count; at++) {

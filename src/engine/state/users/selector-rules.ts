@@ -1,4 +1,4 @@
-/** What a user may do with the keys that match a pattern. */
+/** Access bits: what a user may do with the keys that match a pattern. */
 export const READ = 1;
 export const WRITE = 2;
 
@@ -9,12 +9,12 @@ export const WRITE = 2;
 export class SelectorRules {
   /** Whether all commands are allowed, including those of later releases, unless a rule denies them. */
   allowsCommands = false;
-  /** The rules for commands in the order in which they apply, by the name without its sign. */
+  /** The command rules in the order in which they apply, keyed by the name without "+" or "-". */
   readonly #commands: Map<string, string> = new Map();
-  /** The names with "|" in `#commands`, by their first word. */
+  /** The "command|subcommand" names in `#commands`, grouped by command. */
   readonly #subcommands: Map<string, Set<string>> = new Map();
   allowsKeys = false;
-  /** Patterns of keys, with READ and WRITE. */
+  /** The key patterns, each with its access bits (READ, WRITE). */
   readonly keys: Map<string, number> = new Map();
   allowsChannels = false;
   readonly channels: Set<string> = new Set();

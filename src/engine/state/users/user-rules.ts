@@ -8,7 +8,7 @@ export class UserRules {
   isOn = false;
   /** Whether any password is accepted. */
   needsNoPassword = false;
-  /** "sanitize-payload" or "skip-sanitize-payload", where one of them was given. Both mean the same here: RESTORE always checks. */
+  /** "sanitize-payload", "skip-sanitize-payload" or "". It has no effect, since RESTORE always validates. */
   #payload = "";
   /** Hashes of passwords: 64 hexadecimal digits, or "scrypt-" with salt and digest. */
   readonly passwords: Set<string> = new Set();
@@ -17,7 +17,7 @@ export class UserRules {
    * access. Only the etcd API uses these.
    */
   readonly grants: Map<string, string> = new Map();
-  /** The first selector has the rules that are not in parentheses. */
+  /** The ACL selectors. The first is the root selector: the rules that are not in parentheses. */
   selectors: SelectorRules[] = [new SelectorRules()];
 
   /** Reads a user from its `text`. */

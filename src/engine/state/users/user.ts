@@ -9,7 +9,7 @@ import { UserRules } from "./user-rules.ts";
 export interface User {
   readonly name: string;
   readonly rules: UserRules;
-  /** A command is allowed if one of them allows it. */
+  /** The permissions of each selector. A command is allowed if any of them allows it. */
   readonly permissions: readonly Permissions[];
   readonly isAll: boolean;
 }
@@ -21,8 +21,9 @@ export function userOf(name: string, text: string, leased: LeasedKeys): User {
 }
 
 /**
- * Why a user may not execute a command. Of several selectors, the one that comes nearest to allowing it counts. Code that runs
- * while a log entry is applied must pass the engine's `version`, so that old entries keep their results.
+ * Returns why a user may not execute a command, or undefined if it may. If all selectors deny it, the one
+ * that got furthest is reported. Code that runs while a log entry is applied must pass the engine's
+ * `version`, so that old entries keep their results.
  */
 export function denialOf(
   user: User,

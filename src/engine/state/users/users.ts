@@ -7,7 +7,7 @@ import { LeasedKeys } from "./leased-keys.ts";
 import type { Denial } from "./permissions.ts";
 import { type User, userOf } from "./user.ts";
 
-/** An access that was denied to a script. */
+/** An ACL denial of a command that a script called. */
 export interface DeniedToScript {
   readonly reason: Denial["reason"];
   /** The command, the key or the channel, as latin1 text. */
@@ -42,7 +42,9 @@ export class Users {
     this.sessionOwners = new SessionOwners(store);
   }
 
-  /** The rules of a user; undefined: there is no such user. Names and rules are latin1 text. */
+  /**
+   * Returns the ACL rules of a user, or undefined if there is no such user. Names and rules are latin1 text.
+   */
   find(name: string): string | undefined {
     if (!this.#rows.seek(tables.users, keyOf(name))) return undefined;
     return textOf(this.#rows.readValue(found));

@@ -2,15 +2,15 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Waiter } from "./waiter.ts";
 
 /**
- * The blocked clients that are connected to this member. The engine reports the outcome of every waiter here;
- * on other members the same happens without a client.
+ * Delivers the outcomes of blocked commands to this member's clients. Every member reports every outcome
+ * here, even if the client is connected to another member.
  */
 export interface Callers {
   /** Returns the writer for the reply that a waiter is about to get. */
   outOf(waiter: Waiter): ReplyWriter;
   /** Called when the waiter's reply is complete. */
   answered(waiter: Waiter): void;
-  /** The waiter was removed without a reply, since its member or its client seemed to be gone. */
+  /** Called when a waiter was removed without a reply, because its member or client seemed to be gone. */
   removed(waiter: Waiter): void;
 }
 

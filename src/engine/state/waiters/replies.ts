@@ -22,7 +22,10 @@ export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter
   });
 }
 
-/** Unblocks a waiter whose client has resent the same numbered command on another connection. */
+/**
+ * Unblocks a waiter with an error, because its client resent the command (same session and sequence number)
+ * on another connection.
+ */
 export function takeOver({ waiters }: State, waiter: Waiter): void {
   waiters.remove(waiter);
   waiters.callers.outOf(waiter).error("UNBLOCKED the same command was sent again on another connection");
@@ -30,9 +33,9 @@ export function takeOver({ waiters }: State, waiter: Waiter): void {
 }
 
 /**
- * Lets `write` write a waiter's reply, and removes the waiter. If `write` returns false, there is no reply
- * yet and the waiter stays. The reply to a numbered command is stored in its session, in case the client has
- * lost its connection.
+ * Calls `write` to produce a waiter's reply, and removes the waiter. If `write` returns false, there is no
+ * reply yet and the waiter stays blocked. If the command has a session, the reply is also stored there, in
+ * case the client has lost its connection.
  */
 export function replyToWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => boolean): boolean {
   const { sessions, waiters } = state;

@@ -4,7 +4,7 @@ import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { type RowKey, readNumber } from "../tables/row-key.ts";
 
-/** A command that is blocked until one of its keys has something for it. */
+/** A blocked command, such as BLPOP, that waits for data in one of its keys. */
 export interface Waiter {
   /** The revision of the command, so that waiters are ordered by when they blocked. */
   readonly id: number;
@@ -25,11 +25,12 @@ export interface Waiter {
 }
 
 /**
- * The value of a waiter's row, whose key is the id:
+ * Serializes a waiter as the value of its row, whose key is the waiter's ID. The fields, in order:
  *
- *     deadline, session, sequence, firstKey, endKey   integers of a row (../tables/row-key.ts)
- *     db, kind, length of `member`                    a byte each
- *     member, command                                 text; RESP
+ *     deadline, session, sequence, firstKey, endKey   6-byte integers (../tables/row-key.ts)
+ *     db, kind, length of `member`                    one byte each
+ *     member                                          UTF-8
+ *     command                                         RESP
  */
 export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const { deadline, session, sequence, firstKey, endKey, db, kind, args, member } = waiter;

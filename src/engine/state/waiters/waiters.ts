@@ -9,7 +9,7 @@ import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
 import { readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
 
-/** What `Waiters.begin` needs of the running command. An Execution is one. */
+/** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
   readonly args: Arguments;
   readonly out: ReplyWriter;
@@ -30,11 +30,11 @@ export interface Caller {
 }
 
 /**
- * The pseudo-kind that XREADGROUP waits for. It is also woken when its stream is deleted, whatever the key
- * holds then.
+ * A pseudo value type for `Waiter.kind`, used by XREADGROUP. Such a waiter is also woken when its stream is
+ * deleted, whatever type the key has afterwards.
  */
 export const groupReaders = 254;
-/** The argument of a waiting XREADGROUP that names the group. */
+/** The index of the group name in the stored arguments of a blocked XREADGROUP. */
 export const groupAt = 2;
 
 /** What a command waits for: keys at [firstKey, endKey) of its arguments that hold a value of this kind. */
@@ -55,16 +55,17 @@ export interface ReadyKey {
 }
 
 /**
- * The blocked commands, such as BLPOP, in the order in which they blocked. They are rows of the system tables, and therefore
- * replicated state: every member gives an element to the same client.
+ * The blocked commands, such as BLPOP, in the order in which they blocked. They are replicated rows of the
+ * system tables, so every member gives an element to the same client.
  *
- *     BLPOP q 5 ──► begin ──► waiter                      LPUSH q a ──► changed ──► ready keys ──► serving.ts
+ * `begin` registers a blocked command. A write such as LPUSH calls `changed` to mark its key as ready, and
+ * executor/serving.ts then retries that key's waiters.
  */
 export class Waiters {
   count = 0;
   /** Cluster time at which the next waiter times out; Infinity if none does. */
   earliest: number = Number.POSITIVE_INFINITY;
-  /** Set while a command runs that may block, which it cannot inside a transaction or script. */
+  /** Set while the running command is allowed to block. Undefined inside a transaction or script. */
   caller: Caller | undefined;
   /** The ID of the last waiter that blocked. The replica resets this to 0 once it has recorded the client. */
   begun = 0;
@@ -83,8 +84,8 @@ export class Waiters {
   }
 
   /**
-   * Blocks a command that has found nothing. Returns false, without a reply, if it may not block; the handler
-   * then replies at once.
+   * Blocks a command that found no data, or replies with an error if a limit is exceeded. Returns false,
+   * without a reply, if the command may not block; the handler must then reply immediately.
    */
   begin(x: BlockingCommand, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
     const { caller } = this;
@@ -102,7 +103,7 @@ export class Waiters {
     const id = this.#context.revision;
     const deadline = until > u48Max ? 0 : until;
     this.#add({ id, db: x.db, kind, deadline, member, session, sequence, args, firstKey, endKey });
-    // The id is the revision of this command, so the command must take one.
+    // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
     return true;
@@ -168,15 +169,15 @@ export class Waiters {
       if (!rows.readKey(found).beginsWith(start(), length)) break;
       const group = readText(found, length);
       groups.push(group);
-      // Skip all waiters of this group. No ID starts with 255.
+      // Skip all waiters of this group. No ID starts with the byte 255.
       rows.seek(tables.awaited, row.text(group, 0, group.length).byte(255));
     }
     return groups;
   }
 
   /**
-   * The first waiter for this key with an ID above `after` that wants this kind or group, and the index of
-   * the key in its arguments.
+   * Returns the first waiter on this key with an ID above `after` and a matching kind (and group), together
+   * with the index of the key in its arguments.
    */
   next(
     { db, key }: ReadyKey,
@@ -213,7 +214,7 @@ export class Waiters {
     return this.find(readNumber(this.#rows.readKey(found), 6));
   }
 
-  // Changes of keys
+  // Keys that become ready
 
   /**
    * Marks a key as ready after it was set, changed or removed. The caller has checked that `count` is not 0.
@@ -248,7 +249,7 @@ export class Waiters {
     }
   }
 
-  /** Whether waiters may be served now. */
+  /** Whether any key has been marked as ready since the last `takeReady`. */
   get hasReady(): boolean {
     return this.#ready.length > 0;
   }
