@@ -366,20 +366,22 @@ export const points = {
   "replica/state-check/repair.ts": {
     "state-repaired": { of: ["state repair"], is: "a snapshot of the leader has replaced its corrupt state" },
   },
-  "replica/durable-member.ts": {
-    "disk-failed": {
-      of: [15, "sync error", "read-only disk"],
-      is: "stops writing and participating after a disk failure",
-    },
+  "replica/supervisor.ts": {
     "saved-at-end": { of: ["clean restart"], is: "writes a snapshot at shutdown to speed up the next start" },
   },
-  "replica/snapshots/disk-upkeep.ts": {
-    "full-leader-hands-over": { of: ["full disk"], is: "a leader with a full disk transfers leadership" },
+  "replica/durable-member.ts": {
     "disk-almost-full": {
       of: ["full disk"],
       is: "has no space for the next segment, and rejects writes that grow the data",
     },
     "disk-has-room-again": { of: ["full disk"], is: "disk space is available again, and nothing was lost" },
+    "disk-failed": {
+      of: [15, "sync error", "read-only disk"],
+      is: "stops writing and participating after a disk failure",
+    },
+  },
+  "replica/snapshots/disk-upkeep.ts": {
+    "full-leader-hands-over": { of: ["full disk"], is: "a leader with a full disk transfers leadership" },
   },
 } as const;
 
