@@ -267,3 +267,23 @@ test("roles grant the same key ranges as in etcd", etcd, async () => {
   // Etcd 3.4 forgets to check transactions within transactions.
   deepEqual(answers.find(isNested)!.slice(1), [7, "etcdserver: permission denied"]);
 });
+
+test("a password hash is rejected, and changing to an empty password disables login", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const add = (draft: Draft<"AuthUserAddRequest">) =>
+    client.call("Auth/UserAdd", ["AuthUserAddRequest", draft], "HeaderOnly");
+  const change = (draft: Draft<"AuthUserChangePasswordRequest">) =>
+    client.call("Auth/UserChangePassword", ["AuthUserChangePasswordRequest", draft], "HeaderOnly");
+  const logIn = async (password: string) =>
+    String(await converse(front.redis.port, [`auth ann "${password}"`]));
+  const hashed = { name: "ann", hashedPassword: "JDJhJDEwJA==" };
+  const unsupported = { code: 3, message: /hashedPassword is not supported/ };
+
+  await rejects(add(hashed), unsupported);
+  await add({ ...hashed, password: "secret" });
+  await rejects(change(hashed), unsupported);
+  match(await logIn("secret"), /OK/);
+  await change({ name: "ann" });
+  match(await logIn(""), /WRONGPASS/);
+});

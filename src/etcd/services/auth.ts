@@ -59,10 +59,11 @@ export class Auth {
         const user = this.#known(name);
         return { revision: host.revision, response: { roles: this.#roles.of(user) } };
       }),
-      UserAdd: change(host, "AuthUserAddRequest", async ({ name, password, options }) => {
+      UserAdd: change(host, "AuthUserAddRequest", async (request) => {
+        const { name, options } = request;
         if (name === "") throw noName;
         if (this.#userNamed(name) !== undefined) throw userExists;
-        const login = options?.no_password === true ? [] : [`>${latin1(password)}`];
+        const login = options?.no_password === true ? [] : [passwordRule(request)];
         await changeUser(server, latin1(name), "on", ...login);
       }),
       UserDelete: change(host, "AuthUserDeleteRequest", async ({ name }) => {
@@ -70,8 +71,11 @@ export class Auth {
         if (name === root && this.#isOn) throw rootIsNeeded;
         await removeUser(server, user.name);
       }),
-      UserChangePassword: change(host, "AuthUserChangePasswordRequest", async ({ name, password }) => {
-        await changeUser(server, this.#known(name).name, "resetpass", `>${latin1(password)}`);
+      UserChangePassword: change(host, "AuthUserChangePasswordRequest", async (request) => {
+        const user = this.#known(request.name);
+        // As in etcd 3.5, an empty password disables password login for the user.
+        const login = request.password === "" && request.hashedPassword === "" ? [] : [passwordRule(request)];
+        await changeUser(server, user.name, "resetpass", ...login);
       }),
       UserGrantRole: change(host, "AuthUserGrantRoleRequest", async ({ user, role }) => {
         await this.#roles.grant(this.#known(user), role);
@@ -201,12 +205,25 @@ export class Auth {
   }
 }
 
+/**
+ * Returns the ACL rule that adds a request's password. As in etcd, `password` takes precedence. Throws
+ * EtcdError if there is only `hashedPassword`: that is a bcrypt hash, and ACL users store SHA-256 hashes.
+ */
+function passwordRule(request: { readonly password: string; readonly hashedPassword: string }): string {
+  if (request.password === "" && request.hashedPassword !== "") throw onlyHashed;
+  return `>${latin1(request.password)}`;
+}
+
 const { invalidArgument, failedPrecondition, unauthenticated } = codes;
 const noName = new EtcdError(invalidArgument, "etcdserver: user name is empty");
 const wrongToken = new EtcdError(unauthenticated, "etcdserver: invalid auth token");
 const wrongPassword = new EtcdError(
   invalidArgument,
   "etcdserver: authentication failed, invalid user ID or password",
+);
+const onlyHashed = new EtcdError(
+  invalidArgument,
+  "kvorum: hashedPassword is not supported: send password instead",
 );
 const notOn = new EtcdError(failedPrecondition, "etcdserver: authentication is not enabled");
 const noRoot = new EtcdError(failedPrecondition, "etcdserver: root user does not exist");
