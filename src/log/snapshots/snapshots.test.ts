@@ -128,6 +128,19 @@ test("a failed sync of a snapshot's name stops further snapshots; a full disk do
   }
 });
 
+test("a failed sync also stops received snapshots, including one in flight, and is never forgotten", async () => {
+  const disk = new SimDisk();
+  const store = await open(disk);
+  const inFlight = await store.receive();
+  const writer = await store.create(metaAt(1));
+  disk.inject({ call: "syncDirectory", code: "EIO" });
+  await assert.rejects(writer.finish(), { code: "EIO" });
+  disk.inject({ call: "rename", code: "ENOSPC" });
+  await assert.rejects(inFlight.adopt(metaAt(2)), /no snapshot is safe/);
+  await assert.rejects(store.create(metaAt(3)), /no snapshot is safe/);
+  await assert.rejects(store.receive(), /no snapshot is safe/);
+});
+
 test("any flipped bit of a snapshot is refused", async () => {
   const disk = new SimDisk();
   const store = await open(disk);

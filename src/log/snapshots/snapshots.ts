@@ -100,13 +100,7 @@ export class SnapshotStore {
 
   /** Starts writing a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
   async create(meta: SnapshotMeta): Promise<SnapshotWriter> {
-    if (this.#hasFailed) {
-      const advice = "repair the disk and restart the node";
-      throw new KvorumError(
-        "MISCONF",
-        `${this.directory} could not be synced, so no snapshot is safe: ${advice}`,
-      );
-    }
+    this.#checkNotFailed();
     // The snapshot may count as damaged because the whole directory was deleted, so recreate it.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
@@ -118,11 +112,23 @@ export class SnapshotStore {
 
   /**
    * Starts receiving a snapshot from another member. A second call overwrites the first one's temporary file.
+   * Rejects with the same errors as `create`.
    */
   async receive(): Promise<ReceivedSnapshot> {
+    this.#checkNotFailed();
     const file = await this.#beginFile(received);
     const ending = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
     return new ReceivedSnapshot(file, ending, this.#disk);
+  }
+
+  /** Throws after a failed rename or sync, because a later sync may report success without being durable. */
+  #checkNotFailed(): void {
+    if (!this.#hasFailed) return;
+    const advice = "repair the disk and restart the node";
+    throw new KvorumError(
+      "MISCONF",
+      `${this.directory} could not be synced, so no snapshot is safe: ${advice}`,
+    );
   }
 
   /** Creates the callbacks that commit (using `keep`) or discard the temporary file `name`. */
@@ -253,6 +259,7 @@ export class SnapshotStore {
   }
 
   async #name(path: string, file: string, kept: readonly Kept[]): Promise<void> {
+    this.#checkNotFailed();
     try {
       await this.#disk.rename(path, join(this.directory, file));
       await this.#disk.syncDirectory(this.directory);
@@ -260,7 +267,7 @@ export class SnapshotStore {
     } catch (error) {
       // Lack of space and transient errors can be retried. After any other error the directory's on-disk
       // contents are unknown.
-      this.#hasFailed = !isOutOfSpace(error) && !(error instanceof DiskError && error.isPassing);
+      this.#hasFailed ||= !isOutOfSpace(error) && !(error instanceof DiskError && error.isPassing);
       throw error;
     }
   }
