@@ -1,4 +1,4 @@
-import { allocate, spend, spendBytes } from "../budget.ts";
+import { allocate, budget, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { rawSet } from "../run/access.ts";
 import { StringBuilder } from "../string-builder.ts";
@@ -72,6 +72,11 @@ function packTable(text: StringBuilder, table: Table, depth: number): void {
   const isArray = most === count;
   if (count < 16) text.add(String.fromCharCode((isArray ? 0x90 : 0x80) | count));
   else text.add(head(count, isArray ? arrayCodes : mapCodes));
+  // Slot order is not index order for items in the hash part, but old log entries were packed that way.
+  if (isArray && !budget.rules.isLegacy) {
+    for (let key = 1; key <= count; key++) pack(text, table.get(key), depth);
+    return;
+  }
   for (let at = table.entryFrom(0); at >= 0; at = table.entryFrom(at + 1)) {
     if (!isArray) pack(text, table.keyAt(at), depth);
     pack(text, table.valueAt(at), depth);

@@ -160,6 +160,13 @@ function forEach(name: string, entries: (table: Table) => Value[]): LuaFunction 
   };
 }
 
+/** Returns an iterator function over the indexes 1 to `#table`. Unlike ipairs(), it continues past nil. */
+function itemsOf(table: Table): LuaFunction {
+  const { length } = table;
+  let position = 0;
+  return () => (++position > length ? undefined : [position, table.get(position)]);
+}
+
 function maxn(...args: Value[]): number {
   const table = tableAt(args, 0, "maxn");
   let most = 0;
@@ -174,7 +181,7 @@ function maxn(...args: Value[]): number {
 export const tableLibrary: Readonly<Record<string, Value>> = {
   concat,
   foreach: forEach("foreach", (table) => [next, table]),
-  foreachi: forEach("foreachi", (table) => [nextOfList, table, 0]),
+  foreachi: forEach("foreachi", (table) => [budget.rules.isLegacy ? nextOfList : itemsOf(table), table, 0]),
   getn: (...args) => tableAt(args, 0, "getn").length,
   insert,
   maxn,

@@ -5,6 +5,8 @@ import { budget } from "../budget.ts";
  * between Node.js releases, but all cluster members must get the same result.
  */
 export function power(x: number, y: number): number {
+  // ECMAScript defines the powers of zero and infinity exactly, with the same results as C.
+  if ((x === 0 || !Number.isFinite(x)) && !budget.rules.isLegacy) return x ** y;
   if (y === 0.5) return Math.sqrt(x);
   if (y === 0 || x === 1) return 1;
   if (Math.abs(y) > wholeMax || !Number.isFinite(y)) return farPower(x, y);

@@ -1,4 +1,4 @@
-import { spendExtra } from "../budget.ts";
+import { budget, spendExtra } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { many, none, typeOf } from "../kinds.ts";
 import { Table } from "../table.ts";
@@ -21,10 +21,13 @@ export function next(value: Value, key?: Value): Values {
   return position < 0 ? undefined : [value.keyAt(position), value.valueAt(position)];
 }
 
-/** The iterator function that ipairs() returns. */
+/** The iterator function that ipairs() returns. As in Lua 5.1 it ignores `__index`, except in old log entries. */
 export function nextOfList(table: Value, key: Value): Values {
   const position = (typeof key === "number" ? key : looseNumber(key)) + 1;
-  const value = index(table, position);
+  let value: Value;
+  if (budget.rules.isLegacy) value = index(table, position);
+  else if (table instanceof Table) value = table.get(position);
+  else badArgument(1, "ipairs", `table expected, got ${typeOf(table)}`);
   return value === undefined ? undefined : [position, value];
 }
 

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { broughtBy } from "../../src/engine/version.ts";
+import { EngineClient } from "../support/engine/harness.ts";
+
+const inherits = "setmetatable({7}, {__index = {1, 2, 3}})";
+
+/** Scripts, each with its result before engine version 8 and its result in Redis. */
+const scripts: readonly (readonly [script: string, before: string, inRedis: string])[] = [
+  ["return tostring(0^0.3)", '"1"', '"0"'],
+  ["return tostring(math.pow(0, -0.3))", '"1"', '"inf"'],
+  ["return tostring(tonumber('-0')^-3)", '"inf"', '"-inf"'],
+  ["return tostring((-1/0)^0.5 == 1/0)", '"false"', '"true"'],
+  [
+    "return cmsgpack.unpack(cmsgpack.pack({[1] = 1, [2] = 2, [3] = 3, [4] = 4}))",
+    "[1, 2, 4, 3]",
+    "[1, 2, 3, 4]",
+  ],
+  [`local n = 0 for _ in ipairs(${inherits}) do n = n + 1 end return n`, "3", "1"],
+  [`local n = 0 table.foreachi(${inherits}, function() n = n + 1 end) return n`, "3", "1"],
+  ["local n = 0 table.foreachi({1, nil, 3}, function() n = n + 1 end) return n", "1", "3"],
+];
+
+for (const [script, before, inRedis] of scripts)
+  test(`only engine version 8 corrects the result of: ${script}`, () => {
+    const client = new EngineClient();
+    client.engine.raiseVersion(broughtBy.containment - 1);
+    assert.equal(client.run("EVAL", script, 0), before);
+    client.engine.raiseVersion(broughtBy.containment);
+    assert.equal(client.run("EVAL", script, 0), inRedis);
+  });
