@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newestClient } from "../support/engine/harness.ts";
+import { limits } from "../../src/base/limits.ts";
+import { broughtBy } from "../../src/engine/version.ts";
+import { EngineClient, newestClient } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { ReplyClient } from "./reply-client.ts";
 
@@ -45,6 +47,21 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
   assert.equal(client.run("FCALL", "count", 0), "-ERR Function not found");
   assert.equal(client.run("FUNCTION", "RESTORE", payload, "FLUSH"), "OK");
   assert.equal(client.run("FCALL", "count", 0), "1");
+});
+
+test("from engine version 8, FUNCTION RESTORE does not count replaced libraries towards the size limit", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(broughtBy.containment - 1);
+  const load = (name: string): void => {
+    const code = `#!lua name=${name}\nredis.register_function('${name}', function() end) --`;
+    assert.equal(client.run("FUNCTION", "LOAD", code.padEnd(limits.scriptBytesMax, "x")), `"${name}"`);
+  };
+  load("first");
+  const payload = client.reply("FUNCTION", "DUMP") as Buffer;
+  for (let i = 1; i < limits.scriptsBytesMax / limits.scriptBytesMax; i++) load(`other${i}`);
+  assert.match(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), /^-TOO_LARGE all libraries/);
+  client.engine.raiseVersion(broughtBy.containment);
+  assert.equal(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), "OK");
 });
 
 test("libraries round-trip through a real Redis", redis, async () => {

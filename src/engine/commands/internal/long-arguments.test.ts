@@ -151,3 +151,7 @@ test("the newest engine version holds the largest value, and an older one does n
   assert.equal(client.run("APPEND", "k", "v"), tooLong);
   assert.equal(client.run("GETRANGE", "k", last, -1), '"v"');
 });
+
+test("a part with several invalid numbers gets one error reply", () => {
+  assert.equal(newest().run("KVORUM", "PART", "id", "a", "b", "c", "bytes"), "-ERR syntax error");
+});

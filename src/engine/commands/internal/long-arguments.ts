@@ -24,13 +24,16 @@ const idBytesMax = 255;
 
 function part(x: Execution): void {
   const { args } = x;
-  const numbers = [3, 4, 5].map((index) => readCount(x, index, 0, syntaxError));
-  if (numbers.includes(undefined)) return;
+  const room = readCount(x, 3, 0, syntaxError);
+  if (room === undefined) return;
+  const total = readCount(x, 4, 0, syntaxError);
+  if (total === undefined) return;
+  const offset = readCount(x, 5, 0, syntaxError);
+  if (offset === undefined) return;
   if (args.lengthOf(2) > idBytesMax) {
     x.out.error(syntaxError);
     return;
   }
-  const [room, total, offset] = numbers as [number, number, number];
   const bytes = args.bytes.subarray(args.start[6]!, args.end[6]!);
   x.work += bytes.length;
   if (x.state.longArguments.add(args.text(2), room, total, offset, bytes)) x.out.ok();

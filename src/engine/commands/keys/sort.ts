@@ -271,7 +271,10 @@ function readOptions(x: Execution): SortOptions | undefined {
       options.count = Number(count);
     } else if (args.is(i, "store") && left >= 1 && x.command.isWrite) options.store = ++i;
     else if (args.is(i, "by") && left >= 1) {
-      options.by = new Pattern(args.copyOf(++i));
+      i++;
+      // As in Redis, a constant pattern such as "nosort" disables sorting even if another BY follows.
+      if (options.isUnsorted && isContained(x)) continue;
+      options.by = new Pattern(args.copyOf(i));
       options.isUnsorted = options.by.isConstant;
     } else if (args.is(i, "get") && left >= 1) options.gets.push(new Pattern(args.copyOf(++i)));
     else {

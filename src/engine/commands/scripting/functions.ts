@@ -312,16 +312,17 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   const replaced = new Set(added.map(({ name }) => name));
   const clash = policy === "append" && kept.find(({ name }) => replaced.has(name));
   if (clash) return `ERR Library ${clash.name} already exists`;
-  const names = new Set(
-    kept.filter(({ name }) => !replaced.has(name)).flatMap((library) => namesOf(library)),
-  );
+  const remaining = kept.filter(({ name }) => !replaced.has(name));
+  const names = new Set(remaining.flatMap((library) => namesOf(library)));
   for (const library of added) {
     const taken = namesOf(library).find((name) => names.has(name));
     if (taken !== undefined) return `ERR Function ${taken} already exists`;
     for (const name of namesOf(library)) names.add(name);
   }
   const bytes = added.reduce((sum, { code }) => sum + code.length, 0);
-  if (bytes + (policy === "flush" ? 0 : functions.bytes) > limits.scriptsBytesMax)
+  // Engine versions before 8 also counted the libraries that are replaced.
+  const keptBytes = (isContained(x) ? remaining : kept).reduce((sum, library) => sum + library.bytes, 0);
+  if (bytes + keptBytes > limits.scriptsBytesMax)
     return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
   if (policy === "flush") functions.flush();
   for (const { name, functions: facts, code, program } of added) functions.add(name, facts, code, program);
