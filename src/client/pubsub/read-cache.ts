@@ -79,6 +79,9 @@ export class ReadCache {
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       return undefined;
+    } finally {
+      // Eviction runs only when a reply is stored, so the entries of failed reads would accumulate.
+      if (copies.size === 0 && this.#keys.get(key) === copies) this.#drop(key);
     }
   }
 
