@@ -7,6 +7,7 @@ import {
   sign,
   X509Certificate,
 } from "node:crypto";
+import { KvorumError } from "../../base/errors.ts";
 import { bits, der, integer, objectId, octets, sequence, set, text, time, yes } from "./der.ts";
 
 /** A certificate with its private key, both in PEM. */
@@ -39,20 +40,29 @@ export function makeAuthority(name: string, days: number): Authority {
 }
 
 /**
- * Parses a CA certificate and its private key. Returns undefined unless the subject is `CN=name` and the key
- * is an EC key that matches the certificate. Does not check the CA flag, signature or validity period.
+ * Parses a CA certificate and its private key. Returns undefined unless it has the CA flag, the subject is
+ * `CN=name` and the key is an EC key that matches the certificate. Throws KvorumError if it has expired.
  */
 export function readAuthority(name: string, certificate: string, key: string): Authority | undefined {
+  let read: X509Certificate;
+  let privateKey: KeyObject;
   try {
-    const [read, privateKey] = [new X509Certificate(certificate), createPrivateKey(key)];
-    const isOwn =
-      read.subject === `CN=${name}` &&
-      privateKey.asymmetricKeyType === "ec" &&
-      read.checkPrivateKey(privateKey);
-    return isOwn ? { name, certificate, key, privateKey, publicKey: read.publicKey } : undefined;
+    [read, privateKey] = [new X509Certificate(certificate), createPrivateKey(key)];
   } catch {
     return undefined;
   }
+  const isOwn =
+    read.ca &&
+    read.subject === `CN=${name}` &&
+    privateKey.asymmetricKeyType === "ec" &&
+    read.checkPrivateKey(privateKey);
+  if (!isOwn) return undefined;
+  if (Date.parse(read.validTo) < Date.now())
+    throw new KvorumError(
+      "ERR",
+      `the CA expired on ${read.validTo}: create new certificates in an empty directory`,
+    );
+  return { name, certificate, key, privateKey, publicKey: read.publicKey };
 }
 
 /**

@@ -60,3 +60,30 @@ test("a command interrupted during a reconnect is not sent", async () => {
   assert.ok(!server.commands.some(([name]) => name === "FLUSHALL"));
   await connection.close();
 });
+
+test("a reconnect uses the credentials of HELLO … AUTH, and none after RESET", async () => {
+  const greetings = new Map<unknown, string>();
+  let greeting = "";
+  await using server = await BadServer.start((command, socket) => {
+    if (!greetings.has(socket)) greetings.set(socket, command.join(" "));
+    if (command[0] === "PING" || command[0] === "AUTH") greeting = greetings.get(socket)!;
+    return command[0] === "HELLO" ? undefined : command[0] === "RESET" ? "+RESET" : "+OK";
+  });
+  const connection = new ShellConnection(targetOf(server), { notice: () => {} });
+  /** Drops the connection, runs a command, and returns the first command of the new connection. */
+  const greetingFor = async (command: string): Promise<string> => {
+    server.cut();
+    while (connection.prompt !== "not connected> ") await new Promise(setImmediate);
+    await connection.run(words(command));
+    return greeting;
+  };
+  try {
+    await connection.run(words("HELLO 3 SETNAME auth AUTH ann secret"));
+    assert.match(await greetingFor("PING"), /AUTH ann secret/);
+    await connection.run(words("RESET"));
+    assert.doesNotMatch(await greetingFor("PING"), /AUTH/);
+    assert.match(await greetingFor("AUTH bob sesame"), /AUTH bob sesame/);
+  } finally {
+    await connection.close();
+  }
+});

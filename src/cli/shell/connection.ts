@@ -1,7 +1,7 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { isRead } from "../../client/api/call.ts";
 import { KvClientError } from "../../client/errors.ts";
-import type { Reply } from "../../protocol/reply.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
 import { dial, type ServerConnection } from "./server-connection.ts";
@@ -46,17 +46,17 @@ export class ShellConnection {
 
   /**
    * Connects if necessary, and resolves with the server's address. Rejects with `ConnectionError`, or with
-   * `KvClientError` ABORTED if interrupted.
+   * `KvClientError` ABORTED if interrupted. `credentials` override the remembered ones for this attempt.
    */
-  async connect(): Promise<string> {
-    this.#line ??= await this.#dial();
+  async connect(credentials?: Credentials): Promise<string> {
+    this.#line ??= await this.#dial(credentials);
     return this.#line.address;
   }
 
-  async #dial(): Promise<ServerConnection> {
+  async #dial(credentials: Credentials | undefined): Promise<ServerConnection> {
     this.#connecting = new AbortController();
     const { signal } = this.#connecting;
-    const target = { ...this.#target, addresses: this.#addresses };
+    const target = { ...this.#target, ...credentials, addresses: this.#addresses };
     const line = await dial(target, { callMs: 0, onLost: (error) => this.#lost(error), signal });
     if (signal.aborted) {
       line.destroy("interrupted");
@@ -102,7 +102,9 @@ export class ShellConnection {
   }
 
   async #send(words: readonly Buffer[]): Promise<Reply> {
-    if (this.#line === undefined) this.#events.notice(`connected to ${await this.connect()} again`);
+    // A login command reconnects with its own credentials, because the remembered ones may be rejected.
+    if (this.#line === undefined)
+      this.#events.notice(`connected to ${await this.connect(credentialsOf(words))} again`);
     this.#isWaiting = true;
     try {
       const reply = await this.#line!.call(words);
@@ -133,24 +135,30 @@ export class ShellConnection {
     const name = upper(words[0]);
     if (name === "EXEC" || name === "DISCARD") this.#inTransaction = false;
     if (name === "RESET" && reply === "RESET") this.#reset();
+    if (reply instanceof ReplyError || reply === "QUEUED") return;
+    this.#target = { ...this.#target, ...credentialsOf(words) };
     if (reply !== "OK") return;
     if (name === "MULTI") this.#inTransaction = true;
     if (name === "SELECT") this.#target = { ...this.#target, db: Number(words[1]) };
-    if (name === "AUTH") this.#target = { ...this.#target, ...credentialsOf(words) };
   }
 
   #reset(): void {
     this.#inTransaction = false;
-    this.#target = { ...this.#target, db: 0 };
+    this.#target = { ...this.#target, db: 0, username: undefined, password: undefined };
   }
 }
 
-/** Reads the arguments of AUTH: a password, or a user and a password. */
-function credentialsOf(words: readonly Buffer[]): Pick<Target, "username" | "password"> {
-  const [first, second] = [words[1]!.toString(), words[2]?.toString()];
-  return second === undefined
-    ? { username: undefined, password: first }
-    : { username: first, password: second };
+type Credentials = Pick<Target, "username" | "password">;
+
+/** Returns the credentials of AUTH or HELLO … AUTH, or undefined if the command has none. */
+function credentialsOf(words: readonly Buffer[]): Credentials | undefined {
+  const name = upper(words[0]);
+  if (name === "AUTH" && words.length === 2) return { username: undefined, password: String(words[1]) };
+  let at = name === "HELLO" ? 2 : 0;
+  // HELLO's only other option is SETNAME, which takes one argument.
+  while (name === "HELLO" && upper(words[at]) === "SETNAME") at += 2;
+  if (upper(words[at]) !== "AUTH" || at + 2 >= words.length) return undefined;
+  return { username: String(words[at + 1]), password: String(words[at + 2]) };
 }
 
 /**
