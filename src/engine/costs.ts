@@ -55,13 +55,16 @@ export const stepsPerListedRegister = 30;
 
 /** Steps per element that a command reads or skips. */
 export const stepsPerElement = 50;
-/** Typical total steps to process one short element. Converts limits.elementsPerSlice to steps. */
+/**
+ * Typical total steps to process one short element. Multiplied by `limits.elementsPerSlice`, it gives the
+ * steps per time slice of a long command.
+ */
 export const stepsPerShortElement = 400;
 /** Steps to hash one byte of an element. For comparison, copying a byte costs one step. */
 export const stepsPerHashedByte = 2;
 /** Steps to look up one element in a large collection. */
 export const stepsPerLookup = 400;
-/** Steps per element compared in a linear search through a packed collection. */
+/** Steps per element compared in a linear search through a small collection in its compact encoding. */
 export const stepsPerSearchedElement = 4;
 /** Steps to add, remove or move one element in a large hash or sorted set. */
 export const stepsPerChange = 1_000;
@@ -76,8 +79,8 @@ export const stepsPerDeadline = 2_500;
 /** Steps per element appended to a tree under construction. */
 export const stepsPerBuiltElement = 150;
 /**
- * Steps per byte appended to a tree under construction. The memory is newly mapped, and shared prefixes are
- * also copied to inner nodes.
+ * Steps per byte appended to a tree under construction. This is more than a plain copy, because the memory is
+ * newly mapped and shared key prefixes are also copied to inner nodes.
  */
 export const stepsPerBuiltByte = 2;
 /** Steps to format one score as text. */
@@ -117,7 +120,10 @@ export const stepsPerLogLine = 5_000;
 
 /** Steps to find one changed key in the history and in its database, excluding the key's bytes. */
 export const stepsPerChangedKey = 4_000;
-/** Steps per system table row that LEASE REVOKE removes: two for the lease and two for each of its keys. */
+/**
+ * Steps per row that LEASE REVOKE removes from the internal tables: two rows for the lease and two for each
+ * of its keys.
+ */
 export const stepsPerRevokedRow = 200;
 /** Steps per key that LOCK reads from a lock's wait queue. */
 export const stepsPerQueuedKey = 2_000;
@@ -139,8 +145,9 @@ export const stepsPerComparedNumber = 50;
 /** Steps to add the value of a key to a `Column` summary, excluding its bytes. */
 export const stepsPerComparedValue = 300;
 /**
- * Steps per operation of a transaction that release 0.1.0 may execute. This limits it to about 50,000
- * operations; that release overflows its stack at about 120,000 nested deletes.
+ * Steps per operation of an etcd transaction that a member on release 0.1.0 may have to execute. With the
+ * work limit, this allows about 50,000 operations; that release overflows its stack at about 120,000 nested
+ * deletes.
  */
 export const stepsPerLegacyOperation = 20_000;
 

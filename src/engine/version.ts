@@ -2,16 +2,18 @@ import { KvorumError } from "../base/errors.ts";
 import { readU32, writeU32 } from "../base/numbers.ts";
 
 /**
- * The engine version that introduces each change. A change needs one if members of two releases would
+ * Maps each feature to the engine version that introduces it. The engine version is a cluster-wide number
+ * that selects the state machine's behaviour. A change needs a new one if members of two releases would
  * otherwise reach different states or replies from the same log, or could not read each other's snapshots.
  *
- * A cluster keeps its version until all members know a higher one; then the leader raises it permanently with
- * a log entry. Code therefore checks `state.version >= broughtBy.something`, and keeps the old behaviour for
- * rolling upgrades.
+ * A cluster keeps its version until all members support a higher one; then the leader raises it permanently
+ * with a log entry. Code therefore checks `state.version >= broughtBy.something`, and keeps the old behaviour
+ * for rolling upgrades.
  */
 export const broughtBy = {
   /**
-   * Absolute expiry times (EXAT, EXPIREAT) follow wall clock corrections (deadline.ts). Snapshot format 3.
+   * Absolute expiry times (EXAT, EXPIREAT) follow the wall clock when it is adjusted, while relative TTLs are
+   * unaffected (deadline.ts). Snapshot format 3.
    */
   calendarDeadlines: 2,
   /** A transaction that exceeds the work limit is rolled back with an error. See `Executor.transaction`. */
@@ -24,7 +26,10 @@ export const broughtBy = {
   longArguments: 6,
   /** Streams, scripts and blocking commands. Snapshot format 7. */
   applications: 7,
-  /** Limits on the stack and memory of scripts and on the work of etcd transactions; state checks. Release 0.2.0. */
+  /**
+   * Limits on the stack and memory of scripts and on the work of etcd transactions, and checks that all
+   * members have the same state. Release 0.2.0.
+   */
   containment: 8,
 } as const;
 

@@ -154,7 +154,7 @@ export const isTransactionById: readonly boolean[] = commandsById.map(
   (known) => known?.isTransaction === true,
 );
 
-/** The event names of each command's changes, by command id. */
+/** The keyspace event names for the keys that each command sets and removes, by command id. */
 export const changeNamesById: readonly ChangeNames[] = commandsById.map((command) => ({
   set: command === undefined || command.event === "none" ? "nothing" : command.event[1],
   removed: command?.removalEvent?.[1] ?? defaultRemovalEvent,

@@ -4,8 +4,8 @@ import { forEachWithin } from "../executor/within.ts";
 import { commandsById } from "./index.ts";
 
 /**
- * Returns the command that needs the highest engine version, among `command` and those nested in it, such as
- * the commands of a transaction.
+ * Returns the command that needs the highest engine version (the cluster-wide feature level, see
+ * ../version.ts), among `command` and those nested in it, such as the commands of a transaction.
  */
 export function newestWithin(command: Command, args: Arguments): Command {
   let newest = command;

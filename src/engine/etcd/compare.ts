@@ -10,8 +10,8 @@ import type { Compare } from "./requests.ts";
 export type Operand = number | Buffer;
 
 /**
- * Whether a comparison of a transaction holds. One on a range must hold for every key in it. A missing key
- * has version 0 and revisions 0, but no value, so a comparison of its value never holds.
+ * Whether a comparison of an etcd transaction holds. A comparison on a key range must hold for every key in
+ * it. A missing key has version 0 and revisions 0, but no value, so a comparison of its value never holds.
  */
 export function holds(state: State, compare: Compare, spend: Spend): boolean {
   const { key, rangeEnd } = compare;

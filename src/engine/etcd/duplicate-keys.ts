@@ -84,5 +84,8 @@ function endsAfter({ to }: Interval, key: string): boolean {
   return to === undefined || key < to;
 }
 
-/** Maximum of puts × deletes in one transaction, for engine versions without a work limit. */
+/**
+ * Maximum of puts × deletes in one transaction. It applies only to log entries from before the work limit was
+ * introduced.
+ */
 const oldPairsMax = 1_000_000;

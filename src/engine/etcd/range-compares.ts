@@ -84,7 +84,10 @@ function isOrdering({ result }: Compare): boolean {
   return result >= 0 && result <= 2;
 }
 
-/** Summarizes one field of the keys that were read so far. */
+/**
+ * Summarizes one compared field (such as the version) over the keys read so far: its minimum, its maximum,
+ * and where given operands last occurred.
+ */
 class Column {
   readonly #minimum = new Extreme(1);
   readonly #maximum = new Extreme(-1);
@@ -118,7 +121,10 @@ class Column {
   }
 }
 
-/** Finds the minimum (sign 1) or maximum (sign -1) from any segment up to the current one: a monotonic stack. */
+/**
+ * A monotonic stack that finds the minimum (sign 1) or maximum (sign -1) operand from any earlier segment up
+ * to the current one.
+ */
 class Extreme {
   readonly #sign: number;
   readonly #segments: number[] = [];

@@ -35,7 +35,10 @@ export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange 
 }
 
 interface RangeOptions {
-  /** Whether this is a read outside any transaction, which may use this member's cache of key counts. */
+  /**
+   * Whether the read is outside any transaction. Only then may it use this member's cache of key counts per
+   * range (`state.listings`).
+   */
   readonly isCommitted?: boolean;
   readonly spend?: Spend;
 }
@@ -85,11 +88,12 @@ export function writeRange(
       writeKeyValue(writer, 2, each, version, keysOnly);
       checkLength(writer);
       if (++written === limit) last = each.copy();
-      // Stop after the last counted key: very many later keys may have been created since the revision.
+      // Stop once all `count` keys are written. The rest of the range may hold very many keys that were
+      // created after the requested revision.
       return written < count;
     });
-    // Expired keys that await removal still exist for a later read of this revision, so the count is not
-    // cached then.
+    // Cache the number of remaining keys for the next page, unless expired keys await removal: this read
+    // omits them, but a later read at this revision would include them.
     const isWhole = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
     if (hasMore && last !== undefined && isWhole && request.sortOrder !== 2 && !isFiltered(request))
       state.listings.setRemaining(isPast ? request.revision : revision, last, range.to, count - written);
@@ -114,7 +118,8 @@ export function writeRange(
       found.push(one);
       return found.length <= sortedMax;
     });
-    // Counted by formula, since the comparisons that a sort makes differ between Node.js versions.
+    // Charge the sort's cost by an n log n formula, since its actual number of comparisons differs between
+    // Node.js versions.
     const isByBytes = request.sortTarget < 1 || request.sortTarget > 3;
     const stepsPerLevel = found.length * stepsPerElement + (isByBytes ? bytes >>> 1 : 0);
     spend((32 - Math.clz32(found.length)) * stepsPerLevel);
@@ -237,7 +242,9 @@ function tooLong(): EtcdFault {
   );
 }
 
-/** Number of changed keys that one slice checks, which takes about 4 ms. */
+/**
+ * Number of keys changed since the requested revision that `countingOf` checks per time slice (about 4 ms).
+ */
 const changedKeysPerSlice = 1_000;
 const zero: Buffer = Buffer.alloc(1);
 /** Memory overhead in bytes per key during sorting. Also an upper bound for its overhead in a reply. */

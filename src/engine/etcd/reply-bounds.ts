@@ -22,7 +22,7 @@ export class ReplyBounds {
   /** Total bytes that the running transaction has put since this object was created. */
   #putBytes = 0;
 
-  /** Reads the sizes of all current and earlier versions of keys. */
+  /** Reads the sizes of all keys, both current versions and those in the history. */
   constructor(state: State) {
     this.#state = state;
     const sizes: Size[] = [];
@@ -76,7 +76,7 @@ interface Size {
   readonly bytes: number;
 }
 
-/** Prefix sums of sizes, ordered by one of their revisions. */
+/** Prefix sums of the sizes of key versions, ordered by their created or modified revision. */
 class Sums {
   readonly #revisions: number[] = [];
   readonly #bytesBefore: number[] = [0];

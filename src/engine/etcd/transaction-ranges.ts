@@ -9,8 +9,8 @@ import type { RangeRequest } from "./requests.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
 /**
- * Thrown if range reads were skipped and the reply might exceed the size limit. The transaction must then be
- * executed again without skipping.
+ * Thrown if range reads were skipped (see `maySkip` below) and their replies might have exceeded the size
+ * limit. The transaction must then be executed again without skipping.
  */
 export class InexactReply extends Error {}
 
@@ -79,7 +79,8 @@ export class TransactionRanges {
 
   #skip(request: RangeRequest, revision: number): boolean {
     const state = this.#state;
-    // Computing the bounds reads all keys, so it pays off only once the transaction has done that much work.
+    // Skipping needs `ReplyBounds`, which reads all keys. That pays off only once the transaction has done as
+    // much work itself.
     const worthwhile = (state.keyspaces[etcdDatabase]!.records + state.tables.count) * stepsPerWalkedKey;
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);

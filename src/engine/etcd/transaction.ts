@@ -16,14 +16,14 @@ export class EtcdTransaction {
   readonly #writer: ProtobufWriter;
   readonly #writes: EtcdWrites;
   readonly #root: TransactionRequest;
-  /** Whether the comparisons hold, for each transaction that is reached. */
+  /** Maps the transaction, and each nested one in a taken branch, to whether its comparisons hold. */
   readonly #branches = new Map<TransactionRequest, boolean>();
   /**
    * Results of all range comparisons, computed in one pass once evaluating them one by one gets too
    * expensive.
    */
   #rangeResults: Map<Compare, boolean> | undefined;
-  /** Steps of the comparisons that were evaluated one by one. */
+  /** Steps (units of CPU cost, see ../costs.ts) spent so far on evaluating range comparisons one by one. */
   #comparedSteps = 0;
 
   constructor(state: State, writer: ProtobufWriter, writes: EtcdWrites, request: TransactionRequest) {
@@ -42,7 +42,8 @@ export class EtcdTransaction {
       for (const { kind, request } of this.#operationsOf(taken)) {
         if (kind !== "range") continue;
         checkRevision(state, request.revision, state.revision);
-        // Build the ordered index now, since undoing the transaction would discard it.
+        // Counting the range builds the ordered key index. Do it before the first write, since a rollback
+        // would discard the index.
         if (request.rangeEnd !== undefined)
           countRecords(state.keyspaces[etcdDatabase]!, keyRangeOf(request.key, request.rangeEnd));
       }
@@ -98,7 +99,7 @@ export class EtcdTransaction {
       this.#applyOne(operation, ranges);
       checkLength(writer);
       ranges.checkSkipped();
-      // Closing a protobuf message moves its bytes, and this repeats at each nesting level.
+      // Charge for the response's bytes: closing a protobuf message moves them, once per nesting level.
       this.#writes.meter.spend(stepsPerCommand + ((writer.length - response) >>> 1));
       const header = writer.begin(1);
       // etcd omits the revision from the header of a nested transaction.

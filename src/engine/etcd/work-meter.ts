@@ -12,12 +12,12 @@ export class WorkFault extends EtcdFault {
   }
 }
 
-/** Counts the steps of one etcd request (../costs.ts). */
+/** Counts the steps (deterministic units of CPU cost, see ../costs.ts) of one etcd request. */
 export class WorkMeter {
   steps = 0;
   /**
-   * Whether the work limit is enforced. False for entries of older engine versions, whose results must not
-   * change.
+   * Whether the work limit is enforced. False for log entries from before the limit was introduced, which
+   * must replay with their original results.
    */
   readonly isLimited: boolean;
 

@@ -63,7 +63,8 @@ export class EtcdWrites {
   /** Sets a key and writes the fields of PutResponse. Returns the total bytes of the key and its value. */
   put({ key, value, lease, wantsPrevious, ignoresValue, ignoresLease }: PutRequest): number {
     if (key.length > limits.keyBytesMax) {
-      // Only old log entries get here. They used to consume a revision and write an unreadable record.
+      // Only log entries from before the key length check get here. Such a put consumed a revision and wrote
+      // an unreadable record, so replaying it must still consume the revision.
       this.changed = true;
       return key.length;
     }
@@ -87,7 +88,8 @@ export class EtcdWrites {
   checkDelete({ key, rangeEnd }: DeleteRequest): void {
     if (rangeEnd === undefined) return;
     const count = countRecords(this.#state.keyspaces[etcdDatabase]!, keyRangeOf(key, rangeEnd));
-    // Earlier engine versions count a key once for each range that contains it.
+    // With the work limit, `delete` enforces the total. Older log entries are limited by the sum over all
+    // ranges, which counts a key once for each range that contains it.
     this.#toDelete = this.meter.isLimited ? count : this.#toDelete + count;
     if (this.#toDelete > deletedMax) throw tooManyDeletes(count);
   }
@@ -120,8 +122,8 @@ export class EtcdWrites {
   }
 
   /**
-   * Charges the steps to change the key in `before`: updating the hash index, the ordered index, and the
-   * history with its copy of the old value.
+   * Charges the work of changing the key that was read into `before`: updating the hash index, the ordered
+   * index, and the history with its copy of the old value.
    */
   #spendOnChange(key: Buffer, valueBytes: number): void {
     const oldBytes = before.exists ? Math.min(before.value.length, limits.historyValueBytesMax) : 0;

@@ -28,7 +28,7 @@ export function writeBatchTime(payload: Buffer, timeMs: number): void {
   payload.writeDoubleLE(timeMs, 0);
 }
 
-/** Builds the payload of a log entry with one command that originates on the leader. */
+/** Builds the payload of a log entry with one command that the leader issues itself, not for a client. */
 export function encodeEntry(timeMs: number, { bytes, from, to }: Arguments): Buffer {
   const payload = Buffer.alloc(batchHeaderBytes + 1 + to - from);
   writeBatchTime(payload, timeMs);

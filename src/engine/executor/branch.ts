@@ -1,6 +1,6 @@
 /**
- * Tracks which commands of the running transaction are executed: all before IF, then those after IF if its
- * conditions hold, or else those after ELSE. The others are skipped, with a null reply.
+ * Tracks IF and ELSE in the running transaction. Commands before IF always execute. Those between IF and ELSE
+ * execute if the conditions hold, and those after ELSE if they do not. A skipped command gets a null reply.
  */
 export class Branch {
   #taken: Side = "if";

@@ -23,8 +23,9 @@ interface Registration {
   /** The keyspace event for the keys that the command removes. Defaults to "del". */
   readonly removalEvent?: KeyspaceEvent;
   /**
-   * Lets the replica predict that a read may run in slices. If a function, it returns the number of elements
-   * that the command visits, given the size of the collection at each of its keys.
+   * Lets the replication layer predict that a read will run in time slices. True means that it visits all
+   * keys. A function returns the number of elements that it visits, given the size of the collection at each
+   * of its keys.
    */
   readonly isLong?: true | ((counts: readonly number[], args: Arguments) => number);
   /**
@@ -33,8 +34,8 @@ interface Registration {
    */
   readonly isTransaction?: true;
   /**
-   * Whether the command reads key ranges, and so runs in slices until the ordered index is built. See
-   * `inOrder`.
+   * Whether the command reads key ranges, and so runs in time slices until the ordered key index is built.
+   * See `withOrderedIndex`.
    */
   readonly needsOrder?: true;
 }

@@ -28,7 +28,10 @@ export interface Execution {
   readonly now: number;
   /** Temporary buffer for reply items whose count must be written before them. Clear it before use. */
   readonly scratch: ReplyWriter;
-  /** Whether the command may run in slices. False inside a transaction and once a script has started. */
+  /**
+   * Whether the command may run in time slices, with other commands in between. False inside a transaction
+   * and once a script has started.
+   */
   maySlice: boolean;
   /**
    * Counter that seeds the next random draw; a handler increments it for each draw. Inside a transaction it
@@ -36,8 +39,9 @@ export interface Execution {
    */
   draws: number;
   /**
-   * Steps (costs.ts) that the handler has counted for this command, such as for copying values or iterating
-   * over keys. The executor counts the bytes and keys of the request separately.
+   * Steps (deterministic units of CPU cost, see costs.ts) that the handler has counted for this command, such
+   * as for copying values or iterating over keys. The executor counts the bytes and keys of the request
+   * separately.
    */
   work: number;
   /**
@@ -48,8 +52,8 @@ export interface Execution {
   /** Set by a handler that modified the state, so that the command is assigned a new revision. */
   changed: boolean;
   /**
-   * Set by a long command that writes its reply later. The replica calls it until it returns true. Between
-   * calls, any command may run during a long read, but only reads during a long write.
+   * Set by a long command that writes its reply later. The replication layer calls this function until it
+   * returns true. Between calls, any command may run during a long read, but only reads during a long write.
    */
   slice: Slice | undefined;
 }
@@ -67,8 +71,8 @@ export interface NestedExecutor {
    */
   executeWithin(command: Command, args: Arguments, out: ReplyWriter): Slice | undefined;
   /**
-   * Executes a command as part of the running script or KVORUM AS, with a budget of `steps`. Returns the
-   * steps used.
+   * Executes a command as part of the running script, or of KVORUM AS (which runs a script as a given user),
+   * with a budget of `steps`. Returns the steps used.
    */
   executeInside(command: Command, args: Arguments, db: number, out: ReplyWriter, steps?: number): number;
   /**

@@ -48,7 +48,10 @@ export class Executor implements NestedExecutor {
     this.#discarded.muted = true;
   }
 
-  /** Executes one command and writes its reply. A long command returns a slice instead, which writes the reply later. */
+  /**
+   * Executes one command and writes its reply. A long command instead returns a slice function, which the
+   * caller calls repeatedly until it has written the reply.
+   */
   execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
     const x = this.#execution;
     const { state } = this;
@@ -95,8 +98,9 @@ export class Executor implements NestedExecutor {
 
   /**
    * Executes several commands as one transaction with one revision. `run` calls `step` for each command and
-   * stops when it returns false. Rolls back and returns false if the scripts use more steps than
-   * `State.scriptTime` allows, or the other commands more than `limits.transactionWorkMax`.
+   * stops when it returns false. Rolls back and returns false if the work (in the CPU cost units of costs.ts)
+   * of the scripts exceeds `State.scriptTime`, or that of the other commands exceeds
+   * `limits.transactionWorkMax`.
    */
   transaction(out: ReplyWriter, run: (step: TransactionStep) => unknown): boolean {
     const x = this.#execution;
@@ -171,7 +175,7 @@ export class Executor implements NestedExecutor {
     return () => {
       const { state } = this;
       const context = this.#context;
-      // Reads may have run since the last slice.
+      // Set up the write's context again, since reads may have changed it after the last slice.
       context.revision = state.revision + 1;
       if (state.changes.isHeard) state.changes.namedBy(this.table.changeNamesById[x.command.id]!);
       state.accesses.isShared = false;
@@ -323,7 +327,8 @@ export class Executor implements NestedExecutor {
     for (const spec of keySpecsOf(command).filter(({ use }) => /^RO|access/.test(use)))
       for (const at of keyPositions(spec, args, 0) ?? []) {
         const handle = keyspace.peek(args.bytes, args.start[at]!, args.end[at]!);
-        // A command that reads the old value, such as GETSET, may have created the key since.
+        // A key created in this revision was a miss too: a command such as GETSET reads the key and then
+        // creates it.
         if (handle === 0 || createdOf(keyspace.arena, handle) === this.#context.revision)
           this.state.changes.onMiss!({ db, key: args.copyOf(at), isShared });
       }

@@ -8,8 +8,9 @@ const skippedReply =
   "-ERR an operator skipped this command because it crashed the server: it was not applied\r\n";
 
 /**
- * Runs instead of a logged command that an operator has skipped. For a write wrapped in SESSION ID, it stores
- * an error as the session's reply; otherwise the client's retry would execute the command after all.
+ * Runs in place of a logged command that an operator chose to skip because it crashes the server. For a write
+ * wrapped in SESSION ID, it stores an error as the session's reply; otherwise the client's retry would
+ * execute the command after all.
  */
 export function skipCommand({ sessions }: State, args: Arguments): void {
   const at = afterMemberPrefix(args);

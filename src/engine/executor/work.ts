@@ -5,8 +5,8 @@ import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Execution } from "./execution.ts";
 
 /**
- * Returns the steps (costs.ts) for a request's keys, arguments and bytes. Handlers add the rest to
- * `Execution.work`.
+ * Returns the steps (deterministic units of CPU cost, see costs.ts) for a request's keys, arguments and
+ * bytes. Handlers add the cost of executing it to `Execution.work`.
  */
 export function requestWork(command: Command, args: Arguments): number {
   return (

@@ -12,8 +12,8 @@ import { functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
 /**
- * The globals of a library: first while it loads, when it can only register functions, then while a function
- * runs. Functions see the same globals as scripts, except KEYS and ARGV.
+ * The two sets of Lua globals of a library. The first applies while it loads, when it can only register
+ * functions. The second applies while a function runs, and matches that of scripts except for KEYS and ARGV.
  */
 const globals: Globals = [
   makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi, register_function: registerFunction }) }),
@@ -61,8 +61,8 @@ export class LibraryProgram implements CompiledLibrary {
   }
 
   /**
-   * Loads the library for a call. A stateless library loads only once, and is not charged steps for it, since
-   * other members may have loaded it earlier.
+   * Loads the library for a call. A stateless library is loaded only once. That load does not count toward
+   * the script's work limit, since other members may have loaded it earlier and all must count the same work.
    */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
     return this.#keepsNothing ? outsideBudget(() => this.load()) : this.load();

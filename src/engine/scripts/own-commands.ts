@@ -8,8 +8,8 @@ import { requestWork } from "../executor/work.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
- * Handlers for connection-level commands, which the engine executes when a script calls them. Their replies
- * depend only on the script's log entry, so they are the same on every member.
+ * Handlers by full command name for connection-level commands, which the engine executes when a script calls
+ * them. Their replies depend only on the script's log entry, so they are the same on every member.
  */
 const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["ping", ping],

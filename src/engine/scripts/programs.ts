@@ -13,7 +13,10 @@ import { TextCache } from "./text-cache.ts";
 export interface Program {
   readonly run: LuaFunction;
   readonly rules: Rules;
-  /** The length of the script's text, or more if it compiles to unusually long code. */
+  /**
+   * The size for which compilation is charged: the length of the script's text, or a tenth of text plus
+   * generated code if that is more.
+   */
   readonly bytes: number;
   readonly flags: ScriptFlags;
   /**

@@ -83,7 +83,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   writeArray(out, table, protocol, depth);
 }
 
-/** Returns a table field. If it is a string, charges the steps for writing it to the reply. */
+/** Returns a table field. If it is a string, charges the script's CPU budget for writing it to the reply. */
 function textOf(table: Table, name: string): Value {
   const value = fieldOf(table, name);
   if (typeof value === "string") spend(2 * value.length);

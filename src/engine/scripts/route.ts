@@ -52,7 +52,8 @@ export function isReadOnlyScript(state: State, command: Command, args: Arguments
 const readOnlyHead = /^#![^\n]*[=,]no-writes[,\s]/;
 
 function isReading(state: State, { script: namedBy, flags }: Command, script: string): boolean {
-  // A function that this member does not know yet may be in an unapplied entry, and may write.
+  // An unknown function is routed as a write: it may be defined in a log entry that this member has not
+  // applied yet.
   if (namedBy === "function")
     return (
       flags.includes("readonly") || state.functions.find(script)?.facts.flags.includes("no-writes") === true

@@ -29,8 +29,9 @@ export interface Run {
 }
 
 /**
- * Runs a script and writes its reply. A script that exceeds its step or memory limit is aborted. Its work
- * then counts as infinite, so the enclosing transaction is rolled back.
+ * Runs a script and writes its reply. A script that exceeds its limit on memory or on steps (deterministic
+ * units of CPU cost) is aborted. Its work then counts as infinite, so the enclosing transaction is rolled
+ * back.
  */
 export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFullMemory, body }: Run): void {
   const { state, out, now } = x;

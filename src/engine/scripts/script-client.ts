@@ -137,7 +137,8 @@ export class ScriptClient {
   }
 
   #grow(used: number, more: number): void {
-    // Each byte costs a step, whether the command is executed or rejected, so abort before allocating.
+    // Each byte costs one step (unit of CPU cost) whether the command is executed or rejected. If the script
+    // cannot afford that, abort it before allocating.
     if (used + more > budget.steps) throw new Exhausted();
     spend(more);
     const grown = Buffer.allocUnsafeSlow(2 * (used + more));

@@ -98,13 +98,13 @@ export class ChunkQueue {
   #open: Buffer = noBytes;
   #end = 0;
   /**
-   * Reusable buffers of the queued chunks. They are pooled because allocating costs more than copying into
-   * them.
+   * Maps each queued chunk to its pooled buffer. Buffers are pooled because allocating one costs more than
+   * copying into it.
    */
   readonly #buffers = new Map<Chunk, Buffer>();
   readonly #spares: Buffer[] = [];
   #taken: Buffer | undefined;
-  /** The buffer of each large record that a chunk references instead of copying it. */
+  /** Maps each chunk that references a large record, instead of copying it, to that record's buffer. */
   readonly #lent = new Map<Chunk, Buffer>();
   /** The collection whose elements go into the open chunk. */
   #owner: ElementsOwner | undefined;
@@ -299,7 +299,9 @@ export function loadChunk(state: State, chunk: Buffer): void {
   for (const _ of loadSteps(state, chunk));
 }
 
-/** Like `loadChunk`, but yields while it copies long values. `chunk` must stay valid until the last step. */
+/**
+ * Like `loadChunk`, but yields while it copies long values. `chunk` must stay valid until the iteration ends.
+ */
 export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
   const { revision, sessions } = state;
   if (chunk[0] === recordsKind) return yield* recordSteps(state, chunk);
@@ -417,7 +419,10 @@ function forEachIn(
   }
 }
 
-/** The fields of the record that was read last. One object for all records, to allocate nothing. */
+/**
+ * The metadata of the record that `readRecord` read last. One object is reused for all records, to avoid
+ * allocations.
+ */
 const facts: RecordFacts = {
   deadline: 0,
   created: 0,

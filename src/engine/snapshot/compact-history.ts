@@ -14,8 +14,8 @@ export function compactHistory(chunk: Buffer, revision: number): void {
   const rows = new Pack();
   rows.open(chunk, viewOf(chunk), 1, chunk.length, 0, rowShape);
   const value = new Span();
-  // New row value: the oldest readable revision and the first revision with known changes, as in
-  // `History.forget`.
+  // In the table `kept`, each database has a row with its oldest readable revision and its first revision
+  // with known changes (see `History.forget`). Both are set to `revision`.
   const start = new RowKey().number(revision).number(revision);
   for (let at = rows.first; at < rows.end; at = rows.after(at)) {
     if (rows.view.getInt32(at, true) !== tables.kept) continue;

@@ -40,8 +40,8 @@ export class Image {
   /** Cluster time at the start of the snapshot, as Unix time in ms, or 0 if no entry had been applied. */
   readonly now: number;
   /**
-   * Whether the image is for the background state check. If so, starting another image closes it, and its
-   * memory does not count toward maxmemory.
+   * Whether the image is for the background check that all members have the same state. If so, starting
+   * another image closes it, and its memory does not count toward maxmemory.
    */
   readonly isBackground: boolean;
 
@@ -214,7 +214,8 @@ class Part implements Saver {
 
   /** Adds the next few records, and stops once they cost `costMax`. Returns their cost. */
   #addRecords(costMax: number): number {
-    // Stop once every record that existed at the start is saved. Most databases are empty anyway.
+    // Stop as soon as every record that existed at the start is saved. This also skips empty databases, which
+    // most are.
     if (this.#left === 0) {
       this.#end();
       return 0;

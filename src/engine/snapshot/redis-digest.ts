@@ -153,7 +153,9 @@ class Digest {
   }
 }
 
-/** Redis' object type codes for string, list, set, hash, sorted set and stream, in that order. */
+/**
+ * Redis' object type codes, indexed by this engine's value type: string, list, set, hash, sorted set, stream.
+ */
 const typeNumbers: readonly number[] = [0, 1, 2, 4, 3, 6];
 const sha1 = new Sha1();
 const hashed: Buffer = Buffer.alloc(sha1Bytes);

@@ -16,7 +16,10 @@ export const bitopCommands: EngineCommands = {
 /** Index of the first source key in BITOP operation destination key [key ...]. */
 const firstSource = 3;
 
-/** A BITOP operator, as a truth table. The source values are combined into the result one after the other. */
+/**
+ * A BITOP operator, as a truth table. The source values are combined into the result one after the other. Two
+ * 0 bits always give 0.
+ */
 interface Operation {
   /** The initial value of every byte of the result. */
   readonly before: number;

@@ -48,9 +48,10 @@ function isFulfilled(x: Execution, condition: Condition): boolean {
 }
 
 /**
- * Compares a property of the key in `version` with the operand. Returns a negative number, 0 or a positive
- * number if the property is less, equal or greater, and undefined if the key lacks the property. A missing
- * key has no value, but counts as the number 0, as for INCR. A collection has neither a value nor a number.
+ * Compares a property of the key that was read into `version` with the condition's operand. Returns a
+ * negative number, 0 or a positive number if the property is less, equal or greater, and undefined if the key
+ * lacks the property. A missing key has no value, but counts as the number 0, as for INCR. A collection has
+ * neither a value nor a number.
  */
 function orderOf({ args }: Execution, { fact, operand, number }: Condition): number | undefined {
   const { exists, value, lease } = version;

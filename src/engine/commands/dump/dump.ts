@@ -33,8 +33,8 @@ export const dumpCommands: EngineCommands = {
 /**
  * The RDB version that DUMP writes by default. Redis rejects payloads of a later version than its own:
  * version 9 suits Redis 5 and later, but hash field TTLs need version 12. The reply to a transaction may be
- * stored in a client session, which is replicated state. So changing these versions, or the encodings that
- * the `rdb` module chooses, requires a new engine version.
+ * stored in a client session, which is replicated state. So a change to these versions, or to the encodings
+ * that the `rdb` module chooses, must be gated on a new engine version (../../version.ts).
  */
 const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
@@ -57,8 +57,8 @@ function dump(x: Execution): void {
   const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : defaultRdbVersion;
   try {
     const payload = encodeDump(version, (value) => {
-      // Only the reply of a transaction or script can become replicated state, so only there must it match
-      // the rounding of older releases.
+      // Release 0.1.0 rounds integers near 2^53 (see `roundsIntegers`). That is reproduced only in a
+      // transaction or script, whose reply can become replicated state and so must match on all members.
       value.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
       giveValue(x, handle, value);
     });

@@ -75,8 +75,8 @@ function replying(serve: Service): (x: Execution) => void {
 const noRevision: Buffer = Buffer.alloc(6);
 
 function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  // Inside a Redis transaction, earlier writes may still be rolled back, so the current revision does not
-  // count as committed.
+  // `maySlice` is false inside a Redis transaction. There, earlier writes may still be rolled back, so the
+  // current revision does not count as committed.
   writeRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
   x.work += response.length;
 }
@@ -115,7 +115,8 @@ function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWr
 function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
   const writes = new EtcdWrites(x.state, response);
   const { isLimited } = writes.meter;
-  // Only a Redis client that sends ETCD TXN directly can exceed this size.
+  // The etcd API limits request sizes itself, so only a Redis client that sends ETCD TXN directly can exceed
+  // this size.
   if (isLimited && x.args.lengthOf(2) > limits.etcdJsonBytesMax)
     throw new EtcdFault("invalidArgument", "request is too large");
   const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
@@ -268,9 +269,7 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
   response.int64(2, view.getInt32(0), view.getInt32(4));
 }
 
-/**
- * The maximum nesting depth of transactions under older engine versions, which have no work limit for them.
- */
+/** Maximum nesting depth of transactions in log entries from before the work limit was introduced. */
 const oldDepthMax = 16;
 const leaseSecondsMin = 1;
 /** The maximum lease TTL in seconds, as in etcd. */

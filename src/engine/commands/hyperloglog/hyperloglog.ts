@@ -212,7 +212,7 @@ function gather(x: Execution): number {
     }
     if (isDense(bytes, start)) denseOnes++;
   }
-  // Even if no key exists, the caller scans all registers.
+  // If no key exists, nothing was charged above, but the caller still scans all registers.
   if (x.work === 0) addWork(x, stepsPerSketch / 2);
   return denseOnes;
 }

@@ -22,7 +22,10 @@ export const sessionCommands: EngineCommands = {
   "kvorum|session": { run: open, since: 7, allocates: "request", event: "none" },
 };
 
-/** SESSION OPEN milliseconds, and KVORUM SESSION milliseconds user for a user with restricted permissions. */
+/**
+ * Opens a session and replies with its ID. Handles `SESSION OPEN milliseconds`, and `KVORUM SESSION
+ * milliseconds user`, which also records a user with restricted permissions as the owner.
+ */
 function open(x: Execution): void {
   const ttlMs = readInteger(x, 2);
   if (ttlMs === undefined) return;
@@ -93,8 +96,8 @@ function applyOrReplay(x: Execution, session: Session, sequence: number): void {
     return;
   }
   const { sessions, waiters } = x.state;
-  // If this write is still blocked, the client has lost its old connection and is retrying. The retry takes
-  // over the wait.
+  // If this write is a blocking command that is still waiting, the client has lost its old connection and is
+  // retrying. The retry takes over the wait.
   const waiter = waiters.findNumbered(session.id, sequence);
   if (waiter !== undefined) takeOver(x.state, waiter);
   const refusal = sessions.writeRefusal(session);

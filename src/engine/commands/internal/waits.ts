@@ -91,7 +91,7 @@ export function readTimeout(x: Execution, index: number): number | undefined {
     out.error("ERR timeout is not a float or out of range");
     return undefined;
   }
-  // The last factor compensates for floating-point rounding: 0.07 s would otherwise round up to 71 ms.
+  // The factor (1 - 2^-50) compensates for floating-point error: 0.07 s would otherwise round up to 71 ms.
   const ms = Math.ceil(Number(seconds.mantissa) * 1000 * 2 ** seconds.exponent * (1 - 2 ** -50));
   if (ms > longMax) out.error("ERR timeout is out of range");
   else if (ms < 0) out.error("ERR timeout is negative");

@@ -180,8 +180,8 @@ function clear(x: Execution, db: number): void {
 }
 
 /**
- * Returns the work steps to empty a database: detaching its keys from their leases, and checking the blocked
- * commands.
+ * Returns the CPU cost, in the steps of costs.ts, of emptying a database: detaching its keys from their
+ * leases, and checking the blocked commands.
  */
 function stepsToEmpty({ state }: Execution, db: number): number {
   return state.leases.countKeysIn(db) * stepsPerChange + state.waiters.count * stepsPerElement;

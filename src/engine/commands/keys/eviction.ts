@@ -38,8 +38,8 @@ function evict(x: Execution): void {
 }
 
 /**
- * Defragmentation steps to run per evicted key. New keys of another size cannot reuse the freed slot, and
- * compacting nearly full pages takes many record moves.
+ * Number of `defragment` calls per evicted key. Several are needed because new keys of another size cannot
+ * reuse the freed slot, and compacting nearly full pages takes many record moves.
  */
 const defragStepsPerKey = 12;
 

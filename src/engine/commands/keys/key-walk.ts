@@ -18,7 +18,8 @@ export class KeyWalk {
   count = 0;
   bytes = 0;
   /**
-   * If set, only keys of this value type are collected. It is one of `kinds` in head.ts, or 0 for strings.
+   * If set, only keys of this value type are collected: 0 for strings, or a collection type from
+   * storage/trees/head.ts.
    */
   kind: number | undefined;
 
@@ -57,7 +58,7 @@ export class KeyWalk {
     return this.cursor === 0;
   }
 
-  /** The work done so far, in the steps defined in costs.ts. */
+  /** The CPU cost of the iteration so far, in the steps defined in costs.ts. */
   get work(): number {
     return this.#keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
   }

@@ -44,8 +44,8 @@ interface SortOptions {
 function sort(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
-  // This check applies to all engine versions, because an overlong key corrupts the index of earlier
-  // releases.
+  // Unlike other new limits, this one also applies when old log entries are replayed, because an overlong key
+  // corrupts the index of earlier releases.
   if (options.store > 0 && x.args.lengthOf(options.store) > limits.keyBytesMax) {
     x.out.error(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
     return;
@@ -99,11 +99,12 @@ class SortTask implements RetryJob {
     this.#collection = new Elements(kind);
     this.#collection.openRecord(x.keyspace, handle);
     this.#count = this.#collection.count;
-    // A read that runs in time slices cannot detect changes to the keys that its patterns refer to, so it
-    // must run without yielding.
+    // A read that runs in time slices cannot detect changes to the keys that its patterns refer to. So
+    // SORT_RO with such patterns runs without yielding, under its own work limit.
     if (readsKeys(options) && !x.command.isWrite && x.maySlice) this.atOnceMax = sortAtOnceMax;
     else {
-      // Each GET adds one result per element. The values of other keys may have any length.
+      // Estimate the job's size. Each GET adds one result per element. Values read from other keys may have
+      // any length, so such a job always counts as large.
       const times = Math.max(1, options.gets.length);
       this.lookups = this.#count;
       this.elements = readsKeys(options) ? Number.POSITIVE_INFINITY : this.#count * times;

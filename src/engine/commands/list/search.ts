@@ -46,8 +46,8 @@ function step(opened: List, passed: number, isFromEnd: boolean): void {
 }
 
 /**
- * Returns the work steps to compare an element with the search value. The cost per byte is low, because most
- * elements differ in their length or first bytes.
+ * Returns the CPU cost, in the steps of costs.ts, of comparing an element with the search value. The cost per
+ * byte is low, because most elements differ in their length or first bytes.
  */
 function stepsToCompare({ length }: Span): number {
   return stepsPerElement + (length >>> 5);

@@ -157,8 +157,8 @@ function prepare(x: Execution, code: string): Loaded | string {
 }
 
 /**
- * The metadata limit for log entries of release 0.1.0. That release had no limit, but could not have written
- * larger metadata into a snapshot.
+ * Maximum bytes of a library's function names, descriptions and flags in log entries of release 0.1.0. That
+ * release had no limit, but could not have written more into a snapshot.
  */
 const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
 

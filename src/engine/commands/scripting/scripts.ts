@@ -36,8 +36,8 @@ function evaluate(x: Execution, mayWrite: boolean): void {
   const { scripts, isInTransaction } = x.state;
   const program = compile(x, name, text);
   if (program === undefined) return;
-  // Only a call that goes through the log stores the script, since a read must not change replicated state. A
-  // script that runs as a read is already stored, unless it was just flushed.
+  // Store the script only if the call goes through the log (and so runs as a transaction), since a read must
+  // not change replicated state. A script that runs as a read is already stored, unless it was just flushed.
   if (isInTransaction) {
     if (!scripts.has(name)) x.work += stepsPerCompiledByte * text.length;
     scripts.add(name, text, false);

@@ -119,7 +119,10 @@ export class GatheredMembers {
   }
 }
 
-/** Returns the work steps to read a member, hash it and copy it into a `GatheredMembers`. */
+/**
+ * Returns the CPU cost, in the steps of costs.ts, of reading a member, hashing it and copying it into a
+ * `GatheredMembers`.
+ */
 export function stepsToGather({ length }: Span): number {
   return 3 * stepsPerElement + length * (1 + stepsPerHashedByte);
 }

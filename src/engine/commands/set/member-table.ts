@@ -3,7 +3,7 @@ import { GatheredMembers } from "./gathered-members.ts";
 
 /** A temporary list of members with a hash table that detects duplicates. */
 export class MemberTable extends GatheredMembers {
-  /** An open-addressing table of member indexes plus 1. A free slot is 0. */
+  /** An open-addressing hash table. Each slot holds a member's index plus 1, or 0 if it is free. */
   #slots = new Int32Array(0);
 
   override clear(): void {

@@ -57,7 +57,7 @@ export function elementsOfLookups({ command }: Execution, lookups: number): numb
   return command.isWrite ? 4 * lookups : lookups;
 }
 
-/** Returns the work steps to read a member and look it up in `sets` sets. */
+/** Returns the CPU cost, in the steps of costs.ts, of reading a member and looking it up in `sets` sets. */
 export function stepsToLookUp({ length }: Span, sets: number): number {
   return sets * (stepsPerLookup + length * stepsPerHashedByte) + length;
 }

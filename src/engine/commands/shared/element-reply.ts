@@ -8,9 +8,9 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { replySpan } from "./reply.ts";
 
 /**
- * Writes the elements of a reply, and replaces the reply with an error if it becomes too long. It counts the
- * bytes itself, because cluster members without a client for a write discard the reply as it is written, and
- * all members must reach the same result.
+ * Writes the elements of a reply, and replaces the reply with an error if it becomes too long. All cluster
+ * members must reach the same result for a write, but those not connected to its client discard the output.
+ * So this class counts the bytes itself instead of using the writer's length.
  */
 export class ElementReply {
   /** Hint appended to the "reply too long" error, such as "use HSCAN". */

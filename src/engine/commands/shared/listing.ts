@@ -65,8 +65,8 @@ export function countBetweenRanks([count = 0]: readonly number[], args: Argument
 }
 
 /**
- * Writes the listing in time slices. The reply is streamed to the client and cannot be taken back, so one
- * that might exceed the size limit is measured first.
+ * Writes the reply in time slices. It is streamed to the client and cannot be retracted, so a reply that
+ * might exceed the size limit is measured first.
  */
 function* list({ out, command }: Execution, budget: Budget, cursor: Elements, listing: Listing): Steps {
   const { from, to, isReversed, begin, write, advice } = listing;

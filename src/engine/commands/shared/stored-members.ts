@@ -131,7 +131,7 @@ export function* storeList(
   }
 }
 
-/** Adds an item to a tree that is being built, and returns the cost in work steps. */
+/** Adds an item to a tree that is being built, and returns the CPU cost in the steps of costs.ts. */
 function add(tree: TreeBuilder, added: Item): number {
   tree.add(added);
   return stepsPerBuiltElement + added.key.length * stepsPerBuiltByte;
@@ -164,7 +164,10 @@ function openNewOrDelete(
 const compactElementsMax = 512;
 /** The maximum length in bytes of an element that Redis keeps in a compact encoding. */
 const compactElementBytesMax = 64;
-/** The encoding IDs (storage/trees/head.ts) of large collections, which OBJECT ENCODING reports by name. */
+/**
+ * Maps each collection type to the encoding ID (storage/trees/head.ts) of its large form, which OBJECT
+ * ENCODING reports by name.
+ */
 const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
 // Reusable scratch objects. They hold no state across a yield, when another command may use them.

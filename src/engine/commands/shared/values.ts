@@ -28,12 +28,13 @@ export function putBytes(
     fitsRecord(adoptedBuffer, args.lengthOf(key))
   ) {
     const handle = x.keyspace.putAdopted(args.bytes, args.start[key]!, args.end[key]!, value, from, deadline);
-    // The record now uses the buffer of a large argument. If a snapshot in progress is still reading that
-    // buffer, mark the record so that it is not overwritten in place.
+    // The record has taken over the buffer of a large argument instead of copying it. If a snapshot in
+    // progress is still reading that buffer, mark the record so that it is not overwritten in place.
     if (x.state.image?.reads(adoptedBuffer) === true) x.keyspace.arena.lend(handle);
     return handle;
   }
-  // `requestWork` has already counted the bytes of the request.
+  // Charge for the copy only if the value is not part of the request, whose bytes the executor already
+  // counts.
   if (value !== args.bytes) x.work += to - from;
   return x.keyspace.put(args.bytes, args.start[key]!, args.end[key]!, value, from, to, deadline);
 }

@@ -188,8 +188,9 @@ function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gath
 }
 
 /**
- * Aggregates the weighted scores of the merge's current member over the sets that contain it. `clean` is
- * applied to each weighted score except the first.
+ * Aggregates the weighted scores of the merge's current member over the sets that contain it. A weighted
+ * score may be NaN (infinity times zero): the first then becomes 0, and the others are passed through
+ * `clean`.
  */
 function aggregateOf(
   { having, found }: HashMerge,

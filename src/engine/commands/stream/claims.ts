@@ -165,8 +165,8 @@ function endClaim(): void {
 }
 
 /**
- * Assigns an entry to the consumer and writes it to `out`. Returns the bytes written, or 0 if the entry is
- * not claimed.
+ * Assigns an entry to the consumer and writes it to `out`. Returns 0 if the entry is not claimed; otherwise
+ * its approximate size in bytes, or 1 if its fields are not written.
  */
 function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
   const { now } = x;

@@ -31,7 +31,10 @@ const group = new Group();
 const pending = new Pending();
 const name = new Span();
 
-/** The result codes that the reply contains for each ID. */
+/**
+ * The result code in the reply for each ID: not found, deleted, or kept because a consumer group still needs
+ * it (ACKED).
+ */
 const outcomes = { absent: -1, deleted: 1, kept: 2 } as const;
 type Outcome = (typeof outcomes)[keyof typeof outcomes];
 

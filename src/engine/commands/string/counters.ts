@@ -136,8 +136,8 @@ export function readLongDouble(
 
 const placesMax = 16_384;
 /**
- * Maximum size of a number (its binary exponent plus 4 per character) whose parsing is covered by the
- * command's base cost.
+ * Threshold for a number's size, measured as its absolute binary exponent plus 4 per character. Up to this
+ * size, the command's base cost covers parsing it.
  */
 const ordinarySize = 256;
 

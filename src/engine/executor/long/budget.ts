@@ -1,12 +1,15 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerShortElement } from "../../costs.ts";
 
-/** The step counter of an Execution, which a Budget reads and updates. */
+/** The part of an Execution that a Budget updates: its count of steps (deterministic units of CPU cost). */
 interface Counter {
   work: number;
 }
 
-/** A long operation. It yields when its Budget says so, and the runner decides what happens at each yield. */
+/**
+ * A long operation as a generator. It yields when its Budget is used up, so that `runJob` can pause or abort
+ * it.
+ */
 export type Steps<Result = void> = Generator<void, Result>;
 
 /**
@@ -41,8 +44,9 @@ export class Budget {
   }
 
   /**
-   * Like `spend`, for an element that is counted with `stepsPerElement` and its bytes only. The rest of the typical cost of an
-   * element shortens the slice without being counted.
+   * Like `spend`, for one element. `steps` is its counted cost: `stepsPerElement` plus its bytes. An element
+   * really costs about `stepsPerShortElement`, so the difference is charged to the slice only, as in
+   * `spendUncounted`.
    */
   spendOnElement(steps: number = 0): boolean {
     this.#counter.work += steps;
@@ -50,8 +54,8 @@ export class Budget {
   }
 
   /**
-   * Charges `steps` to the slice only, not to the command's step count, which must not change without a new
-   * engine version.
+   * Charges `steps` to the slice only. The command's step count is unaffected, because it decides where a
+   * transaction is aborted and so must be the same in all releases that replay the log.
    */
   spendUncounted(steps: number): boolean {
     this.#yieldAt -= steps;

@@ -47,7 +47,8 @@ interface BaseJob<Opened> {
   /** The keyspace event of the job's changes, if it is not the one that the command is registered with. */
   readonly event?: string;
   /**
-   * Work limit for a job that runs without slicing: it fails with `error` once the command exceeds `steps`.
+   * Work limit for a job that runs without slicing: it fails with `error` once `Execution.work` exceeds
+   * `steps`.
    */
   readonly atOnceMax?: { readonly steps: number; readonly error: string } | undefined;
   /**

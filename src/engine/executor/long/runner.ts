@@ -11,8 +11,8 @@ import type { Collection, Job, RetryJob } from "./job.ts";
 import { runInSlices } from "./slices.ts";
 
 /**
- * Runs a job to completion, runs it in slices, or rejects it. This is the only place that makes that
- * decision.
+ * Runs a job to completion, runs it in time slices between which other commands execute, or rejects it as too
+ * large.
  */
 export function runJob<Opened extends Collection | undefined = undefined>(
   x: Execution,
@@ -50,8 +50,8 @@ export function mostToPop({ command }: Execution, wanted: number): number {
 }
 
 /**
- * Charges the steps for `lookups` unsliced lookups. If they exceed a limit, replies with an error and returns
- * false.
+ * Adds the cost of `lookups` lookups to `x.work`, for a command that does not run in slices. If they exceed
+ * the lookup limit or the work limit, replies with an error and returns false.
  */
 export function admitLookups(x: Execution, lookups: number): boolean {
   if (refusesLookups(x, lookups)) return false;
@@ -129,5 +129,8 @@ function refusesRepeatedKeys(x: Execution, { firstKey, endKey }: RetryJob<unknow
   return true;
 }
 
-/** With up to this many keys, repeating one multiplies the work by a small factor only. */
+/**
+ * Maximum number of keys for which repeated keys are not checked, since they multiply the work only by a
+ * small factor.
+ */
 const fewKeys = 8;

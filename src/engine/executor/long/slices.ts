@@ -40,7 +40,8 @@ function sliceSnapshot<Opened extends Collection | undefined>(x: Execution, job:
   const cursor = newCursor(job);
   if (cursor !== undefined) {
     cursor.elements.openRecord(keyspace, job.collection!.elements.handle);
-    // Later commands must not repeat the random draws of this one.
+    // Reserve this job's range of the random counter, so that later commands do not repeat its random
+    // numbers.
     own.draws = x.draws;
     x.draws = (x.draws + job.elements) | 0;
   }
@@ -65,7 +66,8 @@ function sliceUnisolated<Opened extends Collection | undefined>(x: Execution, jo
 
 function sliceRetry<Opened extends Collection | undefined>(x: Execution, job: RetryJob<Opened>): Slice {
   const own = x instanceof SlicedExecution ? x : new SlicedExecution(x, job);
-  // Each slice looks up all keys again, so it must do at least as much other work.
+  // Each slice looks up all keys again. Process at least as many elements per slice, so that those lookups do
+  // not dominate.
   own.elementsPerSlice = Math.max(own.elementsPerSlice, job.endKey - job.firstKey);
   const advance = own.start(job, undefined as Opened);
   const keys = new KeyRevisions(own, job);
@@ -97,7 +99,10 @@ function restart(own: SlicedExecution, handler: Handler): boolean {
   return (own.slice as Slice | undefined)?.() ?? true;
 }
 
-/** Returns an unopened collection of the same class as the job's. The handler's own is reused by the next command. */
+/**
+ * Returns a new, unopened cursor of the same class as `job.collection`. The job cannot keep that object,
+ * because the next command reuses it.
+ */
 function newCursor<Opened extends Collection | undefined>({ collection }: Job<Opened>): Opened {
   return (collection && new (collection.constructor as new () => Opened)()) as Opened;
 }
