@@ -1,6 +1,7 @@
 /**
- * Bitmap operations with Redis bit numbering: bit 0 is the most significant bit of the first byte. `words` is
- * an aligned 32-bit view of the same memory as `bytes`, which is several times faster for long values.
+ * Bitmap operations with Redis bit numbering: bit 0 is the most significant bit of the first byte. A `words`
+ * parameter is an aligned 32-bit view of the same memory as `bytes`. Scanning words is several times faster
+ * for long values.
  */
 
 /**

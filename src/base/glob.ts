@@ -15,7 +15,7 @@ import { limits } from "./limits.ts";
  * and only `*` and the empty pattern match an empty string.
  */
 export class Glob {
-  /** Total steps taken by all matches so far. Callers use it to limit their CPU time. */
+  /** Total matching steps (pattern elements compared) so far. Callers use it to limit their CPU time. */
   steps = 0;
   /** Whether a match was aborted because it exceeded its step limit. Its result is then meaningless. */
   gaveUp = false;

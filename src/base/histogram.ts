@@ -28,7 +28,7 @@ export class Histogram {
     return [...this.#counts];
   }
 
-  /** Returns the upper bound in µs and the cumulative count for each non-empty bucket. */
+  /** Returns, for each non-empty bucket, its upper bound in µs and the cumulative count. */
   steps(): [micros: number, count: number][] {
     const steps: [number, number][] = [];
     let count = 0;

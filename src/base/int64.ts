@@ -1,6 +1,6 @@
 /**
- * A signed 64-bit integer: a number if it is a safe integer, which is faster, and otherwise a bigint. Each
- * value has only one representation, so `===` compares values.
+ * A signed 64-bit integer. Safe integers are stored as numbers, which are faster, and all others as bigints.
+ * Each value has only one representation, so `===` compares values.
  */
 export type Int64 = number | bigint;
 

@@ -1,8 +1,9 @@
 /**
- * Coverage points: rare states that the code reports with `reached`, grouped by the source file that reports
- * them. `of` lists the related checklist items in docs/internals/testing.md (by number) or simulator faults
- * (by name). `is` describes the state from the view of the reporting member. A simulator run over many seeds
- * fails if any point is never reached (see sim/README.md).
+ * Coverage points: rare states that the code reports by calling `reached`. The outer key is the source file
+ * that reports the point, and the inner key is the point's name. `of` lists the related checklist items in
+ * docs/internals/testing.md (by number) or simulator faults (by name). `is` describes the state from the view
+ * of the reporting member. A simulator run over many seeds fails if any point is never reached (see
+ * sim/README.md).
  */
 export const points = {
   "raft/raft.ts": {

@@ -1,6 +1,6 @@
 import type { Point } from "./points.ts";
 
-/** The simulator's counter; undefined in production. */
+/** The callback with which the simulator counts coverage points; undefined in production. */
 let observer: ((point: Point) => void) | undefined;
 
 /**

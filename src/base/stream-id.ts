@@ -161,7 +161,7 @@ function difference(high: number, low: number, otherHigh: number, otherLow: numb
   return joinInt64((high - otherHigh - borrow) | 0, (low - otherLow) >>> 0);
 }
 
-/** Redis rejects longer ID strings. */
+/** Maximum length of an ID in text form. Redis rejects longer ones. */
 const textBytesMax = 127;
 /** Output of `parseHalves`, reused to avoid allocation. */
 const parsed = { high: 0, low: 0 };

@@ -14,8 +14,8 @@ export function peerPortFor(clientPort: number): number {
 }
 
 /**
- * The default peer port of earlier releases; undefined if it is the same as the current one or not a valid
- * port.
+ * Returns the default peer port of earlier releases: the client port plus 10000. Returns undefined if that
+ * equals the current default or is not a valid port.
  */
 export function formerPeerPortFor(clientPort: number): number | undefined {
   const port = clientPort + peerPortAbove;

@@ -7,12 +7,12 @@ import { frameFormatMax } from "./hello.ts";
 import { type Ends, hostLayouts, raftLayouts } from "./layouts.ts";
 import type { Consensus, PeerMessage } from "./message.ts";
 
-/** Size of a frame header in bytes. From format 2 on, it ends with the shard number. */
+/** Size of a frame header in bytes. From frame format 2 on, the header ends with a two-byte shard number. */
 export function headBytesOf(format: number): number {
   return format === 1 ? 13 : 15;
 }
 
-/** Size of the time and term fields that start every Raft message. */
+/** Size of the two fields that start every Raft message: the sender's timestamp and its term. */
 const raftHeadBytes = 12;
 /** Size of the wall-clock time that ends a heartbeat reply from format 2 on. */
 const wallBytes = 6;

@@ -12,11 +12,14 @@ export interface Peers {
   /** Sets the members to connect to, from the latest configuration in this node's log. */
   setMembers(configuration: Configuration): void;
   /**
-   * Whether the member has reported that it runs with `fsync: interval`. If so, it must not be a voter in a
-   * cluster with several voters.
+   * Whether the member has reported that it runs with `fsync: interval`. Such a member can lose acknowledged
+   * entries in a machine crash, so it must not be one of several voters.
    */
   syncsLate?(id: NodeId): boolean;
-  /** The highest engine version that the member supports; undefined if it has not reported one yet. */
+  /**
+   * The highest engine version (of the rules for applying log entries) that the member supports; undefined if
+   * it has not reported one yet.
+   */
   engineVersionOf?(id: NodeId): number | undefined;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
@@ -29,7 +32,7 @@ export interface Relay {
   /**
    * Sends a payload to member `to`, or to all members. Payloads arrive in order. Broadcasts are buffered for
    * a few seconds for disconnected members. If a member reads too slowly, its connection is reset and
-   * `opened` is called again after reconnecting.
+   * `RelayListener.opened` is called again after reconnecting.
    */
   relay(payload: Buffer, to?: NodeId): void;
   /** Sets the listener for relayed messages and relay connection events. */

@@ -25,8 +25,8 @@ export interface GreetingFailure {
 }
 
 /**
- * Runs the handshake on a connection between members, then passes the connection to the handler from
- * `opened`.
+ * Runs the handshake on a connection between members, then passes the connection to the handler that
+ * `GreetingParts.opened` returns.
  */
 export class Greeting implements ConnectHandler {
   readonly #parts: GreetingParts;

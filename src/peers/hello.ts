@@ -32,8 +32,8 @@ export interface Hello {
   /** How many times the node has started with this data directory. */
   readonly boot: number;
   /**
-   * Unique ID of the process. Two processes with the same `boot` are running on copies of the same data
-   * directory.
+   * Unique ID of the process. Two processes that have different IDs but the same `incarnation` and `boot` are
+   * running on copies of the same data directory.
    */
   readonly run: string;
   readonly purpose: Purpose;
@@ -49,7 +49,10 @@ export interface Hello {
   readonly http?: string;
   /** Set if the node runs with `fsync: interval`. */
   readonly syncsLate?: true;
-  /** The highest engine version that the node supports. Omitted by releases that only support version 1. */
+  /**
+   * The highest engine version (of the rules for applying log entries) that the node supports. Omitted by
+   * releases that only support version 1.
+   */
   readonly engineVersion?: number;
   /** The newest frame format that the node supports. Omitted by releases that only support format 1. */
   readonly frameFormat?: number;

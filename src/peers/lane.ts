@@ -79,8 +79,9 @@ export class PeerLane {
     // Small parts are copied into one write, since each write is a system call.
     if (parts.length === 1) stream.write(parts[0]!);
     else if (bytes > joinedBytesMax) stream.writeAll(parts);
-    // A queued frame needs its own buffer rather than the shared `joined`. With TLS every write is queued, so
-    // small frames never use `joined`.
+    // `writeJoined` reuses a shared buffer, which only helps if the write completes immediately. Use a
+    // separate buffer if the frame will be queued, and for small frames, since with TLS every write is
+    // queued.
     else if (stream.unsentBytes > 0 || bytes < Buffer.poolSize / 2) stream.write(Buffer.concat(parts, bytes));
     else writeJoined(stream, parts);
     return true;
@@ -222,7 +223,10 @@ function writeJoined(stream: Stream, parts: readonly Buffer[]): void {
   if (!stream.write(joined.subarray(0, length))) joined = Buffer.allocUnsafeSlow(joinedBytesMax);
 }
 
-/** Send buffer limit for each channel, in bytes. The in-flight limits of the Raft core keep it below this. */
+/**
+ * Send buffer limit for each channel, in bytes. The in-flight limits of the Raft core keep its traffic below
+ * these limits.
+ */
 const unsentBytesMax: Readonly<Record<Channel, number>> = {
   urgent: limits.peerUrgentBytesMax,
   bulk: limits.peerBulkBytesMax,

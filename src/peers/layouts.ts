@@ -20,7 +20,9 @@ interface RaftEnvelope extends Ends {
 interface Layout<M, E> {
   /** The message's type number on the wire. It must never be changed or reused. */
   readonly kind: number;
-  /** Minimum and maximum body size, excluding the time and term fields that start every Raft message. */
+  /**
+   * Minimum and maximum body size in bytes, excluding the timestamp and term that start every Raft message.
+   */
   readonly bytesMin: number;
   readonly bytesMax: number;
   /** Set if the decoded message references its payload bytes, so the decoder must copy the body. */

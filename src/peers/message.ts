@@ -26,7 +26,10 @@ interface Envelope {
 export interface Consensus extends Envelope {
   readonly type: "consensus";
   readonly message: Message;
-  /** The sender's estimate of cluster time, in ms since 1970. Members synchronize to the leader's value. */
+  /**
+   * The sender's estimate of cluster time (the clock that all members share), in ms since 1970. Members
+   * synchronize to the leader's value.
+   */
   readonly timeMs: number;
   /** The sender's wall-clock time, reported to the leader in heartbeat replies; 0 if not reported. */
   readonly wallMs: number;
@@ -57,9 +60,10 @@ export interface SnapshotProgress extends Envelope {
 }
 
 /**
- * An entry that a node forwards to the leader, which timestamps and appends it. `session` and `sequence`
- * identify the batch, so that a retry is applied only once. Session 0 means that the entry opens a session.
- * If the leader cannot reach `voters` voters, it appends the batch without its commands.
+ * A batch of writes that a node forwards to the leader, which timestamps it and appends it as a log entry.
+ * `session` and `sequence` identify the batch, so that a retry is applied only once. Session 0 means that the
+ * entry opens a session. If fewer than `voters` voters are reachable, the leader appends the batch without
+ * its commands.
  */
 export interface Forward extends Envelope {
   readonly type: "forward";
@@ -102,9 +106,10 @@ export interface LogEnd extends Envelope {
 }
 
 /**
- * The leader asks each member to hash its state after applying entry `index`, which is from the leader's
- * term. `term` and `round` identify the check. Like StateHashReport and RepairRequest, it is only sent from
- * engine version 8 on.
+ * Starts a state check, which compares the members' data. The leader asks each member to hash its state after
+ * applying entry `index`, which is from the leader's term. `term` and `round` identify the check. Like
+ * StateHashReport and RepairRequest, it is only sent once the cluster runs engine version 8 (of the rules for
+ * applying log entries) or later.
  */
 export interface StateCheckRequest extends Envelope {
   readonly type: "stateCheckRequest";
@@ -123,8 +128,8 @@ export interface StateHashReport extends Envelope {
   /** CPU time in ms that the member needs to hash its state. */
   readonly costMs: number;
   /**
-   * Whether a snapshot was sent while the members' hashes disagreed, and they have not all matched since.
-   * Matching hashes may then be copies of corrupt state, so a majority proves nothing.
+   * Whether a snapshot was sent while the members' hashes disagreed, and they have not all matched since. The
+   * snapshot may have spread corrupt state, so agreement among a majority then proves nothing.
    */
   readonly hasCopies: boolean;
 }
@@ -154,7 +159,7 @@ export interface Held extends Envelope {
   readonly payload: Buffer;
 }
 
-/** A keepalive. It is handled by the connection and never reaches the replica. */
+/** A keepalive. It is handled by the connection and is not passed to the replication layer. */
 export interface Alive extends Envelope {
   readonly type: "alive";
 }

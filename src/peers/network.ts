@@ -69,7 +69,7 @@ export class PeerNetwork implements Peers, Relay {
   readonly #links = new Map<NodeId, Link>();
   readonly #incoming = new Set<Incoming>();
   readonly #greetings = new Set<Greeting>();
-  /** The other members, with their metadata from the Raft configuration. */
+  /** Maps each other member's ID to its metadata in the Raft configuration; undefined if it has none. */
   readonly #members = new Map<NodeId, MemberMetadata | undefined>();
   /**
    * The latest Hello message from each node. Its addresses are more recent than those in the configuration.

@@ -2,8 +2,7 @@ import { uptime } from "node:os";
 import { SteadyTime } from "./steady-time.ts";
 
 /**
- * Abstraction of clocks, timers and event loop scheduling. Only this file reads the system clocks and sets
- * timers.
+ * Abstraction of clocks, timers and event loop scheduling, so that tests and the simulator can replace them.
  */
 export interface Clock {
   /** Returns the wall-clock time as a Unix time in whole ms. It may jump. */

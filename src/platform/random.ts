@@ -8,8 +8,8 @@ export interface Random {
 }
 
 /**
- * Pool of random bytes. A leader needs some for every message, so they are fetched in bulk with one system
- * call.
+ * Pool of random bytes for `uint32`, refilled with one system call. Pooling matters because a leader needs a
+ * random number for every message.
  */
 const pool: Buffer = Buffer.alloc(4096);
 let drawn = pool.length;

@@ -7,7 +7,7 @@ import type { Logger } from "./logger.ts";
  * member restarting twice.
  */
 const loggedMax = 2;
-/** The first summary covers ten minutes, each later one an hour. */
+/** Delay before the first summary of a repeated line (ten minutes), and between later ones (an hour). */
 const firstSumMs = 600_000;
 const laterSumMs = 3_600_000;
 const leftOut = "there are too many different messages: some are left out, and --loglevel debug shows all";

@@ -2,8 +2,8 @@ import type { Glob } from "../base/glob.ts";
 import { limits } from "../base/limits.ts";
 
 /**
- * Matches glob patterns against channel names with limited CPU time. Each match has a small step allowance,
- * and longer matches draw on a shared budget.
+ * Matches glob patterns against channel names with limited CPU time. Each match may take a small number of
+ * steps (pattern elements compared). Longer matches draw on a budget that all matches share.
  */
 export class ChannelMatcher {
   #extraSteps: number = limits.channelGlobExtraStepsMax;

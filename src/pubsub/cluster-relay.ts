@@ -36,7 +36,7 @@ export class ClusterRelay implements RelayListener {
   /** Topics whose local subscriber count changed in this event loop iteration. */
   #changed = new Set<Topic>();
   #isFlushScheduled = false;
-  /** The subscriber counts reported by each other member. */
+  /** Maps each other member's ID to its reported number of subscribers per topic. */
   readonly #remoteCounts = new Map<NodeId, Map<Topic, number>>();
   readonly #reader = new FieldReader();
 

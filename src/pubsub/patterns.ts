@@ -10,7 +10,7 @@ import { type Topic, Topics } from "./topic.ts";
  * cause a linear scan.
  */
 export class Patterns extends Topics {
-  /** Patterns indexed by the length of their literal prefix, then by the prefix itself. */
+  /** Pattern index: literal prefix length → literal prefix → topic → compiled glob. */
   readonly #byPrefix: Map<number, Map<string, Map<Topic, Glob>>> = new Map();
   readonly #matcher: ChannelMatcher;
   /**

@@ -7,8 +7,8 @@ import type { Tracker } from "./tracker.ts";
 export interface Prefix {
   readonly trackers: Set<Tracker>;
   /**
-   * The keys changed in this event loop iteration (as latin1), each mapped to the reply writer of the client
-   * that last changed it.
+   * The keys changed in this event loop iteration (as latin1). Each maps to the reply writer that identifies
+   * the client that last changed it, for NOLOOP.
    */
   changed: NameMap<ReplyWriter | undefined>;
 }

@@ -3,8 +3,8 @@ import { CorruptFrameError, type FieldReader, FieldWriter } from "../peers/field
 import type { TopicKind } from "./contract.ts";
 
 /**
- * A change to a cluster setting, as relayed before engine version 8. See
- * src/server/settings/legacy-bridge.ts.
+ * A change to a cluster-wide setting, in the form that older releases (before engine version 8) relay to each
+ * other. See src/server/settings/legacy-bridge.ts.
  */
 export interface SettingMessage {
   readonly name: string;

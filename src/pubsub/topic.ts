@@ -21,7 +21,7 @@ export class Topic {
   }
 }
 
-/** The topics of one kind, by name. A topic exists only while it has subscribers. */
+/** The topics of one kind, by name. `release` removes a topic once it has no subscribers. */
 export class Topics {
   readonly #kind: TopicKind;
   readonly #byName: NameMap<Topic> = new NameMap();

@@ -31,8 +31,8 @@ export class Tracking {
   /** The clients that have tracking enabled. */
   readonly trackers: Set<Tracker> = new Set();
   /**
-   * The clients that may have cached each key (as latin1). Most keys have only one, which is stored without a
-   * Set.
+   * Maps each tracked key (as latin1) to the clients that may have cached it. Most keys have only one client,
+   * which is stored without a Set.
    */
   readonly #readers: NameMap<Tracker | Set<Tracker>> = new NameMap();
   #readersBytes = 0;

@@ -13,8 +13,8 @@ export class Candidate implements RoleState {
   readonly name: "preCandidate" | "candidate";
   readonly #raft: Raft;
   /**
-   * Votes received in this election, by voter. A late reply to an earlier attempt in the same term also
-   * counts.
+   * Maps each voter that has replied to whether it granted its vote. A late reply to an earlier attempt in
+   * the same term also counts.
    */
   readonly #votes: Map<NodeId, boolean> = new Map();
 

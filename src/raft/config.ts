@@ -32,9 +32,9 @@ export interface Config {
 
   /**
    * Called when the leader's log conflicts with entries committed on this node. Returns true if that can
-   * happen without a bug: this node is a learner, and the leader is the only voter, does not sync every
-   * write, and may have lost the end of its log in a crash. `Status.divergedAt` then tells the host to
-   * discard its data and rejoin. If it returns false, the process aborts.
+   * happen without a bug. This is the case when this node is a learner and the leader is the only voter and
+   * does not fsync every write, so that a crash may have lost the end of its log. `Status.divergedAt` then
+   * tells the host to discard its data and rejoin. If it returns false, the process aborts.
    */
   readonly toleratesLostTail: () => boolean;
 }

@@ -5,7 +5,9 @@ import type { NodeId, Refusal } from "./types.ts";
 export interface Member {
   readonly id: NodeId;
   readonly isVoter: boolean;
-  /** Application-defined metadata, such as the member's address and incarnation. It is opaque to Raft. */
+  /**
+   * Application-defined metadata, such as the member's address and data directory ID. It is opaque to Raft.
+   */
   readonly about: string;
 }
 

@@ -5,8 +5,8 @@ import type { Config } from "./config.ts";
  * The election timeout. Each attempt uses a new random timeout (Raft paper 5.2), so that members whose
  * attempts collided once are unlikely to collide again.
  *
- * The timer only restarts when the member hears from the leader, grants a vote or campaigns (Raft paper 5.2).
- * Any other restart could keep it from ever campaigning.
+ * The timer restarts when the member hears from the leader, grants a vote or campaigns (Raft paper 5.2).
+ * Restarting it on other messages could keep the member from ever campaigning.
  */
 export class ElectionTimer {
   readonly #config: Config;
@@ -32,7 +32,9 @@ export class ElectionTimer {
     return this.#elapsed >= this.#timeout;
   }
 
-  /** Restarts the timer after hearing from the leader or granting a vote. */
+  /**
+   * Restarts the timer with a normal timeout, for example after hearing from the leader or granting a vote.
+   */
   restart(): void {
     this.#shortTimeoutMax = 0;
     this.#begin(this.#usual());

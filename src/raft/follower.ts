@@ -65,7 +65,7 @@ export class Follower implements RoleState {
   #revealsLostEntries(message: Message): boolean {
     const { log, term, lostEntries } = this.#raft;
     if (message.type !== "heartbeat" && message.type !== "appendEntries") return false;
-    // The loss was detected at startup, and the term has not changed since.
+    // `lostEntries` already records a loss in this term, which was detected at startup.
     if (lostEntries?.term === term) return true;
     if (message.type === "heartbeat") return message.commitIndex > log.lastIndex;
     return message.previous.index <= this.#countedIndex && !log.canFollow(message.previous);
@@ -99,8 +99,8 @@ export class Follower implements RoleState {
     if (isConfirmed) raft.heardConfirmation();
     else reached("leader-unconfirmed");
     this.#countedIndex = Math.max(this.#countedIndex, commitIndex);
-    // If a write was lost before the last restart, this log may again hold entries that the leader had
-    // overwritten. Those must not be committed.
+    // Commit only an entry known to match the leader's. If a disk write was lost before the last restart,
+    // this log may again hold entries that the leader had overwritten.
     const isLeadersEntry =
       commitIndex <= this.#acknowledgedIndex || raft.log.termOf(commitIndex) === raft.term;
     if (isLeadersEntry) raft.log.commitTo(commitIndex);
@@ -111,8 +111,8 @@ export class Follower implements RoleState {
   }
 
   /**
-   * Makes the leader probe this log, by sending a rejection for the index after `countedIndex`. An idle
-   * leader that believes this member has all its entries sends only heartbeats, which neither confirm those
+   * Makes the leader probe this log, by rejecting the index after `countedIndex`, which the leader believes
+   * this member to have. Otherwise an idle leader would send only heartbeats, which neither confirm those
    * entries nor reveal that they are lost.
    */
   #requestProbe(to: NodeId, countedIndex: LogIndex): void {

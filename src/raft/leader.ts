@@ -20,8 +20,8 @@ import {
  * The leader role: accepts proposals, replicates its log to all members, and advances the commit index (Raft
  * paper 5.3, 5.4).
  *
- * Entries are sent in `flush`, when the host calls `ready`, so that all proposals made since the last call
- * are batched.
+ * Entries are sent in `flush`, when the host application calls `RawNode.ready`, so that all proposals made
+ * since the last call are batched.
  */
 export class Leader implements RoleState {
   readonly name = "leader";
@@ -73,7 +73,8 @@ export class Leader implements RoleState {
   }
 
   tick(elapsed: number): void {
-    // Check this first: after a pause, another leader may have been elected long ago.
+    // Check the quorum before sending heartbeats: after a process pause, another leader may have been elected
+    // long ago.
     if (this.#hasLostMajority || this.#isHeldUpByDisk) {
       reached(this.#hasLostMajority ? "leader-without-majority" : "leader-held-up-by-disk");
       this.#raft.becomeFollower(this.#raft.term);

@@ -20,7 +20,7 @@ export function bytesOf(entry: Entry): number {
   return entry.payload.length + entryOverheadBytes;
 }
 
-/** A write that was handed to the host but is not yet reported as durable. */
+/** A disk write that was handed to the host application but is not yet reported as durable. */
 interface PendingWrite {
   readonly number: number;
   /**
@@ -61,7 +61,7 @@ export class Log {
   #installing: Snapshot | undefined;
   #isSnapshotGiven = false;
   readonly #writes: PendingWrite[] = [];
-  /** The highest index that the state machine has been allowed to apply. */
+  /** The highest index up to which the state machine has been allowed to apply entries. */
   #applyIndex: LogIndex;
 
   constructor({ log, configurations, commitIndex = 0, appliedIndex = 0 }: Restored) {

@@ -92,8 +92,8 @@ export interface HeartbeatReply extends Envelope {
 }
 
 /**
- * Tells a member to install a snapshot (Raft thesis 5.3). The receiving host passes this message to `step`
- * once it has received all of the snapshot's data.
+ * Tells a member to install a snapshot (Raft thesis 5.3). The receiving application passes this message to
+ * `RawNode.step` once it has all of the snapshot's data.
  */
 export interface InstallSnapshot extends Envelope {
   readonly type: "installSnapshot";
@@ -106,8 +106,8 @@ export interface TimeoutNow extends Envelope {
 }
 
 /**
- * Asks the leader for the index that must be applied before a read (Raft thesis 6.4). The pair (`boot`,
- * `request`) is unique per sender.
+ * Asks the leader for the index that must be applied before a read (Raft thesis 6.4). The sender's boot
+ * counter (`boot`) and request number (`request`) together identify the request, even across restarts.
  */
 export interface ReadIndexRequest extends Envelope {
   readonly type: "readIndex";

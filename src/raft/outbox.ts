@@ -23,7 +23,7 @@ interface HeldMessage {
 export class Outbox {
   #leaving: Message[] = [];
   #held: HeldMessage[] = [];
-  /** Sequence number of the last write passed to the host. `#written` is the last one reported as durable. */
+  /** Sequence number of the last write passed to the host application. `#written` is the last durable one. */
   #given = 0;
   #written = 0;
 

@@ -8,8 +8,8 @@ import type { Raft } from "./raft.ts";
 import type { Entry, EntryId, LogIndex, NodeId } from "./types.ts";
 
 /**
- * The leader's view of the other members: which entries each has, which to send next, and what a quorum of
- * voters has reached.
+ * The leader's view of the other members: which entries each has, which to send next, and how far a majority
+ * of the voters has progressed.
  *
  * Invariant: there is a Progress for every member of the active configuration except the leader.
  */
@@ -58,8 +58,8 @@ export class Peers {
 
   /**
    * Whether a member is ready to become a voter or the leader. It must have replied recently, since a quorum
-   * may soon depend on it. It must also have the active configuration. A member without one never votes, so
-   * it could block the election of the leader that would send it one.
+   * may soon depend on it. It must also have the active configuration in its log: a member without any
+   * configuration never votes, so it could block the election of the leader that would send it one.
    */
   isCaughtUp(id: NodeId): boolean {
     const { now, config, log } = this.#raft;
@@ -116,7 +116,7 @@ export class Peers {
     return reachedByMajority(this.#raft.log.membership.voters, roundOf);
   }
 
-  /** Returns a voter's match index. The leader also counts only its durable entries, not those in memory. */
+  /** Returns a voter's match index. For the leader itself, this is its last durable entry. */
   readonly #matchOf = (id: NodeId): LogIndex =>
     id === this.#raft.id ? this.#raft.log.stableIndex : this.#peers.get(id)!.match;
 

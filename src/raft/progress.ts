@@ -6,8 +6,9 @@ import type { LogIndex, NodeId } from "./types.ts";
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
 /**
- * A probe larger than this is retried without its entries. A probe is resent with every heartbeat until it is
- * answered, and large copies would saturate a slow link.
+ * A probe (an append that tests where the logs match) with more bytes than this is retried without its
+ * entries. It is resent with every heartbeat until it is answered, and large copies would saturate a slow
+ * link.
  */
 const repeatedProbeBytesMax = 4_096;
 
@@ -38,7 +39,7 @@ export class Progress {
   isProbeSent = false;
   /** The `previous` index of the last large probe, whose retries are sent without entries. */
   probedIndex: LogIndex | undefined;
-  /** Whether the host is loading the next entries from the disk. */
+  /** Whether the host application is loading this follower's next entries from disk. */
   isLoading = false;
   /**
    * Whether sent entries may have been lost. If so, an append is sent, empty if necessary, to find out what
@@ -160,8 +161,8 @@ export class Progress {
   }
 
   /**
-   * Records a heartbeat reply. The follower is alive, so any unacknowledged messages may have been lost and a
-   * check is scheduled.
+   * Records a heartbeat reply. The follower is alive, so any appends that it has not acknowledged may have
+   * been lost. If there are any, sets `isCheckDue`.
    */
   answered(lastIndex: LogIndex): void {
     this.isProbeSent = false;

@@ -27,7 +27,10 @@ export interface RoleState {
   /** Handles a message from the member's current term. */
   step(message: Message): void;
   tick(elapsed: number): void;
-  /** Called just before a Ready is built, so that the role can add messages to it. */
+  /**
+   * Called just before a Ready (the next batch of work for the host) is built, so that the role can add
+   * messages.
+   */
   flush(): void;
   /** Called when more entries of the member's log are durable. */
   stabilized(): void;
@@ -72,8 +75,8 @@ export class Raft {
   /** The last term whose election was started by a leadership transfer. */
   handOverTerm: Term = 0;
   /**
-   * Records the last time that this member lost acknowledged entries. It is part of the hard state, and has
-   * no effect once `isMissingEntries` is false.
+   * Records the last time that this member lost entries it had acknowledged. It is persisted with the term
+   * and vote, and has no effect once `isMissingEntries` is false.
    */
   lostEntries: LostEntries | undefined;
 
@@ -106,9 +109,9 @@ export class Raft {
 
   /**
    * In a two-voter cluster, records the other voter as the leader that holds the entries lost at startup.
-   * This requires that this member did not lead that term and that its log still reaches it. Otherwise the
-   * lost entries might include a membership change, after which entries could have been committed without the
-   * other voter.
+   * This is only safe if this member did not lead in the term of the loss and still has an entry from that
+   * term. Otherwise the lost entries might include a membership change, after which entries could have been
+   * committed without the other voter.
    */
   #inferLeaderOfLostEntries(): void {
     const { id, term, log, lostEntries } = this;

@@ -177,7 +177,8 @@ export class RawNode {
   status(): NodeStatus {
     const { id, role, term, vote, leaderId, log } = this.#raft;
     const { membership } = log;
-    // Copy each field: the simulator calls this after each step, and spreading costs ten times as much.
+    // List each field explicitly: the simulator calls this after each step, and object spread costs ten times
+    // as much.
     return {
       id,
       role,

@@ -1,7 +1,10 @@
 import { reached } from "../base/reached.ts";
 import type { LogIndex, NodeId, ReadToken } from "./types.ts";
 
-/** Identifies a member's ReadIndex request to the leader. The pair is never reused, even after a restart. */
+/**
+ * Identifies a member's ReadIndex request to the leader by its boot counter and a request number. The pair is
+ * never reused, even after a restart.
+ */
 export interface ReadRequest {
   readonly boot: number;
   readonly request: number;

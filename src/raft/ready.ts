@@ -12,7 +12,10 @@ import type {
   Term,
 } from "./types.ts";
 
-/** State that the host must write to disk. When it is durable, the host calls `RawNode.persisted` with this object. */
+/**
+ * State that the host application must write to disk. Once it is durable, the host passes this object to
+ * `RawNode.persisted`.
+ */
 export interface Write {
   /** The write's sequence number, starting at 1. Writes must be performed in this order. */
   readonly number: number;

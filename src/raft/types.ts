@@ -57,8 +57,8 @@ export interface LostEntries {
 }
 
 /**
- * Snapshot metadata: the last entry that it includes, and the membership at that entry. The host stores the
- * data.
+ * Snapshot metadata: the last entry that it includes, and the membership at that entry. The host application
+ * stores the data.
  */
 export interface Snapshot extends EntryId {
   readonly configuration: Configuration;
@@ -104,7 +104,7 @@ export interface Restored {
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** An ID that the host assigns to a read, to match it with its result in a later Ready. */
+/** An ID that the host assigns to a read, to match it with its result from a later `RawNode.ready` call. */
 export type ReadToken = number;
 
 /** A read that may be answered once `index` is applied. */

@@ -18,9 +18,10 @@ export interface Compaction {
 }
 
 /**
- * Determines which compactions are needed to keep the histories within their limits. The caller writes them
- * to the log, so that all members retain the same history. Each such entry also frees a few thousand
- * compacted changes, so that a full store, which accepts no other writes, still reclaims their memory.
+ * Determines which compactions are needed to keep the databases' change histories within their limits. The
+ * caller writes each as a log entry, so that all members retain the same history. Each such entry also frees
+ * a few thousand compacted changes, so that a full store, which accepts no other writes, still reclaims their
+ * memory.
  */
 export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryLimits): Compaction[] {
   const { bytes } = changes;

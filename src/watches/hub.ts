@@ -73,8 +73,8 @@ export class WatchHub implements Watches {
     if (this.#parts.hasLeader()) this.#aloneSinceMs = undefined;
     else this.#aloneSinceMs ??= now;
     if (this.#aloneSinceMs !== undefined && now - this.#aloneSinceMs >= limits.watchAloneMsMax) this.close();
-    // Deliver even without changes, because other databases also advance the revision and a requested history
-    // may have been enabled.
+    // Run a delivery pass even if no change was reported, because other databases also advance the revision
+    // and a requested history may have been enabled.
     this.#runSoon();
   }
 
@@ -131,7 +131,7 @@ class Feed {
   readonly #parts: HubParts;
   /** Up-to-date groups, which have received all changes before `#next`. */
   readonly #live = new RangeIndex<WatchGroup>();
-  /** Lagging groups, keyed by next revision and range. */
+  /** Lagging and future groups, keyed by the string "NEXT_REVISION RANGE". */
   readonly #behind = new Map<string, WatchGroup>();
   #next: number;
 

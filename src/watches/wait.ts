@@ -2,7 +2,8 @@ import type { KeyChange } from "../engine/state/history/change-reader.ts";
 import type { KeyRange, WatchEnd, Watches } from "./contract.ts";
 
 /**
- * The result of a blocked lock attempt. Retry it when one of `keys` leaves the lock's queue after `revision`.
+ * The result of a blocked lock attempt. Retry it when one of `keys` (those of the clients that block it)
+ * leaves the lock's queue after `revision`.
  */
 export class Blocked {
   readonly keys: readonly Buffer[];

@@ -41,7 +41,7 @@ export const clientLimits = {
   outputSpareBytes: 16_777_216, // 16 MiB
   /**
    * Maximum bytes of replies (about 5,000 replies) that a connection buffers while earlier commands in its
-   * pipeline wait for the replication layer. Above this, its later commands are delayed.
+   * pipeline wait to be replicated. Above this, its later commands are delayed.
    */
   heldReplyBytesMax: 1_048_576, // 1 MiB
   /** The server stops reading from a connection that has more than this many unsent reply bytes. */
@@ -66,8 +66,8 @@ export const clientLimits = {
   /** Maximum number of Pub/Sub subscriptions on a node, across all clients. They use about 512 MiB. */
   subscriptionsMax: 1_000_000,
   /**
-   * Glob matching steps allowed per Pub/Sub pattern and channel name. This is enough to match ordinary
-   * patterns against names of several hundred bytes.
+   * Number of glob matching steps (pattern elements compared) allowed for one Pub/Sub pattern and channel
+   * name. This is enough to match ordinary patterns against names of several hundred bytes.
    */
   channelGlobSteps: 1_024,
   /**
@@ -159,8 +159,8 @@ export const clientLimits = {
   /** Maximum duration of DEBUG SLEEP. An hour is enough for any test. */
   sleepMsMax: 3_600_000,
   /**
-   * A fast command within these argument and byte counts takes microseconds and is not timed. Larger ones are
-   * timed for the slow log and LATENCY.
+   * A fast command with at most this many arguments and bytes takes microseconds, so it is not timed. Larger
+   * commands are timed for the slow log and LATENCY.
    */
   quickArgumentsMax: 64,
   quickBytesMax: 65_536, // 64 KiB

@@ -17,13 +17,14 @@ export const commandLimits = {
   /** Maximum total size of the values in one MGET reply. It equals `valueBytesMax`. */
   mgetBytesMax: 67_108_864, // 64 MiB
   /**
-   * A HyperLogLog larger than this switches to the dense encoding. It is the default hll-sparse-max-bytes of
-   * Redis.
+   * A sparse HyperLogLog larger than this switches to the dense encoding. It equals the default
+   * hll-sparse-max-bytes of Redis.
    */
   sparseSketchBytesMax: 3_000,
   /**
    * Maximum total size of the values that one BITOP reads (about 20 ms of work). Enforced while applying log
-   * entries, so a change needs a new engine version.
+   * entries, so a change needs a new engine version (the version of the rules by which all members apply
+   * entries).
    */
   bitopBytesMax: 33_554_432, // 32 MiB
   /**
@@ -70,14 +71,15 @@ export const commandLimits = {
    */
   longArgumentMsMax: 30_000,
   /**
-   * Work budget for one command, in steps of about 1 ns (see src/engine/costs.ts). The work is estimated from
-   * the request alone. It is limited because a running command blocks all other clients.
+   * Work budget for one command, in steps: deterministic units of CPU cost of about 1 ns (see
+   * src/engine/costs.ts). The work is estimated from the request alone. It is limited because a running
+   * command blocks all other clients.
    */
   commandWorkMax: 20_000_000,
   /**
-   * Work budget for a transaction in steps of about 1 ns, including all values that it reads and copies.
-   * Beyond it the transaction is rolled back, though its last command may exceed it. Executing and rolling
-   * back take far less than an election timeout.
+   * Work budget for a transaction in steps of about 1 ns, including all values that it reads and copies. A
+   * transaction that exhausts it is rolled back, except that its last command may overrun it. Executing and
+   * rolling back take far less than an election timeout.
    */
   transactionWorkMax: 20_000_000,
   /**
@@ -87,8 +89,9 @@ export const commandLimits = {
    */
   scriptMs: 100,
   /**
-   * Maximum for busy-reply-threshold. A leader sends no heartbeats while a script runs, some operations take
-   * three times their estimated cost, and the default election timeout is 500 ms.
+   * Maximum value of busy-reply-threshold. It must stay well below the default election timeout of 500 ms,
+   * because a leader sends no heartbeats while a script runs, and some operations take three times their
+   * estimated cost.
    */
   scriptMsMax: 150,
   /**
@@ -116,8 +119,8 @@ export const commandLimits = {
   scriptLogLinesMax: 100,
   /**
    * Maximum number of pending entries that one XREADGROUP redelivers, and of items of all kinds in one XINFO
-   * STREAM FULL reply. This takes about `scriptMs`. This and the next limit are enforced while applying log
-   * entries.
+   * STREAM FULL reply. Processing that many takes about `scriptMs`. This and `trimmedReferencesMax` are
+   * enforced while applying log entries.
    */
   streamListingMax: 50_000,
   /**

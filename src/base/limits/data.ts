@@ -15,8 +15,8 @@ export const dataLimits = {
    */
   wallClockOffMsMax: 1_000,
   /**
-   * The fraction by which cluster time may run fast or slow to converge on wall-clock time. A lease holder
-   * must therefore rely on slightly less than the full TTL.
+   * The fraction by which cluster time may run fast or slow to converge on wall-clock time. A lease can
+   * therefore expire slightly early, so its holder must not rely on the full TTL.
    */
   clusterTimeSlew: 0.1,
   /**
@@ -90,8 +90,8 @@ export const dataLimits = {
    */
   watchNoteMs: 60_000,
   /**
-   * Maximum size of an overwritten value that a database's key history retains. A larger one resets the
-   * history, because copying it would cost more than the write itself.
+   * Maximum size of an overwritten value that is retained in a database's change history. Overwriting a
+   * larger value resets the history, because copying it would cost more than the write itself.
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**
@@ -124,12 +124,12 @@ export const dataLimits = {
   /**
    * Maximum number of set members that SINTERSTORE, ZUNIONSTORE and similar commands may read, summed over
    * all inputs. This, and `listingBytesMax` for LPOP and SPOP, are enforced while applying log entries, so a
-   * change needs a new engine version.
+   * change needs a new engine version (the version of the rules by which all members apply entries).
    */
   setMembersMax: 1_000_000,
   /**
-   * Work budget in steps (see src/engine/costs.ts) for a SORT_RO that reads other keys and therefore cannot
-   * yield. It covers about 30,000 elements, and takes far less than an election timeout.
+   * Work budget in steps (deterministic CPU cost units of about 1 ns) for a SORT_RO that reads other keys and
+   * therefore cannot yield. It covers about 30,000 elements, and takes far less than an election timeout.
    */
   sortAtOnceWorkMax: 50_000_000,
   /**
@@ -179,7 +179,7 @@ export const dataLimits = {
   evictionCandidatesMax: 2_048,
   /**
    * The fraction of maxmemory that in-flight writes from all members may use when eviction is enabled. Memory
-   * usage may then exceed maxmemory by 2%: half for these writes, and half for fragmentation.
+   * usage may then exceed maxmemory by 2%: 1% for these writes, and 1% for fragmentation.
    */
   cacheWritesShare: 0.01,
 } as const;

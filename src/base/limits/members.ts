@@ -86,12 +86,14 @@ export const memberLimits = {
   /** Timeout for receiving an HTTP monitoring request, which has one line and a few headers. */
   httpRequestMsMax: 10_000,
   /**
-   * Maximum body size and command count of one dashboard request. They are enough for an edited value, or for
-   * the queries about all keys in one view.
+   * Maximum body size and command count of one dashboard request. They are enough to save an edited value, or
+   * to query all keys that the dashboard shows at once.
    */
   httpBodyBytesMax: 4_194_304, // 4 MiB
   httpCommandsMax: 1_000,
-  /** Maximum total size of the replies to one dashboard request. The dashboard cannot display that much. */
+  /**
+   * Maximum total size of the replies to one dashboard request. It is more than the dashboard can display.
+   */
   httpReplyBytesMax: 16_777_216, // 16 MiB
   /**
    * Timeout for the commands of one dashboard request. An operator will not wait longer, and blocking
@@ -104,8 +106,8 @@ export const memberLimits = {
    */
   httpUnreadBytesMax: 4_194_304, // 4 MiB
   /**
-   * Maximum number of trace spans buffered for the collector. It is twice the number produced between two
-   * exports.
+   * Maximum number of trace spans buffered for export to the tracing collector. It is twice the number
+   * produced between two exports.
    */
   traceSpansMax: 200,
   /**

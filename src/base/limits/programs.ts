@@ -49,8 +49,9 @@ export const programLimits = {
    */
   etcdOperationsMax: 128,
   /**
-   * Work budget for one etcd transaction or delete, in steps of about 1 ns. It covers reading about two
-   * million keys, or one second. Enforced while applying log entries, so a change needs a new engine version.
+   * Work budget for one etcd transaction or delete, in steps (deterministic CPU cost units of about 1 ns). It
+   * covers reading about two million keys, or one second. Enforced while applying log entries, so a change
+   * needs a new engine version (the version of the rules by which all members apply entries).
    */
   etcdWorkMax: 1_000_000_000,
   /**
@@ -130,7 +131,8 @@ export const programLimits = {
   /** Lines longer than this are not saved in the shell history. */
   historyLineCharactersMax: 4_096,
   /**
-   * A shell history file larger than this is assumed to be corrupt or not ours, and a new history is started.
+   * A shell history file larger than this is assumed to be corrupt or written by another program, and a new
+   * history is started.
    */
   historyBytesMax: 16_777_216, // 16 MiB
 } as const;

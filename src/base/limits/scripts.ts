@@ -1,6 +1,6 @@
 /**
  * Memory and stack limits for one script run. They are enforced while applying log entries, so a change needs
- * a new engine version.
+ * a new engine version (the version of the rules by which all members apply entries).
  */
 export const scriptLimits = {
   /**

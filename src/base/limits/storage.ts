@@ -14,7 +14,7 @@ export const storageLimits = {
   /**
    * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes about
    * 250 ms, half of the shortest default election timeout. Enforced while applying a RESTORE, so a change
-   * needs a new engine version.
+   * needs a new engine version (the version of the rules by which all members apply log entries).
    */
   dumpElementsMax: 100_000,
   dumpBytesMax: 33_554_432, // 32 MiB
@@ -22,7 +22,7 @@ export const storageLimits = {
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB
   /**
-   * Maximum bytes of a large record copied per step while a snapshot is loaded. Copying this much into newly
+   * Maximum bytes of a large record copied at a time while a snapshot is loaded. Copying this much into newly
    * allocated memory takes under 1 ms.
    */
   copyBytesPerStep: 1_048_576, // 1 MiB
@@ -58,8 +58,8 @@ export const storageLimits = {
   /** Maximum size of one frame in a snapshot file, enough for the largest record with its header. */
   snapshotFrameBytesMax: 69_206_016, // 66 MiB
   /**
-   * Maximum bytes of old record versions retained for a snapshot in progress. Above this, writes are delayed
-   * (and a state hash in progress is aborted).
+   * Maximum bytes of old record versions retained for a snapshot in progress. Above this, writes are delayed.
+   * If they are retained to hash the state for comparison between members, the hashing is aborted.
    */
   imagePendingBytesMax: 268_435_456, // 256 MiB
 
@@ -105,9 +105,9 @@ export const storageLimits = {
    */
   logMarkBytes: 65_536, // 64 KiB
   /**
-   * Disk space that the log reserves for use when the volume is full. It covers one minimum-size segment,
-   * plus one fifth of the total for a snapshot that replaces the log. The segment holds about a thousand
-   * delete commands if each uses its own disk block, and a million otherwise.
+   * Size of the ballast: disk space that the log reserves for use when the volume is full. Four fifths hold
+   * one minimum-size segment, and one fifth is for a snapshot that replaces the log. The segment holds about
+   * a thousand delete commands if each uses its own disk block, and a million otherwise.
    */
   logBallastBytes: 5_242_880, // 5 MiB
   /**
@@ -160,8 +160,8 @@ export const storageLimits = {
    */
   backupDownloadBytes: 122_880, // 120 KiB
   /**
-   * Minimum amount by which restoring a backup raises the revision. It exceeds 15 minutes of writes at full
-   * load, in case a slow clock understates the backup's age.
+   * Minimum amount by which restoring a backup raises the store's revision. It exceeds 15 minutes of writes
+   * at full load, in case a slow clock understates the backup's age.
    */
   restoreRevisionsMin: 1_000_000_000,
   /**

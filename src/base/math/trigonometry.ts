@@ -7,7 +7,7 @@
  * one: a table of precise values, plus a short series for the remaining small angle.
  */
 
-/** The table has an entry every 1/128 radian from 0 to π/2. */
+/** The lookup table of sines and cosines has an entry every 1/128 radian from 0 to π/2. */
 const stepsPerUnit = 128;
 const steps = 203;
 const halfPi: number = Math.PI / 2;

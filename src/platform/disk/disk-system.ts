@@ -76,8 +76,8 @@ async function isDirectory(path: string): Promise<boolean> {
 }
 
 /**
- * Syncs a parent directory if this process may read it. Otherwise this process did not create the path, and
- * its durability is up to its owner.
+ * Syncs a parent directory, ignoring permission errors. If this process may not read the directory, it did
+ * not create the path, so the directory's owner is responsible for its durability.
  */
 async function syncForeign(directory: string): Promise<void> {
   await syncDirectory(directory).catch(unless("EACCES", "EPERM"));

@@ -41,7 +41,7 @@ export const systemFiles: Files = {
   writePrivate(path, text) {
     try {
       writeFileSync(path, text, { mode: ownerOnly });
-      // The mode above applies to a new file only.
+      // The `mode` option only applies to a new file, so also restrict an existing one.
       chmodSync(path, ownerOnly);
     } catch (error) {
       throw fileError(`cannot write ${path}`, error);

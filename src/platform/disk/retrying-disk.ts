@@ -28,7 +28,7 @@ export class RetryingDisk implements Disk {
     this.#retryPolicy = new RetryPolicy(clock, logger, msMax);
   }
 
-  /** Caps the retry time at the default limit for all calls from now on. */
+  /** Caps the retry time of all calls at `limits.diskRetryMsMax` from now on. */
   limitRetries(): void {
     this.#retryPolicy.msMax = Math.min(this.#retryPolicy.msMax, limits.diskRetryMsMax);
   }

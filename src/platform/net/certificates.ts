@@ -20,8 +20,9 @@ export class Certificates {
   /** The loaded PEM data, as options for tls.createServer and tls.connect. */
   options: Required<Pick<SecureContextOptions, "cert" | "key">> & Pick<SecureContextOptions, "ca">;
   /**
-   * Expiry time of each file in ms since 1970, by setting name. The node's certificate file expires with its
-   * leaf or that leaf's issuer, and the CA file with its longest-lived certificate.
+   * Maps a setting name (tls-cert-file or tls-ca-cert-file) to its file's expiry as a Unix time in ms. The
+   * node's certificate file expires with its leaf or that leaf's issuer, and the CA file with its
+   * longest-lived certificate.
    */
   expiryMs: Readonly<Record<string, number>> = {};
   /** Whether the CA file can verify this node's own certificate. */
@@ -39,8 +40,8 @@ export class Certificates {
     this.#files = files;
     this.#version = this.#versionNow();
     this.options = this.#read();
-    // Check the start of validity only at startup. A renewed file that was rejected because of slight clock
-    // skew would not be loaded again.
+    // Reject a certificate that is not yet valid only here, at startup. If `refresh` did so too, a renewed
+    // file rejected because of slight clock skew would not be loaded until it changed again.
     const { validFrom } = this.#chain[0]!;
     if (Date.parse(validFrom) > Date.now())
       throw new KvorumError(

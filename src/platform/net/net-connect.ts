@@ -108,8 +108,8 @@ class OutgoingStream implements DialledStream {
   }
 
   get queuedBytes(): number {
-    // An internal field, which socket.setTimeout in Node.js also uses to distinguish a slow write from a
-    // stuck one.
+    // `writeQueueSize` is internal to Node.js, whose socket.setTimeout also uses it to distinguish a slow
+    // write from a stuck one.
     const { _handle: handle } = this.#socket as unknown as { _handle: { writeQueueSize?: number } | null };
     return handle?.writeQueueSize ?? 0;
   }

@@ -82,8 +82,8 @@ function listenError(error: NodeJS.ErrnoException, options: ListenOptions): Kvor
 /** Receive buffer shared by all accepted sockets. Each read is fully processed before the next one. */
 const receiveBuffer = Buffer.allocUnsafeSlow(limits.receiveBytes);
 /**
- * TLS writes up to this size are copied. Longer writes fill most of a reply buffer, so copying would save
- * little.
+ * TLS writes up to this size are copied, so that the caller can reuse its reply buffer. Longer writes fill
+ * most of that buffer, so copying them would save little.
  */
 const copiedBytesMax = 8_192;
 const nothing = Buffer.alloc(0);
@@ -219,7 +219,7 @@ function readIntoShared(given: net.Socket, received: (length: number) => boolean
   const handle = holder._handle;
   if (handle === null || handle === undefined) return readAsUsual(given, received);
   holder._handle = null;
-  // A TLS-enabled port has already read the first byte, so stop that read.
+  // On a TLS-enabled port, the handle is already reading in order to detect the protocol. Stop that read.
   if (handle.reading) {
     handle.reading = false;
     handle.readStop();

@@ -242,7 +242,7 @@ export function finalHttpResponse(status: number, text: string): string {
   return `HTTP/1.1 ${status} ${status === 200 ? "OK" : "Refused"}\r\n${head}\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`;
 }
 
-/** The "remote local" address pairs of all accepted TLS connections. */
+/** The accepted TLS connections, each identified by the string "REMOTE_HOST:PORT LOCAL_HOST:PORT". */
 const encrypted = new Set<string>();
 
 /** Whether an accepted connection uses TLS. */

@@ -183,5 +183,5 @@ const advice: Readonly<Record<string, string>> = {
 /** S3 error codes that are retried even if the HTTP status is below 500. */
 const transientCodes: readonly string[] = ["BadDigest", "InternalError", "RequestTimeout", "SlowDown"];
 
-/** The pause before each retry. */
+/** Delay in ms before each retry. The length of the list is the maximum number of retries. */
 const pausesMs: readonly number[] = [1_000, 4_000];

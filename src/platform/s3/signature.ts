@@ -7,7 +7,7 @@ export interface UnsignedRequest {
   readonly path: string;
   /** The query parameters, not URI-encoded. */
   readonly query: Readonly<Record<string, string>>;
-  /** Includes `host`, and `x-amz-content-sha256` if the request has a body. */
+  /** The request headers. They must include `host`, and `x-amz-content-sha256` if there is a body. */
   readonly headers: Readonly<Record<string, string>>;
 }
 
