@@ -121,7 +121,7 @@ export type Text = string | { readonly base64: string };
 
 /**
  * The body of POST /api/commands, which executes commands in order with the permissions of the logged-in
- * user.
+ * user. Each command is an array of its name and arguments.
  */
 export interface CommandsRequest {
   readonly db?: number;

@@ -49,8 +49,8 @@ export class Journal {
   }
 
   /**
-   * Checks the rejection counters. All rejections with the same reason are merged into one event with a
-   * running count.
+   * Records an event for connections, logins and commands rejected since the last call. Rejections with the
+   * same reason share one event with a running count.
    */
   pollRejections(): void {
     const now = refusalsOf(this.#server);

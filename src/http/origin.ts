@@ -5,8 +5,9 @@ import { topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
 
 /**
- * Checks the Origin header: browser requests are allowed only from the dashboard of this node or another
- * member. Requests without an Origin header do not come from another site and are allowed.
+ * Checks the Origin header: if present, it must be the dashboard of this node or another member. Requests
+ * without one are allowed. They come from non-browser clients, or are browser GETs (same-origin requests,
+ * navigations) whose response another site cannot read.
  */
 export function isAllowedOrigin(server: ServerContext, { headers }: IncomingMessage): boolean {
   const { origin, host = "" } = headers;

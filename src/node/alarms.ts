@@ -7,7 +7,10 @@ import type { ServerContext } from "../server/context.ts";
 const nearlyFull = 0.9;
 /** How long the memory alarm stays active after the last write that was refused with OOM. */
 const oomAlarmMs = 60_000;
-/** How long the warning about a repair stays active. The repair itself is often too brief to notice. */
+/**
+ * How long the warning stays active after corrupt data was replaced with a snapshot. The repair itself is
+ * often too brief to notice.
+ */
 const repairAlarmMs = 600_000;
 
 /**

@@ -105,8 +105,8 @@ class BackupBucket implements BackupDestination {
     isOwn: (name: string) => boolean,
   ): Promise<SnapshotMeta> {
     const meta = await verifyBackup(snapshot, throwIfClosed);
-    // Some servers cannot list unfinished uploads, so errors are ignored. If the bucket is unusable, the
-    // upload fails next.
+    // Abort this node's unfinished multipart uploads. Errors are ignored, since some servers cannot list
+    // them. If the bucket is unusable, the upload below fails.
     await this.#bucket
       .dropUnfinished(this.#folder, (key) => isOwn(key.slice(this.#folder.length)))
       .catch(() => {});

@@ -38,7 +38,10 @@ export interface Who {
   readonly membersIndex?: number;
 }
 
-/** Thrown when the cluster was bootstrapped without this data directory, so the node has to join it. */
+/**
+ * Thrown when the cluster already exists and this node's data directory is not one of its initial members.
+ * The node has to join it at `address`.
+ */
 export class ClusterExistsError extends Error {
   readonly address: Address;
 

@@ -55,7 +55,9 @@ export interface ClusterLinkParts extends Omit<NetworkParts, "secret" | "boots" 
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Called with the reason when this data directory is no longer a member. */
+  /**
+   * Called with the reason when the node must stop because its data directory no longer belongs to a member.
+   */
   readonly removed: (reason: string) => void;
 }
 

@@ -118,9 +118,9 @@ function tlsOf(values: SettingValues): TlsConfig | undefined {
 }
 
 /**
- * Returns this node's address in --cluster if port mapping is in use (as in a container), or undefined. Port
- * mapping is assumed if --announce has a different port than --listen and the same host as the --cluster
- * entry. Otherwise the entry is ignored, because the node's address may have changed.
+ * Returns the peer address to advertise behind port mapping (as in a container): this node's entry in
+ * --cluster. Mapping is assumed if --announce has a different port than --listen and the same host as that
+ * entry. Otherwise returns undefined, because the entry may be outdated.
  */
 function publishedPeerAddress({ id, listen, announce, cluster }: SettingValues): Address | undefined {
   const listed = parseNodeList(cluster)!.get(id);

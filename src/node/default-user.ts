@@ -24,8 +24,8 @@ export class DefaultUser {
     const { access, settings, parts, replica } = this.#server;
     const hasPassword = settings.requirepass !== "";
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
-    // Dropping the stored rules makes each member use its own requirepass again. To give the other members
-    // this node's password, it must be stored as an ACL rule instead.
+    // Without a password or other members, drop the stored ACL rules, so that each member uses its own
+    // requirepass again. Otherwise store this node's password as an ACL rule, so that all members get it.
     const words =
       hasPassword && !isAlone
         ? [

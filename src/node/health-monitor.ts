@@ -75,7 +75,7 @@ export class HealthMonitor implements HealthView {
     if (network === undefined || !network.isUp(id) || this.#sending.has(id) || !this.#isDue(id, alarms))
       return;
     const address = parseAddress(network.addressOf(id) ?? "");
-    // Earlier releases do not know this request.
+    // Skip members of earlier releases, which do not support the "alarms" request.
     if (address === undefined || (network.engineVersionOf(id) ?? 0) < broughtBy.containment) return;
     this.#sending.add(id);
     this.#sent.set(id, { alarms, atMs: this.#clock.monotonicMs() });

@@ -24,7 +24,9 @@ export interface MembershipParts {
   readonly directory: DataDirectory;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called with the reason when this data directory is no longer a member. */
+  /**
+   * Called with the reason when the node must stop because its data directory no longer belongs to a member.
+   */
   readonly removed: (reason: string) => void;
 }
 
@@ -90,8 +92,8 @@ export class MembershipManager {
   }
 
   /**
-   * Rejects a node that does not support the cluster's engine version. It would stop at the first log entry
-   * that it cannot apply.
+   * Rejects a node whose release does not support the cluster's engine version (the version of the log's
+   * command semantics). It would stop at the first log entry that it cannot apply.
    */
   #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;
@@ -114,8 +116,8 @@ export class MembershipManager {
         "ERR",
         "its only voter syncs now and then (fsync interval): take replicas, or no others",
       );
-    // The relaxed fsync was set only with CONFIG SET. After a crash and restart, this node would not tell the
-    // replica that it may have lost entries that the replica already has.
+    // Reject the join if `fsync interval` was set with CONFIG SET rather than at startup. After a crash and
+    // restart, this node would not warn the new learner that it may have lost entries that the learner has.
     if (this.#parts.member.persistence?.fsync === "interval" && !this.#parts.syncsLate)
       throw new KvorumError(
         "ERR",

@@ -69,7 +69,8 @@ export async function startNode(
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
-  // Keep the process alive: a failed disk operation is retried by a timer, and no socket is open yet.
+  // Keep the process alive while the storage opens: no socket is open yet, and the timer that retries a
+  // failed disk operation would not prevent an exit.
   const opening = stayAwake();
   const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
@@ -205,7 +206,7 @@ interface Storage {
   readonly clusterId: () => string;
   /** Opens the peer port, and advertises this node's client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<void>;
-  /** Returns whether this node is connected to another member. */
+  /** Returns whether this node has a connection to the member with this ID. */
   readonly reaches: (id: string) => boolean;
   /**
    * Returns the interface for membership and leadership changes; undefined during startup and with --memory.
@@ -292,7 +293,7 @@ async function durable(
     changes: () => place.changes,
     async start() {
       await durable.start();
-      // Script logging starts only now, because recovery executes the scripts in the log again.
+      // Enable `redis.log` output only after recovery, so that replayed scripts do not log their lines again.
       logScripts(engine, logger);
       place.serve(durable.member);
     },

@@ -34,7 +34,7 @@ export interface BackupParts {
  */
 export class ScheduledBackups implements BackupState {
   lastMs = 0;
-  /** Whether the last check failed to list the destination, write a backup or delete one. */
+  /** Whether the last periodic check failed to list the destination, write a backup or delete one. */
   #hasFailed = false;
   /** When this schedule was created, in Unix milliseconds. */
   readonly #startedMs: number;
@@ -43,7 +43,7 @@ export class ScheduledBackups implements BackupState {
   readonly #destination: BackupDestination;
   #timer: Timer;
   #work: Promise<void> | undefined;
-  /** The name of the newest backup, until older backups beyond the retention limit have been deleted. */
+  /** The name of the backup just written, while older ones still have to be pruned; otherwise undefined. */
   #unpruned: string | undefined;
   /**
    * The number of failed state checks (comparisons of the members' data) when the newest backup began. If it
@@ -82,7 +82,10 @@ export class ScheduledBackups implements BackupState {
     await this.#work;
   }
 
-  /** Runs the first check when the member has loaded its data and knows a leader, or after `waitMs` at the latest. */
+  /**
+   * Schedules the first check for a due backup: once the member has loaded its data and knows a leader, or
+   * after `waitMs` at the latest.
+   */
   #checkWhenServing(waitMs: number): Timer {
     const { clock, replica } = this.#parts;
     return clock.after(startPollMs, () => {

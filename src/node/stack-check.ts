@@ -2,15 +2,15 @@ import { limits } from "../base/limits.ts";
 import type { Logger } from "../platform/logger.ts";
 
 /**
- * Stack bytes that the check cannot probe: those in use at startup, plus the 40 KiB that V8 needs to compile
- * the probe function.
+ * Stack bytes that `checkStack` cannot probe: those in use at startup, plus the 40 KiB that V8 needs to
+ * compile the probe function.
  */
 const usedBytes = 73_728;
 
 /**
- * Logs an error if the JavaScript stack is smaller than Lua scripts may need. Script limits are independent
- * of the actual stack size, so a stack overflow stops this member instead of producing a result that differs
- * from the other members'.
+ * Logs an error if the JavaScript stack is smaller than Lua scripts may need. Scripts have the same fixed
+ * nesting limits on all members. If the stack overflows before those limits, this member stops rather than
+ * produce a different result from the others.
  */
 export function checkStack(logger: Logger): void {
   try {

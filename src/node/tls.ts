@@ -181,7 +181,7 @@ function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
     refusalOf: (certificate) => names.refusalOf(certificate),
     rejected(address, reason) {
       logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
-      // This line is sent to the peer, which logs it. Earlier releases do so too.
+      // The returned line is sent to the rejected peer, which logs it even if it runs an earlier release.
       return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
     },
     handshakeFailed(address, { code, message }) {

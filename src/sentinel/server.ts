@@ -40,8 +40,8 @@ export class SentinelServer implements SentinelHost {
 
   readonly #connections = new Set<Connection>();
   /**
-   * Maps each client host that has asked for the master to the time of its last announcement, in monotonic
-   * ms. A leader that steps down closes the Redis connections from these hosts.
+   * Maps each client host that has asked any member for the master to the time when a member last reported
+   * that, in monotonic ms. A leader that steps down closes the Redis connections from these hosts.
    */
   readonly #clientHosts = new Map<string, number>();
   readonly #guard: PortGuard;
@@ -166,8 +166,9 @@ export class SentinelServer implements SentinelHost {
   }
 
   /**
-   * Whether the new leader is so recent that clients may still be asking for it. ioredis with
-   * `failoverDetector` gives up permanently if it receives +switch-master while it waits for that reply.
+   * Whether to postpone publishing events, because the leader changed so recently that clients may still be
+   * asking for the master. ioredis with `failoverDetector` gives up permanently if it receives +switch-master
+   * while it waits for that reply.
    */
   #isTooNew(before: ClusterSample | undefined, { lastLeader }: ClusterSample): boolean {
     const former = before?.lastLeader;

@@ -17,7 +17,7 @@ import { isSeenByOthers, type Waiter } from "./pause.ts";
 
 /** The command may be executed now. */
 export const ADMIT = 0;
-/** The command has to wait. The caller retries when the waiter's `drain` is called. */
+/** The command has to wait. The caller retries when admission control calls its `Waiter.drain`. */
 export const HOLD = 1;
 /** The result of admission control. A string rejects the command and is the error reply. */
 export type Decision = typeof ADMIT | typeof HOLD | string;
@@ -73,8 +73,8 @@ export class Admission {
   }
 
   /**
-   * Checks a write that a local command (such as LOCK ACQUIRE) is about to submit for its client. Returns the
-   * error, or "" if it is allowed.
+   * Checks a write that a local command (one handled by the server itself, such as LOCK ACQUIRE) is about to
+   * submit for its client. Returns the error, or "" if it is allowed.
    */
   refusalOfWrite(client: ClientContext, command: Command, args: Arguments): string {
     return this.#server.access.refusalOf(client, command, args) || this.#refusalOf(command, args, undefined);
@@ -100,9 +100,9 @@ export class Admission {
   }
 
   /**
-   * Whether the state of the client and the node allows simple single-key commands (`isPlain`) to skip
-   * `decide`. It would admit each short, well-formed one that passes the ACL check and `hasMemoryFor`. When
-   * adding a rule to `decide`, add its condition here.
+   * Whether the client's and the node's state let simple single-key commands (`Command.isPlain`) skip
+   * `decide`. If so, a short, well-formed command needs only the ACL check and `hasMemoryFor`. When adding a
+   * rule to `decide`, add its condition here.
    */
   allowsFastPath(state: ClientState): boolean {
     const { pause, replica, settings } = this.#server;
@@ -157,8 +157,8 @@ export class Admission {
   }
 
   /**
-   * Checks the command wrapped in SESSION ID like any other. A rejected command does not consume its sequence
-   * number.
+   * Checks the write that SESSION ID wraps for exactly-once execution. It starts at argument `at`. A rejected
+   * write does not consume its sequence number in the session.
    */
   #refusalOfCarried(client: ClientContext, args: Arguments, at: number): string {
     carried.takeRest(args, at);
@@ -190,7 +190,7 @@ export class Admission {
   }
 
   /**
-   * Rejects admin commands from remote clients while the ACL users are loading, because these may turn out to
+   * Rejects admin commands from remote clients while the ACL users are loading, because the loaded rules may
    * require a password.
    */
   #awaitsUsers({ state }: ClientContext, { flags }: Command): string {

@@ -31,15 +31,15 @@ import type { SlowLog } from "./stats/slowlog.ts";
 import type { Stats } from "./stats/stats.ts";
 
 /**
- * A client as seen by the handlers of local commands (PING, HELLO, CLIENT, INFO …). A handler writes its
- * reply to `out`, or replies later through `late`. The connection handles reading, reply order and back
- * pressure.
+ * A client as seen by the handlers of local commands (PING, HELLO, CLIENT, INFO …), which the server executes
+ * without the replication layer. A handler writes its reply to `out`, or defers it through `late`. The
+ * connection handles reading, reply order and backpressure.
  */
 export interface ClientContext {
   readonly out: ReplyWriter;
   /** Per-connection state: database, name, user, MULTI queue. */
   readonly state: ClientState;
-  /** The read mode and quorums for this client's next commands. */
+  /** The client's reusable request object. It holds the read mode and quorums for its next commands. */
   readonly request: Request;
   readonly late: DeferredReply;
   /** Whether a handler may defer its reply. False inside EXEC, because the reply to EXEC is being written. */
@@ -173,5 +173,5 @@ export interface ServerParts {
   readonly requestShutdown: (how: { readonly saves: boolean }) => void;
 }
 
-/** The handler of a local command, which the connection executes itself, without the replica. */
+/** The handler of a local command, which the connection executes without the replication layer. */
 export type LocalHandler = (client: ClientContext, args: Arguments, command: Command) => void;

@@ -4,8 +4,8 @@ import { DONE, type Replica } from "../replica/contract.ts";
 import type { Compaction } from "../watches/history-limit.ts";
 
 /**
- * Submits the commands that enable and trim the change history of a database. Callers retry on every tick
- * until the command has taken effect, so a request is ignored while an earlier one is in flight.
+ * Submits the commands that enable and trim a database's change history (earlier values of keys). A request
+ * is ignored while another is in flight; callers repeat it periodically until it takes effect.
  */
 export class HistoryUpkeep {
   readonly #replica: Replica;
@@ -15,7 +15,7 @@ export class HistoryUpkeep {
     this.#replica = replica;
   }
 
-  /** Enables the history of `db`. Returns the error if the replica rejects that immediately, otherwise "". */
+  /** Enables the history of `db`. Returns the error if the command is rejected immediately, otherwise "". */
   keep(db: number): string {
     return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
   }

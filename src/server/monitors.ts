@@ -5,7 +5,7 @@ import type { ClientState } from "./connection/client-state.ts";
 import type { ClientContext } from "./context.ts";
 import { isSecret } from "./stats/slowlog.ts";
 
-/** The clients that have sent MONITOR. They receive every command that this node executes for its clients. */
+/** The clients that have sent MONITOR. They receive the non-admin commands that this node's clients run. */
 export class Monitors {
   readonly #clients = new Set<ClientContext>();
 

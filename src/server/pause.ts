@@ -38,8 +38,8 @@ export class Pause {
     this.#endMs = 0;
     const held = [...this.#held];
     this.#held.clear();
-    // Resume clients later, because CLIENT UNPAUSE may run inside a transaction, when the replica must not
-    // receive other commands.
+    // Resume clients in the next event loop iteration: CLIENT UNPAUSE may run inside a transaction, and no
+    // other command may be submitted until that ends.
     for (const client of held) this.#clock.nextTurn(() => client.drain());
   }
 
@@ -74,8 +74,8 @@ export class Pause {
 }
 
 /**
- * Whether a command can have an effect that other clients see. SCRIPT LOAD changes no key, and Redis does not
- * pause it.
+ * Whether CLIENT PAUSE WRITE holds a command because other clients can see its effect. As in Redis, SCRIPT
+ * LOAD is exempt, since it changes no key.
  */
 export function isSeenByOthers(store: Store, command: Command, args: Arguments): boolean {
   const { isWrite, publishes, pausesAsWrite } = command;

@@ -241,7 +241,7 @@ export class Server implements ServerContext {
     return new Connection(this, port, stream, this.#nextId++);
   }
 
-  /** Executes a local command immediately. */
+  /** Executes a local command (one that the server handles without the replication layer) immediately. */
   perform(connection: Connection, command: Command, args: Arguments): void {
     const handler = handlersById[command.id];
     if (handler === undefined) connection.out.error(`ERR ${command.fullName} is not available here`);
@@ -249,7 +249,7 @@ export class Server implements ServerContext {
   }
 
   /**
-   * Whether a local command may run while replies to earlier commands are outstanding. Never while MONITOR is
+   * Whether a local command may run while replies to earlier commands are outstanding. False while MONITOR is
    * active, since monitors must see commands in order, each with its database.
    */
   isPrompt({ fullName }: Command): boolean {
@@ -257,9 +257,8 @@ export class Server implements ServerContext {
   }
 
   /**
-   * Whether a local command (PUBLISH, SPUBLISH) can be queued in the replica after the client's earlier
-   * writes. It must run after them but replies immediately, and queuing it keeps a mixed pipeline from
-   * stalling.
+   * Whether a local command (PUBLISH, SPUBLISH) can be queued in the replication layer after the client's
+   * earlier writes. This preserves their order without stalling a pipeline that mixes the two.
    */
   mayQueue({ publishes }: Command): boolean {
     return publishes !== undefined;

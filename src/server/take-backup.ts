@@ -26,7 +26,10 @@ export function isNotCurrent(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "CLUSTERDOWN";
 }
 
-/** Throws CLUSTERDOWN if a state check alarm is raised, or if the number of failed checks has grown beyond `failedChecks`. */
+/**
+ * Throws CLUSTERDOWN if the state check (the periodic comparison of the members' data) has raised an alarm,
+ * or has now failed more than `failedChecks` times.
+ */
 export function refuseDivergent({ persistence }: Replica, failedChecks?: number): void {
   const { alarm, failed } = persistence!.stateCheck;
   if (alarm !== "none" || failed > (failedChecks ?? failed))
@@ -42,8 +45,8 @@ function refuseUnavailable({ trouble }: Replica): void {
 }
 
 /**
- * Creates the error for a failed consistency check. `error` is the reply to the read, such as "CLUSTERDOWN no
- * leader is known: this was not applied, try again".
+ * Creates the error for a member that cannot confirm that its data is current. `error` is the cause as an
+ * error reply, such as "CLUSTERDOWN no leader is known: this was not applied, try again".
  */
 function notCurrent(error: string): KvorumError {
   const [cause] = error.replace(/^\S+ /, "").split(":", 1);

@@ -45,7 +45,8 @@ export interface SettingType<T> {
   /** The placeholder for the value in --help, such as BYTES. Absent for a flag without a value. */
   readonly placeholder?: string;
   /**
-   * Whether to use the file's literal text even if YAML parses it as a number, so that 0123 keeps its zero.
+   * Whether to use the configuration file's literal text even if YAML parses it as a number, so that 0123
+   * keeps its leading zero.
    */
   readonly isText?: true;
   /** Parses a value. `current` is the value being replaced, for types that allow partial updates. */

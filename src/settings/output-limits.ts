@@ -37,7 +37,8 @@ export const outputLimits: SettingType<OutputLimits> = {
         return new Invalid("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
       result[name] = { hardBytes, softBytes, softMs };
     }
-    // Only the default is parsed without `current`, and it lists every class.
+    // The result has every class: omitted ones come from `current`. Only the default value is parsed without
+    // `current`, and it lists them all.
     return result as OutputLimits;
   },
   format: (value) =>

@@ -18,7 +18,7 @@ type Definitions = NetworkSettings &
   MonitoringSettings &
   CompatibilitySettings;
 
-/** The value of every setting, under the property name of its definition. */
+/** The value of every setting, keyed by its property name in definitions/, such as `tcpKeepAliveMs`. */
 export type SettingValues = {
   -readonly [Key in keyof Definitions]: Definitions[Key] extends Definition<infer T> ? T : never;
 };
@@ -50,8 +50,8 @@ export const sections: ReadonlyMap<string, readonly Setting[]> = new Map([
 export const settings: readonly Setting[] = [...sections.values()].flat();
 
 /**
- * The settings that exist only in CONFIG. The ignored Redis parameters have no property name, so they are
- * keyed by parameter name.
+ * The settings that exist only in CONFIG. Redis parameters that are accepted but have no effect are keyed by
+ * their CONFIG name, since no code reads them as properties.
  */
 export const configOnlySettings: readonly Setting[] = settingsOf({
   ...new CompatibilitySettings(),

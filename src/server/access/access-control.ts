@@ -35,7 +35,7 @@ export class AccessControl {
   #isDefaultChanged = false;
   /** Whether every user has unrestricted permissions. */
   #isOpen = true;
-  /** Whether `enforce` has work to do, because connected clients may have lost permissions. */
+  /** Whether the users were reloaded since the last `enforce`, so clients may have lost permissions. */
   #mustEnforce = false;
   /** Restricted users whose permissions have changed since the last `enforce`. */
   readonly #restricted: Set<string> = new Set();
@@ -209,9 +209,10 @@ export class AccessControl {
   }
 
   /**
-   * Prefixes a script call with `KVORUM AS user` (`KVORUM FULL user` if memory is full), so that every member
-   * checks the script's commands against that user's ACL. Other commands are returned unchanged, as are the
-   * scripts of unrestricted users unless memory is full.
+   * Prefixes a script call with `KVORUM AS user`, so that every member checks the script's commands against
+   * that user's ACL. If memory is full, the prefix is `KVORUM FULL user`, which also rejects those that need
+   * memory. Other commands are returned unchanged, as are the scripts of unrestricted users unless memory is
+   * full.
    */
   named(user: string, command: Command, args: Arguments, isMemoryFull: boolean = false): Arguments {
     const at = command.wrappedCommandAt ?? 0;
@@ -228,8 +229,8 @@ export class AccessControl {
   }
 
   /**
-   * Returns a transaction's commands in the form for the log, with scripts prefixed by `named`. Returns an
-   * error instead if the user has lost the permission for one of them since it was queued.
+   * Returns a transaction's commands as they are written to the log, with script calls prefixed by `named()`.
+   * Returns an error instead if the user has lost the permission for one of them since it was queued.
    */
   admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
     const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.store.isFull;

@@ -3,8 +3,9 @@ import { limits } from "../../base/limits.ts";
 import { hostOf } from "./host.ts";
 
 /**
- * Slows down password guessing. After several consecutive failures for one user from one host, each further
- * attempt is delayed more than the previous one. Only that user's correct password resets the count.
+ * Slows down password guessing. After several consecutive failures for one user from one host, further
+ * attempts are delayed exponentially, up to 1 s. The count resets on that user's correct password, a minute
+ * after the last failure, or when its entry is evicted from the full table.
  */
 export class FailedLogins {
   /** Consecutive failures by host and user, with the time of the last one. */

@@ -13,8 +13,8 @@ export class Passwords {
   readonly #key: Buffer = randomBytes(32);
   readonly #queue = new FairQueue();
   /**
-   * scrypt computations in flight, by host and password HMAC. Concurrent logins from a connection pool share
-   * one.
+   * scrypt computations in flight, by host and password HMAC. Concurrent logins with the same password, as
+   * from a connection pool, share one computation.
    */
   readonly #inFlight = new Map<string, Promise<Buffer>>();
 

@@ -54,7 +54,10 @@ export interface MemberInfo {
 }
 
 const tickMs = 10;
-/** A member in Raft's probe state is reported as lost if it has not responded for longer than this. */
+/**
+ * A follower is reported as lost if the leader is probing for its log position and has had no response for
+ * longer than this.
+ */
 const silentMsMax = 1_000;
 
 /** The current topology; undefined while the node is loading. */

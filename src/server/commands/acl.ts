@@ -61,7 +61,7 @@ function setUser(client: ClientContext, args: Arguments): void {
 
 /**
  * Whether the user "default" still uses `requirepass` and these rules would not change it. Such rules are not
- * stored, because their only effect would be to disable that setting.
+ * stored, because storing any rules for that user makes `requirepass` ineffective.
  */
 async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
   const { access, settings } = client.server;
@@ -71,7 +71,7 @@ async function leavesDefaultUnchanged(client: ClientContext, rules: readonly str
   if (settings.requirepass !== "") trial.apply(`#${"0".repeat(64)}`);
   const { text } = trial;
   if (!rules.every((rule) => trial.apply(rule) === "" && trial.text === text)) return false;
-  // Catch up first, because the user may just have been changed through another member.
+  // Catch up with the leader and check again: the user may just have been changed through another member.
   return (await catchUp(client.server.replica)) === "" && !access.isDefaultChanged;
 }
 

@@ -33,7 +33,8 @@ function changes(client: ClientContext, args: Arguments): void {
   let told: ChangeBatch["changes"] = [];
   let timer: Timer | undefined;
   const answer = (): void => {
-    // Use the watch's position, because it may not have received the store's latest changes yet.
+    // Report the revision that the watch has reached, which may lag the store's. Otherwise the client would
+    // skip changes.
     const known =
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
@@ -156,9 +157,9 @@ function parseWatchRequest(
 }
 
 /**
- * Calls `begin` with the first revision to watch (0 means from now on). `blocked` is the callback with which
- * the client was blocked. `since` may come from a member that is ahead of this one, so this member catches up
- * first. If it still lacks that revision, the client gets an error.
+ * Calls `begin` with the first revision to watch (0 means from now on). `blocked` is the callback that was
+ * passed to `late.block`, and identifies the waiting command. `since` may come from a member that is ahead of
+ * this one, so this member catches up first. If it still lacks that revision, the client gets an error.
  */
 function whenReached(
   client: ClientContext,

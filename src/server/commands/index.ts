@@ -47,7 +47,7 @@ const helpHandlers: LocalHandlers = Object.fromEntries(
     .map((command): [string, LocalHandler] => [`${command.name}|help`, ({ out }) => writeHelp(out, command)]),
 );
 
-/** The handlers of all local commands, by full name ("client|list"). */
+/** The handlers of all commands that the server executes itself, by full name ("client|list"). */
 export const localHandlers: LocalHandlers = {
   ...promptHandlers,
   ...helpHandlers,

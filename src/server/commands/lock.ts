@@ -13,8 +13,8 @@ export const lockHandlers: Readonly<Record<string, LocalHandler>> = { "lock|acqu
 
 /** LOCK ACQUIRE name lease [TIMEOUT milliseconds]: returns the fencing token, or null on timeout. */
 function acquire(client: ClientContext, args: Arguments): void {
-  // Admission does not treat local commands as writes, so check ACQUIRE as LOCK TRY. A user with -@write may
-  // run neither.
+  // LOCK ACQUIRE is not flagged as a write, so apply the checks of LOCK TRY, which is. A user with the ACL
+  // rule -@write may then run neither.
   const refusal = problemOf(args) || client.server.admission.refusalOfWrite(client, tryLock, args);
   if (refusal !== "") {
     client.out.error(refusal);
@@ -54,9 +54,9 @@ async function block(client: ClientContext, name: Buffer, lease: Buffer, timeout
 }
 
 /**
- * Adds the lease to the lock's wait queue, and resolves with the reply. The queue entry is a key, so it
- * survives a leader change. If this member fails, the client can retry at another member and keep its
- * position.
+ * Adds the lease to the lock's wait queue, and resolves with the reply to LOCK ACQUIRE. The queue entry is
+ * stored as a replicated key, so it survives a leader change. If this member fails, the client can retry at
+ * another member and keep its position.
  */
 async function wait(client: ClientContext, name: Buffer, lease: Buffer, signal: AbortSignal): Promise<Reply> {
   const { admission, watches } = client.server;

@@ -72,7 +72,8 @@ function unsubscribing(kind: TopicKind): LocalHandler {
 
 /**
  * Confirms one channel or pattern of a subscribe or unsubscribe command. Each gets its own reply, which
- * CLIENT REPLY does not suppress. The count covers either shard channels, or channels and patterns together.
+ * CLIENT REPLY does not suppress. The reply ends with the client's number of subscriptions: shard channels
+ * for the shard commands, otherwise channels plus patterns.
  */
 function confirm(
   { out, state }: ClientContext,

@@ -43,7 +43,7 @@ export class ClientState {
   transaction: Transaction | undefined;
   /** The keys watched with WATCH. EXEC aborts if one of them has changed. */
   readonly watched: Watches = new Watches();
-  /** The client's WATCHKEYS subscriptions. */
+  /** The client's WATCHKEYS subscriptions, which push key changes to it. */
   keyWatches: KeyWatches | undefined;
 
   /** The client's Pub/Sub subscriptions; undefined until its first SUBSCRIBE. */
@@ -93,7 +93,7 @@ export class Transaction {
   mayWrite = false;
   /** Whether any queued command has the denyoom flag. If so, EXEC is rejected above maxmemory. */
   denyOom = false;
-  /** The branch that the next queued command belongs to; "" before IF. */
+  /** The branch of a conditional transaction (IF … ELSE) for the next queued command; "" before IF. */
   branch: "" | "if" | "else" = "";
   /** Whether a command was rejected while being queued. If so, EXEC replies EXECABORT. */
   isBroken = false;

@@ -90,7 +90,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   countedBytes = 0;
   /**
    * Whether simple single-key commands may bypass admission control, except for the ACL and memory checks.
-   * Set by `refreshFastPath`.
+   * `refreshFastPath` in dispatch.ts sets it.
    */
   canUseFastPath = false;
   /** The client's user if it has restricted permissions, otherwise undefined. */
@@ -429,7 +429,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   /**
-   * Submits `request` to the replica. Returns false on backpressure; the command is then decoded again later.
+   * Submits `request` to the replication layer. Returns false on backpressure; the command is then decoded
+   * again later.
    */
   submit(): boolean {
     const verdict: Verdict = this.server.replica.submit(this.request);
@@ -487,7 +488,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
         if (!this.#execute(decoder.args)) {
-          // Unless the command is waiting for `drain`, it is a local command that must wait for the
+          // Unless backpressure has already paused decoding, this is a local command that must wait for the
           // outstanding replies.
           if (this.#waitsFor === "nothing") this.#waitsFor = "replies";
           return p;

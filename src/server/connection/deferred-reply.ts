@@ -10,9 +10,9 @@ interface Connection {
 }
 
 /**
- * Lets a local command reply later: after a delay, when asynchronous work is done, or when the event occurs
- * that it blocks on. Only its own connection waits, for one command at a time. If the connection closes
- * first, there is no reply.
+ * Lets a command that the server handles itself, such as WAIT, reply later: after a delay, when asynchronous
+ * work is done, or when it is unblocked. Only its own connection waits, for one command at a time. If the
+ * connection closes first, there is no reply.
  */
 export class DeferredReply {
   readonly #connection: Connection;

@@ -10,8 +10,8 @@ import { isShort } from "./request-limits.ts";
 import { abort, discardWithError, exec, executeTransactionCommand, queueCommand } from "./transactions.ts";
 
 /**
- * Handles one command of a Redis client: refuses it, queues it for EXEC, executes it locally, or submits it to the replica.
- * Returns false if the command has to wait; it is then decoded again later.
+ * Handles one command of a Redis client: refuses it, queues it for EXEC, executes it locally, or submits it
+ * to the replication layer. Returns false if the command has to wait; it is then decoded again later.
  */
 export function dispatch(connection: Connection, args: Arguments): boolean {
   const top = findCommand(args);
@@ -78,8 +78,8 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return connection.local.performInOrder(command, args);
   }
   if (command.route === "transaction") return executeTransactionCommand(connection, command, args);
-  // A script may only read or delete, so maxmemory rejects its commands individually as it runs, not the
-  // whole script. With an eviction policy, keys are evicted for it now.
+  // Over maxmemory, a script is still admitted, because it might only read or delete. Its commands that need
+  // memory are rejected as it runs. With an eviction policy, keys are evicted for it now.
   const carried =
     command.wrappedCommandAt === undefined ? command : findCommand(args, command.wrappedCommandAt)!;
   const isMemoryFull = isScript(carried) && server.admission.isOverMemory(carried, args);
@@ -95,7 +95,10 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   return connection.submit();
 }
 
-/** Queues a local command in the replica, which calls `perform` once the earlier commands are answered. */
+/**
+ * Queues a local command (PUBLISH) in the replication layer, which calls `Connection.perform` once the
+ * client's earlier commands are answered.
+ */
 function queueBehindWrites(connection: Connection, command: Command, args: Arguments): boolean {
   const { request, state } = connection;
   const { readMode } = request;
@@ -120,8 +123,8 @@ function refuse(
     command === execCommand ||
     (command?.wrappedCommandAt && args.is(command.wrappedCommandAt, execCommand.name))
   ) {
-    // Keep these errors as they are. EXECABORT would claim that nothing was applied, and hide where or
-    // whether to retry.
+    // Pass MOVED, NOSESSION and TRYAGAIN on unchanged. EXECABORT would claim that nothing was applied, and
+    // hide where or whether to retry.
     if (/^(MOVED|NOSESSION|TRYAGAIN) /.test(refusal)) discardWithError(connection, refusal);
     else abort(connection, refusal);
     return;

@@ -30,8 +30,8 @@ export class InputBuffer {
   }
 
   /**
-   * Discards the first `count` bytes; does nothing if the connection has closed meanwhile. The replica may
-   * keep referencing the memory of a large command, so the remainder then moves to a new buffer.
+   * Discards the first `count` bytes; does nothing if the buffer was cleared meanwhile. The replication layer
+   * may keep referencing the bytes of a large command, so the remainder then moves to a new buffer.
    */
   drop(count: number): void {
     if (this.length === 0) return;

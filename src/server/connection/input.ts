@@ -13,7 +13,7 @@ export interface InputParts {
   readonly inlineProtocol: Protocol | "auto";
   /** Whether the client still has to authenticate. */
   readonly isUnauthenticated: () => boolean;
-  /** Called when the client turns out to speak the text protocol. */
+  /** Called when the client turns out to use kvorum's line-based text protocol rather than Redis'. */
   readonly onText: (decoder: TextDecoder) => void;
   /** Called for a PING before the protocol is known: both protocols answer it with the same bytes. */
   readonly onPing: () => void;

@@ -104,7 +104,10 @@ class PushedWatch implements Watcher {
     this.#watch?.resume();
   }
 
-  /** Sends an idle client the revision from which it could resume at another member. */
+  /**
+   * If nothing was pushed since the last call, sends an empty batch with the watch's current revision, from
+   * which the client could resume at another member.
+   */
   sendProgress(): void {
     const isQuiet = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
@@ -118,8 +121,8 @@ class PushedWatch implements Watcher {
 }
 
 /**
- * Returns the push message for a batch. It is encoded once and shared by all watches with the same ID and
- * range.
+ * Returns the push message for a batch of changes. It is cached by batch and watch ID, so that clients with
+ * the same ID and key range share one encoding.
  */
 function messageFor(id: number, batch: ChangeBatch): PushMessage {
   const made = messages.get(batch) ?? new Map<number, PushMessage>();

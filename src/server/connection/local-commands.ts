@@ -5,8 +5,8 @@ import type { Connection } from "./connection.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 
 /**
- * Executes local commands (PING, CLIENT, MULTI …) so that their replies stay in command order: a command
- * either waits for the earlier replies, or its own reply is held until they are written.
+ * Executes the commands that the server handles itself (PING, CLIENT, MULTI …), keeping replies in command
+ * order: a command either waits for the earlier replies, or its own reply is held until they are written.
  */
 export class LocalCommands {
   /**
@@ -25,13 +25,13 @@ export class LocalCommands {
   }
 
   /**
-   * Executes a local command at the replica's request: as part of EXEC, or for WATCH once the data is ready
-   * to be read.
+   * Executes a local command when the replication layer calls back: as part of EXEC, after the client's
+   * earlier writes (PUBLISH), or once the data is ready to be read (WATCH).
    */
   perform(command: Command, args: Arguments): void {
     const { out, server } = this.#connection;
-    // Only large replies count toward the limit. Those of PING or SELECT are no longer than the request, but
-    // INFO or COMMAND may return far more.
+    // Local replies within a transaction have a total size limit. Commands such as PING and SELECT are
+    // exempt, since their replies are no longer than the request. INFO or COMMAND may return far more.
     const isLong = command.route === "local" && !server.isPrompt(command);
     if (isLong && out.ownReplyBytes > limits.transactionOwnReplyBytesMax) {
       out.error(repliesTooLarge);

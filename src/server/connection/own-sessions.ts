@@ -5,7 +5,8 @@ import { integerAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
 
 /**
- * The client's user if it has restricted permissions. Such a user may use only the sessions that it opened.
+ * Returns the client's user if it has restricted permissions, otherwise undefined. Such a user may use only
+ * the sessions (SESSION OPEN, for exactly-once writes) that it opened itself.
  */
 function limitedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
   return access.isOpen || access.users.get(user)?.isAll === true ? undefined : user;
@@ -20,8 +21,8 @@ export function withSessionOwner(client: ClientContext, command: Command, args: 
 }
 
 /**
- * The error if the client may not use the session that its command names; "" if it may. A session's owner
- * never changes.
+ * Returns an error if the command names a session that the client's user does not own, otherwise "". Checking
+ * before the command is logged is safe, because a session's owner never changes.
  */
 export function refusalOfSession(client: ClientContext, command: Command, args: Arguments): string {
   const user = command.session === "names" ? limitedUser(client) : undefined;

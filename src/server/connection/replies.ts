@@ -21,7 +21,7 @@ export class ClientReplies extends ReplyWriter {
   readonly #stats: Stats;
   readonly #monitors: Monitors;
   readonly #connection: Connection;
-  /** The reply bytes of local commands such as INFO in the running transaction. */
+  /** Total reply bytes that server-handled commands such as INFO have written in the running transaction. */
   ownReplyBytes = 0;
   #isInTransaction = false;
   /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
@@ -170,8 +170,8 @@ export class ClientReplies extends ReplyWriter {
   }
 
   /**
-   * Returns the function that a local command calls when it replies later. Copies the arguments, since their
-   * buffer is reused.
+   * Suspends the accounting of a command that replies later. Returns the function to call after that reply is
+   * written. Copies the arguments, since their buffer is reused.
    */
   endsLater(command: Command, args: Arguments): () => void {
     const kept = args.copy();
@@ -244,5 +244,5 @@ export class ClientReplies extends ReplyWriter {
   }
 }
 
-/** What monitors see at the end of a transaction, instead of the log item that contains all its commands. */
+/** The plain EXEC that monitors see at the end of a transaction, instead of the encoded transaction. */
 const execAlone: Arguments = encodeArguments([Buffer.from("exec")]);

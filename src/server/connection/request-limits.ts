@@ -27,9 +27,9 @@ function tooMany({ fullName }: Command, { count }: Arguments): string {
 }
 
 /**
- * Checks the argument sizes of a large request, and returns the error or "". Only string values and payloads
- * may exceed `limits.elementBytesMax`, and only outside a transaction, where they can be replicated in
- * chunks.
+ * Checks the argument sizes of a large request, and returns the error or "". An argument may exceed
+ * `limits.elementBytesMax` only in commands that support it, such as SET and RESTORE, and only outside a
+ * transaction, where it can be replicated in chunks.
  */
 function refusalOfLong(
   { group, isWrite, takesLongArgument }: Command,
@@ -64,7 +64,7 @@ const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
 
 /** Whether a key that the command may create exceeds limits.keyBytesMax. */
 export function hasLongKey(command: Command, args: Arguments): boolean {
-  // The destination of SORT has no fixed position.
+  // Use the key specifications for commands whose keys have no fixed position, such as SORT … STORE.
   if (command.unknownKeys !== undefined)
     return keySpecsOf(command).some((spec) =>
       keyPositions(spec, args, 0)?.some((at) => args.lengthOf(at) > limits.keyBytesMax),

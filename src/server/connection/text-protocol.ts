@@ -15,12 +15,13 @@ AUTH password              OK
 QUIT                       closes the connection`;
 
 /**
- * Implements the text protocol on a connection: executes its verbs and translates RESP replies into lines.
+ * Implements kvorum's line-based text protocol on a connection: executes its commands and translates their
+ * RESP replies into lines.
  */
 export class TextProtocol {
   readonly #connection: Connection;
   readonly #decoder: TextDecoder;
-  /** Position in `out` of the RESP reply to translate next. */
+  /** Offset in the connection's reply buffer (`out`) of the RESP reply to translate next. */
   #mark = 0;
   /**
    * The command whose reply is pending. It is saved because the decoder may be at the next line when the

@@ -21,8 +21,8 @@ export function executeTransactionCommand(
   args: Arguments,
 ): boolean {
   if (command === execCommand) return exec(connection, command, args);
-  // WATCH reads key revisions, so the replica schedules it like any read. Inside MULTI it is rejected
-  // immediately.
+  // WATCH reads key revisions, so the replication layer schedules it like any read. Inside MULTI it is
+  // rejected immediately.
   if (command.firstKey > 0 && connection.state.transaction === undefined)
     return submitWatch(connection, command, args);
   return connection.local.performInOrder(command, args);
@@ -75,8 +75,8 @@ function queueRefusal(transaction: Transaction, command: Command, args: Argument
 }
 
 /**
- * Records an IF or ELSE in the transaction. Returns the error if it is invalid or misplaced, or for a SELECT
- * after IF; otherwise "".
+ * Records the IF or ELSE of a conditional transaction. Returns the error if it is invalid or misplaced, or
+ * for a SELECT after IF; otherwise "".
  */
 function branchRefusal(transaction: Transaction, { name, insideMulti }: Command, args: Arguments): string {
   const { branch } = transaction;
@@ -96,8 +96,9 @@ function branchRefusal(transaction: Transaction, { name, insideMulti }: Command,
 }
 
 /**
- * Executes EXEC, alone or after SESSION ID, by submitting the whole transaction as one log item. Returns
- * false if the command has to wait; it is then decoded again later.
+ * Executes EXEC by submitting the whole transaction for replication as one unit. EXEC may be prefixed with
+ * SESSION ID for exactly-once execution. Returns false if the command has to wait; it is then decoded again
+ * later.
  */
 export function exec(connection: Connection, command: Command, args: Arguments): boolean {
   const { state } = connection;
@@ -121,8 +122,8 @@ export function exec(connection: Connection, command: Command, args: Arguments):
 }
 
 /**
- * Submits a transaction to the replica as one item. `number` holds the SESSION ID arguments before EXEC, if
- * any.
+ * Submits a transaction for replication, and returns false on backpressure. `number` holds the SESSION ID
+ * arguments before EXEC, if any.
  */
 function propose(
   connection: Connection,
@@ -178,8 +179,8 @@ export function discard({ state, out }: ClientContext): void {
 }
 
 /**
- * Submits WATCH to the replica. Subsequent commands wait for its reply, since a transaction must know the
- * watched keys.
+ * Submits WATCH to the replication layer as a read. Subsequent commands wait for its reply, since a
+ * transaction must know the watched keys.
  */
 function submitWatch(connection: Connection, command: Command, args: Arguments): boolean {
   const { state, request } = connection;
@@ -192,8 +193,8 @@ function submitWatch(connection: Connection, command: Command, args: Arguments):
 }
 
 /**
- * Executes WATCH: records the keys' current revisions. The replica calls this once the data is ready to be
- * read.
+ * Executes WATCH: records the keys' current revisions. The replication layer calls this once the data is
+ * ready to be read.
  */
 export function watch({ state, out, server }: ClientContext, args: Arguments): void {
   if (state.transaction !== undefined) {

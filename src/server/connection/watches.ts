@@ -7,7 +7,7 @@ import type { Arguments } from "../../protocol/arguments.ts";
 export class Watches {
   /** The total length of the watched keys. */
   bytes = 0;
-  /** The watched keys by "DB KEY". */
+  /** The watched keys, indexed by the database number and the key, joined with a space. */
   #keys: Map<string, Watched> = new Map();
 
   /** Estimated memory use: each key is stored twice, plus a few objects. */

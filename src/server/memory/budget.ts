@@ -5,8 +5,8 @@ import { type Compaction, overdueChanges } from "../../watches/history-limit.ts"
 import type { Stats } from "../stats/stats.ts";
 
 /**
- * Determines what counts towards maxmemory, and how much of it the change history may use. Client buffers
- * have a separate limit.
+ * Determines what counts towards maxmemory, and how much of it the change history (earlier values of keys,
+ * kept for watches) may use. Client buffers have a separate limit.
  */
 export class MemoryBudget {
   /** Whether the node was started with --cache, in which case the limit applies only to the data. */
@@ -56,7 +56,7 @@ export class MemoryBudget {
     return Math.max(0, this.#replica.store.history.bytes - this.#historyBytesMax);
   }
 
-  /** The revisions up to which the history has to be trimmed. */
+  /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
     const bounds = { bytesMax: this.#historyBytesMax, msMax: this.#settings.historyMsMax };
     return overdueChanges(this.#replica.store.history, bounds);
@@ -70,8 +70,8 @@ export class MemoryBudget {
 }
 
 /**
- * Limits below this always include the process' baseline memory. Redis has no space for data at such limits
- * either, and its users set `maxmemory 1` to reject every write.
+ * A maxmemory below this does not count as a small cache (see `programBytes`). Redis has no space for data at
+ * such limits either, and its users set `maxmemory 1` to reject every write.
  */
 const smallestCacheBytes = 1_048_576;
 /** Maximum fraction of the memory available for data that the history may use. */

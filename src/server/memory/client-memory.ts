@@ -37,7 +37,7 @@ export class ClientMemory {
     assert(this.#clients.size > 0 || this.bytes === 0, "all counted memory belongs to a client");
   }
 
-  /** Disconnects clients until the others are within the limit. */
+  /** Disconnects the clients that use the most memory until the total is within `maxmemory-clients`. */
   enforce(): void {
     const { clientBytesMax } = this.#server.settings;
     while (this.bytes > clientBytesMax) {

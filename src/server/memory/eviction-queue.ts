@@ -16,7 +16,7 @@ export class EvictionQueue {
   unmarkedBytes = 0;
   /** Bytes of the keys whose eviction is in flight. */
   goingBytes = 0;
-  /** Whether the replica is applying backpressure. `onProgress` is called when that ends. */
+  /** Whether the replication layer is applying backpressure. `onProgress` is called when that ends. */
   isFull = false;
   /**
    * The result of the last command. "refused" means that a member of an older release does not support
@@ -29,7 +29,7 @@ export class EvictionQueue {
   /** Bytes of the writes that precede an eviction command that is still in flight. */
   #markedBytes = 0;
 
-  /** `onProgress` is called when a command in flight gets its reply, or the replica has capacity again. */
+  /** `onProgress` is called when a command in flight gets its reply, or when backpressure ends. */
   constructor(replica: Replica, onProgress: () => void) {
     this.#replica = replica;
     this.#onProgress = onProgress;
@@ -44,7 +44,10 @@ export class EvictionQueue {
     return this.#inFlight > 0;
   }
 
-  /** Submits a KVORUM subcommand that frees about `goingBytes`. The command is dropped under backpressure. */
+  /**
+   * Submits an internal KVORUM subcommand: "evict" removes keys, "used" reports key accesses, and "forget"
+   * trims the change history. `goingBytes` estimates the memory it frees. It is dropped under backpressure.
+   */
   offer(name: "evict" | "used" | "forget", db: number, args: readonly Buffer[], goingBytes: number): void {
     if (this.isFull) return;
     const comingBytes = this.unmarkedBytes;
@@ -84,7 +87,7 @@ export class EvictionQueue {
 }
 
 /**
- * The write quorum for eviction commands; 1 is raised to a majority. The configured quorum may be unreachable
- * while clients with a lower one still write.
+ * The write quorum for eviction commands. Any quorum below a majority is treated as a majority. The
+ * configured quorum is not used, because it may be unreachable while clients with a lower one still write.
  */
 const majority = 1;

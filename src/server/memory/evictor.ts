@@ -48,7 +48,7 @@ export class Evictor {
   #held = new Set<Waiter>();
   /** Bytes of writes that can still be admitted before memory use is recomputed. */
   #creditBytes = 0;
-  /** Bytes still to be evicted after the limit was lowered. Writes do not wait for this backlog. */
+  /** Bytes still to be evicted after maxmemory was lowered. Writes do not wait for this backlog. */
   #backlogBytes = 0;
   #members = 1;
   /** Whether the last search found no evictable key. */
@@ -136,7 +136,7 @@ export class Evictor {
 
   /**
    * Does the periodic work: evicts down to a lowered limit, releases memory, and reports the keys read here
-   * to the other members.
+   * to the other members for their LRU/LFU data.
    */
   tick(): void {
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
@@ -163,8 +163,8 @@ export class Evictor {
   }
 
   /**
-   * Whether this member is the leader and its policy is up to date. A new leader may not have applied its
-   * whole log yet; a single node has as soon as it serves.
+   * Whether this member is the leader and its eviction policy is up to date. A new leader may still have
+   * settings to apply from its log, but a single-member cluster has applied them all before it serves.
    */
   get #leadsWithCurrentPolicy(): boolean {
     const replica = this.#replica;
@@ -172,8 +172,8 @@ export class Evictor {
   }
 
   /**
-   * The bytes by which the data exceeds the limit. Fragmentation is excluded, since evicting would only add
-   * to it.
+   * The bytes by which the data exceeds maxmemory. History that is about to be trimmed is excluded. So is
+   * fragmented memory, since evicting keys would only increase it.
    */
   get #overBytes(): number {
     const { countedBytes, overdueBytes } = this.#budget;
@@ -190,7 +190,7 @@ export class Evictor {
     return this.#overBytes > this.#backlogBytes + this.#windowBytes;
   }
 
-  /** Evicts enough for the writes in flight and some future ones, and sets `#creditBytes` for the latter. */
+  /** Evicts enough for the writes in flight plus some headroom, and stores the headroom in `#creditBytes`. */
   #evictForWrites(): void {
     this.#trimHistory();
     const { comingBytes, goingBytes } = this.#queue;
@@ -311,8 +311,8 @@ const recordOverheadBytes = 16;
  */
 const stepBytesMax = 262_144;
 /**
- * How long to wait for the leader to announce its eviction policy, which normally takes one tick. A leader of
- * release 0.1.0 announces nothing if it does not evict.
+ * How long to wait for the leader to announce its eviction policy, which normally takes one server tick (100
+ * ms). A leader of release 0.1.0 announces nothing if it does not evict.
  */
 const policyMsMax = 1_000;
 /** The fraction of maxmemory above which defragmentation becomes more aggressive. */

@@ -5,8 +5,8 @@ import type { Command } from "../../protocol/commands/definition.ts";
 /**
  * Checks whether memory is over maxmemory. Computing memory use takes longer than a small write, so each
  * computation grants a credit: a number of request bytes that are certain to fit. It is recomputed when the
- * credit is used up or the event loop iteration ends. At most one command exceeds the limit, the same as with
- * a check before every command.
+ * credit is used up or the event loop iteration ends. As with a check before every command, only the command
+ * that crosses the limit can overshoot it.
  */
 export class MemoryLimit {
   readonly #freeBytes: () => number;

@@ -7,25 +7,25 @@ export type SettingTexts = Readonly<Record<string, string>>;
 export interface LegacyBridgeParts {
   readonly relay: SettingRelay | undefined;
   readonly clock: Clock;
-  /** Whether the cluster's engine version is still too low to store settings in the log. */
+  /** Whether some member's release cannot store settings in the log yet (engine version below 8). */
   isActive(): boolean;
   /** Called with values that another member has set, and the wall time of that change. */
   onValues(values: SettingTexts, changedAtMs: number): void;
-  /** Called when another member reports whether the leader's policy evicts. */
+  /** Called when another member reports whether the leader's `maxmemory-policy` evicts keys. */
   onLeaderEvicts(evicts: boolean): void;
 }
 
 /**
- * The settings in the "cache" message, in the order of its space-separated values. `maxmemory` is empty if
- * the sender does not specify it.
+ * The settings that older releases relay together in one message named "cache", in the order of its
+ * space-separated values. `maxmemory` is empty if the sender does not specify it.
  */
 const cacheNames = ["maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"];
 const eventsName = "notify-keyspace-events";
 
 /**
- * Exchanges cluster settings with members of releases before engine version 8, which relay them as Pub/Sub
- * messages and keep them in memory only. Of two messages with the same name, the later one wins. The bridge
- * is inactive once all members are upgraded.
+ * Exchanges cluster settings with members of releases before engine version 8 (the version of the log's
+ * command semantics). Those relay settings as Pub/Sub messages and keep them in memory only. Of two messages
+ * with the same name, the later one wins. The bridge is inactive once all members are upgraded.
  */
 export class LegacyBridge {
   readonly #parts: LegacyBridgeParts;
@@ -40,7 +40,10 @@ export class LegacyBridge {
     };
   }
 
-  /** Sends values to all members, including those that connect later. The cache settings must be given together. */
+  /**
+   * Sends values to all members, including those that connect later. The settings in `cacheNames` must be
+   * given together.
+   */
   sendValues(values: SettingTexts): void {
     if (values[eventsName] !== undefined) this.#send(eventsName, values[eventsName]);
     if ("maxmemory-policy" in values)

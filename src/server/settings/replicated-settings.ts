@@ -36,8 +36,8 @@ const cacheSettings = sections.get("Memory")!.filter(({ scope }) => scope === "c
 const limit = settingWithKey("maxmemoryBytes");
 const policy = settingWithKey("maxmemoryPolicy");
 /**
- * The name of the stored record in which the leader reports whether it evicts, if that differs from the
- * stored policy.
+ * The name of the stored record in which the leader reports whether it evicts keys. It is written when the
+ * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
 /**
@@ -46,7 +46,8 @@ const leaderEvictsRow = "leader-evicts";
  */
 const commitWaitMs = 1_000;
 /**
- * Time after an upgrade for the leader to record that it evicts. After that, members assume that it does not.
+ * How long after a rolling upgrade members wait for the leader to record that it evicts keys. After that,
+ * they assume that it does not.
  */
 const upgradeGraceMs = 5_000;
 
@@ -142,14 +143,14 @@ export class ReplicatedSettings {
   }
 
   /**
-   * Whether this member has caught up since startup or its last snapshot install. Until then, its stored
-   * settings may be arbitrarily stale.
+   * Whether this member has caught up with the leader's log since startup or its last snapshot install. Until
+   * then, its stored settings may be arbitrarily stale.
    */
   get #isCaughtUp(): boolean {
     return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
   }
 
-  /** Makes one attempt to catch up. `tick` repeats it after a failure. */
+  /** Makes one attempt to catch up with the leader through a linearizable read. `tick` retries on failure. */
   async #catchUp(): Promise<void> {
     const { replica } = this.#parts;
     const { snapshotLoads } = replica.store.settings;
@@ -240,8 +241,8 @@ export class ReplicatedSettings {
   }
 
   /**
-   * Stores what `#isOverridden` needs after a restart. If the stored and configured values differ, logs which
-   * is in effect.
+   * Records this node's configured value in the log, so that `#isOverridden` can detect a changed
+   * configuration after a restart. If the stored and configured values differ, logs which is in effect.
    */
   #recordPrecedence(setting: Setting): void {
     const stored = this.#settledRow(setting);

@@ -26,7 +26,7 @@ export const kvorumHandlers: Readonly<Record<string, LocalHandler>> = {
 };
 
 const aloneInMemory = "ERR this node was started with --memory: it has no other members, and takes none";
-/** The highest client port. Earlier releases expect the peer port to be 10000 above it. */
+/** The highest client port for KVORUM ADD. Earlier releases use the client port + 10000 as the peer port. */
 const clientPortMax = 55_535;
 /** Duration of one Raft tick. */
 const tickMs = 10;

@@ -16,7 +16,7 @@ import {
 } from "./parameters.ts";
 import { type Step, stepsFor } from "./steps.ts";
 
-/** CONFIG: reports settings, and changes those whose scope allows it. */
+/** CONFIG: reports settings, and changes those that can change at runtime. */
 export const configHandlers: Readonly<Record<string, LocalHandler>> = {
   "config|get": get,
   "config|set": set,

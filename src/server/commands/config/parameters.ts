@@ -55,7 +55,7 @@ export function rejectionOf(
   const { maxclients = 0, appendonly, loglevel = current.loglevel } = changes;
   if (maxclients > current.maxclientsMax)
     return `The operating system is not able to handle the specified number of clients, try with ${current.maxclientsMax}`;
-  // A node with a data directory always keeps a log, so it accepts both values.
+  // `appendonly` has no effect: a node with a data directory always keeps a log, and accepts yes and no.
   if (appendonly === "yes" && replica.persistence === undefined) return "only no is possible here";
   if (loglevel !== current.loglevel && parts.logger.setLevel === undefined)
     return "the program that embeds this node controls its logger";

@@ -46,7 +46,7 @@ async function setFsync(
 ): Promise<void> {
   const unavailable = trouble?.everything ?? trouble?.everyWrite;
   if (unavailable !== undefined) throw new Error(unavailable);
-  // Other members rely on the mode that this node announced when it connected.
+  // Other members rely on the fsync mode that this node announced when it connected to them.
   if (fsync === "interval" && status?.configuration.members.length !== 1)
     throw new Error(
       setFailure("appendfsync", "only a node without other members can relax it while running"),
