@@ -4,7 +4,7 @@ import { currentRules, type Rules } from "./rules.ts";
  * The remaining resources of the running script. Only one script runs at a time, so there is only one budget.
  *
  * All counters are deterministic: none depends on a clock, the JavaScript heap or the real stack. A script
- * therefore reaches each limit at the same step on every member.
+ * therefore reaches each limit at the same point on every cluster member.
  */
 interface Budget {
   rules: Rules;
@@ -14,12 +14,13 @@ interface Budget {
    */
   steps: number;
   /**
-   * `checkSteps` stops the script once `steps` is below this. It is 0 except when replaying log entries of
-   * release 0.1.0.
+   * `checkSteps` stops the script once `steps` is below this. It is 0, except when replaying log entries of
+   * release 0.1.0, where it starts at minus `Rules.overdraft` (the extra steps that those entries may use).
    */
   floor: number;
   /**
-   * Remaining call depth, measured as frame size in machine words, for both native and heap-allocated frames.
+   * Remaining call depth budget, in machine words. Each active call, whether its frame is native or on the
+   * heap, subtracts its frame size.
    */
   depth: number;
   /** Remaining native stack, in machine words. Usage is estimated conservatively, never measured. */

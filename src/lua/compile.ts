@@ -42,8 +42,9 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
   const code = writer.writeFunction(main);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
-  // Force the heap (generator) versions if needed: only they can be suspended by a coroutine, and only they
-  // check that enough stack remains for V8 to compile them.
+  // Always run the heap versions of the functions (generators; see LazyHeapCode) if the script uses
+  // coroutines or is deeply nested. Only they can be suspended, and only they check that enough stack remains
+  // for V8 to compile them.
   const isAlwaysOnHeap = heapCode.hasCoroutines || heapCode.compileWords > 0;
   return evaluate(isAlwaysOnHeap ? writeStub(main) : code, writer.constants, heapCode);
 }

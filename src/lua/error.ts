@@ -59,7 +59,10 @@ export function passed(error: unknown, line: number, source: string, steps: numb
   return error;
 }
 
-/** Steps charged per function that an error propagates through, since each one catches and rethrows it. */
+/**
+ * Steps (deterministic units of CPU cost) charged per function that an error propagates through, since each
+ * one catches and rethrows it.
+ */
 const stepsToPass = 1_500;
 
 function ofMethod({ position, name, reason }: RejectedArgument): string {

@@ -13,8 +13,8 @@ export interface Rules {
   /** Maximum total size of the active call frames, in machine words. */
   readonly depthWords: number;
   /**
-   * While `budget.depth` is above this, `return f(…)` skips tail-call elimination, because an ordinary call
-   * is faster.
+   * While the remaining call depth (`budget.depth`, in machine words) is above this, `return f(…)` skips
+   * tail-call elimination, because an ordinary call is faster.
    */
   readonly tailDepth: number;
   /** Maximum native stack use, in machine words. */
@@ -22,8 +22,8 @@ export interface Rules {
   readonly objectBytes: number;
   readonly stringBytes: number;
   /**
-   * Extra steps allowed beyond the budget when replaying old entries, for work that release 0.1.0 did not
-   * count or check.
+   * Extra steps (deterministic units of CPU cost) allowed beyond the budget when replaying old entries, for
+   * work that release 0.1.0 did not count or check.
    */
   readonly overdraft: number;
 }

@@ -14,7 +14,10 @@ export class StringBuilder {
     if (piece !== "" && this.length <= limits.scriptStringLengthMax) this.#pieces.push(piece);
   }
 
-  /** Charges steps and memory for the string and returns it. Raises "not enough memory" if it is too long. */
+  /**
+   * Charges the script's CPU and memory budgets for the string and returns it. Raises "not enough memory" if
+   * it is too long.
+   */
   finish(): string {
     chargeForString(this.length);
     return this.toString();
@@ -32,7 +35,7 @@ export class StringBuilder {
   /**
    * Appends `text`, replacing each match of a global regex that must not match the empty string.
    * `String.replace` is avoided because it collects all matches before the first callback, which delays the
-   * step budget check.
+   * CPU budget check.
    */
   addReplaced(text: string, pattern: RegExp, replace: (match: RegExpExecArray) => string): void {
     let at = 0;

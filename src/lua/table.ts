@@ -13,10 +13,10 @@ interface Node {
 
 /**
  * A table with the same layout as in Lua 5.1. `list` is the array part, for the keys 1, 2, 3 and so on. All
- * other keys are nodes in the hash part, each in its main position or in a free slot taken from the end.
- * `pairs`, `next`, `#` and functions built on them (cjson.encode) therefore give the same results as in
- * Redis, even for tables with holes. Iteration order depends only on the keys and their insertion history, so
- * it is the same on all cluster members.
+ * other keys are nodes in the hash part, each in its main position (the slot that its hash selects) or in a
+ * free slot taken from the end. `pairs`, `next`, `#` and functions built on them (cjson.encode) therefore
+ * give the same results as in Redis, even for tables with holes. Iteration order depends only on the keys and
+ * their insertion history, so it is the same on all cluster members.
  */
 export class Table {
   /** The array part: the values for the keys 1 to `list.length`, some of which may be nil. */
@@ -67,7 +67,10 @@ export class Table {
     else node.value = value;
   }
 
-  /** The length operator `#`. For a table with holes, it returns the same border as Lua does. */
+  /**
+   * The length operator `#`. For a table with holes (nil items), it picks the same end of the sequence as Lua
+   * does.
+   */
   get length(): number {
     const { list } = this;
     const last = list.length;
@@ -240,7 +243,7 @@ const bytesPerTable = 112;
 const bytesPerItem = 16;
 const bytesPerNode = 56;
 const stepsPerNode = 120;
-/** Steps charged per slot in a rehash, and per node visited in a lookup. */
+/** Steps (deterministic units of CPU cost) charged per slot in a rehash, and per node visited in a lookup. */
 const stepsPerSlot = 16;
 
 function emptyNodes(hashSize: number): undefined[] {
@@ -261,7 +264,7 @@ function countNumber(key: Value): number {
 
 /**
  * Returns the largest power-of-two size for which more than half of the array part would be used, and the
- * number of keys that it would hold.
+ * number of keys that it would hold. `numbers` is the total of `countsByPower`.
  */
 function listSizeFor(numbers: number): readonly [size: number, within: number] {
   let best: readonly [number, number] = [0, 0];

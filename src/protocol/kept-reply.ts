@@ -3,9 +3,10 @@ import { ReplyWriter } from "./reply-writer.ts";
 const CR = 13;
 
 /**
- * Encodes the reply to a write for storage in its session, so that a retry gets the same reply. The retry may
- * use a different RESP version, so the stored form must convert to both. It is RESP3 with one exception:
- * RESP2 has two kinds of null, so a null array is stored as `*-1`, which RESP3 does not use.
+ * Encodes the reply to a write for storage in the client's session (the replicated state that deduplicates
+ * retries), so that a retry gets the same reply. The retry may use a different RESP version, so the stored
+ * form must convert to both. It is RESP3 with one exception: RESP2 has two kinds of null, so a null array is
+ * stored as `*-1`, which RESP3 does not use.
  */
 export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;

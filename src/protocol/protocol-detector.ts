@@ -7,8 +7,9 @@ import { textWords } from "./text.ts";
 export type Protocol = "redis" | "text";
 
 /**
- * Detects the protocol of a connection from its first lines. `SET a b` is valid both in the text protocol and
- * as a Redis inline command, so lines are buffered until one is valid in only one of them:
+ * Detects whether a connection uses Redis' protocol or kvorum's line-based text protocol (text.ts). `SET a b`
+ * is valid both in the text protocol and as a Redis inline command, so lines are buffered until one is valid
+ * in only one of them:
  *
  *     INCR a, INFO, *2              Redis: a command that the text protocol lacks, or a RESP array
  *     STATUS, DELETE a, QUIT        the text protocol
@@ -45,9 +46,9 @@ export class ProtocolDetector {
     for (;;) {
       const newline = bytes.indexOf(0x0a, p);
       const isWhole = newline >= 0 && newline < end;
-      // The line is too long for both protocols. If it starts with a text protocol command, such as SET with
-      // an oversized value, that protocol reports an error and continues. Otherwise the start of the next
-      // command is unknown, so close the connection as Redis does.
+      // If the line is too long for both protocols, choose by its first word. After a text protocol command,
+      // such as SET with an oversized value, that protocol reports an error and continues. Otherwise the
+      // start of the next command is unknown, so choose Redis, which closes the connection.
       const lineEnd = isWhole ? newline : end;
       if (lineEnd - p > limits.textLineBytesMax)
         return textWords.includes(firstWord(bytes, p, lineEnd)[0]) ? "text" : "redis";

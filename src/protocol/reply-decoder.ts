@@ -256,7 +256,8 @@ export class ReplyDecoder {
     const live = this.#end - this.#at;
     const isTooLarge = this.#bytes.length > keepBytesMax && live + length <= startBytes;
     if (!isTooLarge && this.#end + length <= this.#bytes.length) return;
-    // Compact in place only if that frees half of the buffer; otherwise allocate a larger one.
+    // Move the undecoded bytes within the buffer only if that leaves half of it free; otherwise allocate a
+    // new one.
     const capacity = isTooLarge ? startBytes : Math.max(startBytes, 2 * (live + length));
     const moved =
       capacity <= this.#bytes.length && !isTooLarge ? this.#bytes : Buffer.allocUnsafeSlow(capacity);

@@ -11,8 +11,8 @@ const LF = 10;
 const bytesAroundBulk = 8;
 
 /**
- * Runs one time slice of a long command. Returns true once the reply is written, or once the command is
- * abandoned because `isGone` says that the client has disconnected.
+ * Runs one time slice of a command that takes several event loop iterations. Returns true once the reply is
+ * written, or once the command is abandoned because `isGone` says that the client has disconnected.
  */
 type Slice = (isGone?: boolean) => boolean;
 
@@ -38,14 +38,17 @@ export class ReplyWriter {
   length = 0;
   /**
    * Approximate bytes that the current command has written with `bulk` and `bulks`. Unlike `length`, it does
-   * not depend on the RESP version or on muting. Handlers use it to meter their work and limit their replies,
-   * so that all members decide identically.
+   * not depend on the RESP version or on muting. Command handlers use it to meter their work and limit their
+   * replies, so that a command has the same outcome on every cluster member.
    */
   bulkBytes = 0;
   /** Buffer for the pending output. It is replaced by a larger one when full. */
   buffer: Buffer = none;
 
-  /** Bytes of pending output that are referenced rather than copied into `buffer`; see `lend`. */
+  /**
+   * Bytes of pending output outside `buffer`: ranges referenced without copying (see `lend`), and chunks
+   * moved out by `setAside`.
+   */
   lentBytes = 0;
   #lent: Lent[] = [];
   /** Finished chunks of a long reply, which are sent before `buffer`. */

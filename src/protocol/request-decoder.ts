@@ -48,7 +48,7 @@ export class RequestDecoder {
   #whole = 0;
   /** Offset at which `next` resumes, relative to the start of the unfinished command. */
   #resume = 0;
-  /** Start offset of the incomplete command at the time the offsets in `args` were recorded. */
+  /** Buffer offset at which the incomplete command started when its offsets in `args` were recorded. */
   #base = 0;
   /** Number of bytes of a rejected command that remain to be skipped before the next bulk string header. */
   #skip = 0;

@@ -36,8 +36,8 @@ export function writeNumber(buffer: Buffer, at: number, value: number): number {
 }
 
 /**
- * Writes a number of 10 to 15 digits, such as a time in ms, as two 32-bit parts. The division is exact in
- * that range.
+ * Writes a number of 10 to 15 digits, such as a time in ms, in two 32-bit parts: the last nine digits and the
+ * rest. Splitting it by dividing by 1e9 is exact in that range.
  */
 function writeInTwo(buffer: Buffer, at: number, value: number): number {
   const high = Math.floor(value / 1e9);

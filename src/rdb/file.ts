@@ -36,7 +36,10 @@ export interface KeyMetadata {
 export interface FileSink extends ValueSink {
   /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
   fact(name: string, value: string): void;
-  /** Receives a key, in bytes[from, to), and its metadata. The `facts` object is reused for the next key. */
+  /**
+   * Receives a key, in bytes[from, to), and its metadata (`facts`). The metadata object is reused for the
+   * next key.
+   */
   key(facts: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;
   /** Receives the source code of a function library, in bytes[from, to). */
   library(bytes: Buffer, from: number, to: number): void;

@@ -49,7 +49,10 @@ export class RdbInput {
     this.#textBytesMax = textBytesMax;
   }
 
-  /** Sets `Text.roundsLargeIntegers` for the elements that are read from this input. */
+  /**
+   * Sets whether `first` and `second` reproduce an old bug that rounded integers near 2^53; see
+   * `Text.roundsLargeIntegers`.
+   */
   setRounding(roundsLargeIntegers: boolean): void {
     this.first.roundsLargeIntegers = roundsLargeIntegers;
     this.second.roundsLargeIntegers = roundsLargeIntegers;

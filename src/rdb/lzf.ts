@@ -130,8 +130,9 @@ export function packLzf(
 }
 
 /**
- * Hash table with the last position of each three-byte sequence. Positions keep increasing across calls, so
- * entries from earlier inputs are out of match range and the table need not be cleared.
+ * Hash table from a three-byte sequence to its last position, plus a base that grows with each call. Entries
+ * from earlier inputs are therefore out of match range, so the table is only cleared when the base would
+ * overflow.
  */
 const lastPositions: Int32Array = new Int32Array(65_536);
 let nextBase: number = distanceMax;

@@ -145,8 +145,8 @@ export class Output {
 const noBytes: Buffer = Buffer.alloc(0);
 const startBytes = 256;
 /**
- * Maximum initial size of the new buffer after `take` (1 MiB). Below it, the size of the returned data is
- * used.
+ * Maximum initial size of the buffer that `take` allocates for further output (1 MiB). Up to this limit, it
+ * is as large as the data that `take` returned. It is only larger if the remaining output needs more.
  */
 const keptBytesMax = 1_048_576;
 const lengthBytesMax = 9;

@@ -87,7 +87,7 @@ function* readFields(input: RdbInput, sink: ValueSink): Steps<number> {
 
 /**
  * Reads a hash with field TTLs. Each field is preceded by its expiry time: 0 for none, otherwise 1 plus its
- * offset from the hash's earliest expiry time.
+ * offset from the hash's earliest expiry time. Without `hasEarliest`, the times are absolute.
  */
 function* readExpiringFields(input: RdbInput, hasEarliest: boolean, sink: ValueSink): Steps<number> {
   while (!input.hasBytes(8)) yield;

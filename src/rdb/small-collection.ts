@@ -8,8 +8,8 @@ import { Text } from "./text.ts";
 import { type RdbVersion, type ValueKind, valueTypes } from "./value.ts";
 
 /**
- * The default limits up to which Redis uses a compact encoding for a collection. A field and its value count
- * as two entries.
+ * The default limits up to which Redis uses a compact encoding for a collection. A hash field and its value
+ * count as two entries, as do a sorted set member and its score.
  */
 const hashEntriesMax = 1_024;
 const zsetEntriesMax = 256;

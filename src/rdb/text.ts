@@ -10,8 +10,9 @@ export class Text {
   from = 0;
   to = 0;
   /**
-   * Reproduces a bug of engine version 7 when replaying old log entries: the last digit of an integer within
-   * 48 of 2^53 was rounded.
+   * Whether to round the last digit of an integer within 48 of 2^53. This reproduces a bug, so that log
+   * entries written under engine version 7 (an older version of the command semantics) replay with their
+   * original results.
    */
   roundsLargeIntegers = false;
   #own: Buffer = noBytes;

@@ -16,7 +16,7 @@ export class ValueWriter implements ValueSink {
   readonly #writeType: (type: number) => void;
   readonly #small: SmallCollection;
   /**
-   * Reproduces an integer rounding bug of engine version 7 for old log entries; see
+   * Whether to reproduce an old bug that rounded integers near 2^53, for replaying old log entries; see
    * `Text.roundsLargeIntegers`.
    */
   roundsLargeIntegers = false;
@@ -67,8 +67,8 @@ export class ValueWriter implements ValueSink {
   value(bytes: Buffer, from: number, to: number, deadline: number): void {
     assert(deadline === 0 || this.#hasDeadlines, "field TTLs must be declared in begin()");
     this.#count++;
-    // Expiry times are stored relative to the earliest one, which is unknown here. Use 1 ms as the base,
-    // since no expiry time is earlier.
+    // The format stores 1 plus the offset from the hash's earliest expiry time, which is unknown here.
+    // `#beginLarge` writes 1 ms as the earliest time, so the stored number equals `deadline`.
     if (this.#hasDeadlines) this.#out.length(deadline);
     this.#text(this.#field.bytes, this.#field.from, this.#field.to);
     this.#text(bytes, from, to);

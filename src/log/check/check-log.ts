@@ -54,8 +54,8 @@ interface Range {
 }
 
 /**
- * Scans the segments after the one named `behind`, and adds a report for each to `files`, up to the first
- * corrupt one.
+ * Scans the segments after the one whose file name is `behind` ("" for all segments). Adds a report for each
+ * to `files`, up to and including the first corrupt one.
  */
 async function scanAfter(options: CheckLogOptions, behind: string, files: FileReport[]): Promise<ScannedLog> {
   const ranges = new Map<string, Range>();

@@ -163,8 +163,8 @@ function skippedReports(commands: readonly SkippedCommand[] = []): FileReport[] 
 }
 
 /**
- * Whether the report is for an intact corrupt.json, which marks a state that differs from the majority's and
- * is repaired after startup. A damaged marker file prevents startup instead.
+ * Whether the report is for an intact corrupt.json. That file records that this member's data differs from
+ * the majority's; the node still starts, and repairs its data. If the file itself is damaged, startup fails.
  */
 export function isStateMismatchMark({ file, index }: FileReport): boolean {
   return file === corruptionFile && index !== undefined;

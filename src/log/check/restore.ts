@@ -111,7 +111,9 @@ async function requireEmptyDirectory(disk: Disk, directory: string): Promise<voi
   );
 }
 
-/** Removes the files of the old cluster. identity.json must already mark them as disposable. */
+/**
+ * Removes the files of the old cluster. identity.json must already have `isRestoring` or `isRecovering` set.
+ */
 async function clear(disk: Disk, directory: string): Promise<void> {
   for (const name of ["hard-state", "peers.json", skippedFile])
     await removeIfExists(disk, join(directory, name));
@@ -123,8 +125,9 @@ function snapshotDirectory(directory: string): string {
 }
 
 /**
- * Copies the backup's chunks into a new snapshot with the header `meta`, and compacts the history at the new
- * revision. Changes made after the backup are lost, so no watch may resume across the restore.
+ * Copies the backup's chunks into a new snapshot with the header `meta`, and compacts the key history at the
+ * new revision. Changes made after the backup are lost, and the compaction keeps watches from resuming across
+ * that gap.
  */
 async function copySnapshot(
   { disk, clock, directory, file, source = disk }: RestoreOptions,

@@ -4,8 +4,8 @@ import { removeIfExists } from "../file-helpers.ts";
 import { readSmallFile, replaceSmallFile } from "./small-file.ts";
 
 /**
- * Marker file that exists from the moment a member's state hash differs from the majority's until the member
- * is repaired. It prevents a restart from serving the bad state.
+ * Marker file that is written when the hash of a member's data differs from that of the majority of members,
+ * and removed once the member is repaired. It prevents a restart from serving the bad data.
  */
 export const corruptionFile = "corrupt.json";
 const format = 1;

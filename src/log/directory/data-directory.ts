@@ -45,8 +45,8 @@ export class DataDirectory {
   /** Commands in the log that must not be executed, as set by an operator with `kvorum skip`. */
   readonly skipped: readonly SkippedCommand[];
   /**
-   * The log index at which this member's state hash differed from the majority's; undefined if it never did
-   * or has been repaired.
+   * The log index at which the hash of this member's data differed from that of the majority of members;
+   * undefined if it never did or has been repaired.
    */
   corruptAt: number | undefined;
   #identity: Identity;
@@ -54,7 +54,7 @@ export class DataDirectory {
   readonly #lock: DiskLock;
   /**
    * Disk used for the log, term and vote. The node cannot work without them, so transient errors are retried
-   * indefinitely.
+   * without a time limit until `limitRetries` is called.
    */
   readonly #logDisk: RetryingDisk;
 
@@ -132,8 +132,8 @@ export class DataDirectory {
   }
 
   /**
-   * Marks the log and snapshots as obsolete because the cluster has continued without them. The next startup
-   * removes them. Durable when this resolves.
+   * Marks the log and snapshots as obsolete, because their entries are not part of the cluster's current
+   * history. The next startup removes them. Durable when this resolves.
    */
   async voidState(): Promise<void> {
     const identity = { ...this.#identity, isVoid: true as const };
@@ -173,8 +173,8 @@ export class DataDirectory {
   }
 
   /**
-   * Marks this directory as an outdated copy, so that no node can start from it again. Durable when this
-   * resolves.
+   * Marks this directory as an outdated copy of a node's data directory, so that no node can start from it
+   * again. Durable when this resolves.
    */
   async markOutdatedCopy(): Promise<void> {
     this.#identity = { ...this.#identity, isOutdatedCopy: true };

@@ -44,8 +44,8 @@ export async function readHardState(disk: Disk, directory: string): Promise<Stor
 
 /**
  * Returns the reason why the hard state is too old for entries of `term`, or undefined if it is not. A term
- * is saved before its first entry, so the hard state can never be older. `holder` says where the entries are,
- * such as "the log".
+ * is saved before its first entry is written, so an intact hard state is at least as new as every entry.
+ * `holder` says where the entries are, such as "the log".
  */
 export function staleness(state: StoredHardState | "none", term: number, holder: string): string | undefined {
   const known = state === "none" ? 0 : state.term;

@@ -36,8 +36,8 @@ export interface Identity {
   /** Index of the log entry that added this node, if it joined an existing cluster. */
   readonly joinedAt?: number;
   /**
-   * Set if the cluster has continued without the entries in this log. The next startup removes the log and
-   * snapshots, and fetches the state from the leader.
+   * Set if the entries in this directory's log are not part of the cluster's current history. The next
+   * startup removes the log and snapshots, and fetches the state from the leader.
    */
   readonly isVoid?: true;
   /**

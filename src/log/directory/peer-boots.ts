@@ -30,8 +30,9 @@ export function outdatedStartText(id: string): string {
 }
 
 /**
- * Persists the latest boot seen from each peer. A node started from a copy of a data directory has a boot
- * number no higher than the original's, so this node rejects its connections.
+ * Persists the latest boot seen from each peer, to detect a peer that was started from an outdated copy of
+ * its data directory. Such a peer reports a lower boot number than the saved one, or the same number from
+ * another process, and its connections are rejected.
  */
 export class PeerBoots {
   readonly #disk: Disk;
@@ -97,8 +98,8 @@ export class PeerBoots {
 }
 
 /**
- * Reads the latest boot of each member; undefined if the file does not exist. Rejects with KvorumError if it
- * is corrupt or was written by a newer release.
+ * Reads the latest boot record of each member, keyed by member ID; undefined if the file does not exist.
+ * Rejects with KvorumError if it is corrupt or was written by a newer release.
  */
 export async function readPeerBoots(
   disk: Disk,

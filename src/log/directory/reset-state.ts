@@ -11,7 +11,8 @@ export const stateFolders: readonly string[] = ["wal", "snapshots"];
 
 /**
  * Removes the log and all snapshots; durable when this resolves. identity.json must already mark them as
- * disposable, or a crash partway through would look like corruption.
+ * disposable (`isVoid`, `isRestoring` or `isRecovering`), or a crash partway through would look like
+ * corruption.
  */
 export async function clearState(disk: Disk, directory: string): Promise<void> {
   for (const folder of stateFolders.map((name) => join(directory, name))) {

@@ -120,8 +120,8 @@ async function finishOverwrite(file: DiskFile): Promise<void> {
 }
 
 /**
- * Extracts the current content from a file that may be partly overwritten: the second copy if it is valid,
- * otherwise the first, otherwise the whole text.
+ * Extracts the current content from a file that may be partly overwritten: the whole text if it is valid,
+ * otherwise the second copy, otherwise the first. Returns the whole text if none is valid.
  */
 function currentText(text: string): string {
   const seconds = secondCopyOffsets.map((place) => text.slice(place));

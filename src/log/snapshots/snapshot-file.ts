@@ -28,7 +28,7 @@ export interface SnapshotMeta {
   readonly term: number;
   /** Revision of the last write that changed data. */
   readonly revision: number;
-  /** The replicated clock (cluster time) at the snapshot, in ms since the Unix epoch. */
+  /** Cluster time (the clock that members replicate through the log) at the snapshot, in Unix ms. */
   readonly timeMs: number;
   /** Wall-clock time minus cluster time, in ms. Absent before format 3, which means 0. */
   readonly wallAheadMs?: number;
@@ -40,7 +40,9 @@ export interface SnapshotMeta {
   /** Index of the log entry that set `configuration`; 0 or absent if there is none. */
   readonly configurationIndex?: number;
   readonly sessions: number;
-  /** The engine version to use for applying subsequent entries. */
+  /**
+   * The engine version (the cluster-wide version of the command semantics) for applying subsequent entries.
+   */
   readonly engineVersion: number;
   /** Creation time by the local wall clock, in ms since the Unix epoch. */
   readonly createdWallMs: number;
@@ -62,8 +64,8 @@ export const snapshotFormat = 8;
 
 /**
  * Returns the snapshot format to write for an engine version. Every member that supports the version can read
- * it. Formats 3 to 6 are read but never written, because a cluster runs at its members' lowest version, and
- * released versions are 1, 7 and 8.
+ * it. Formats 3 to 6 are read but never written: a cluster runs at the lowest engine version among its
+ * members, and releases only have engine versions 1, 7 and 8.
  */
 export function snapshotFormatOf(engineVersion: number): number {
   if (engineVersion < broughtBy.calendarDeadlines) return 2;

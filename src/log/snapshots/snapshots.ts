@@ -41,7 +41,7 @@ export class SnapshotStore {
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
   #kept: readonly Kept[];
-  /** Reference counts of the files that are being read or written, which cleanup must not remove. */
+  /** Reference counts by file name, for the files being read or written. Cleanup must not remove them. */
   readonly #pins = new Map<string, number>();
   /** Snapshots found to be corrupt. They are removed as soon as a new snapshot is committed. */
   readonly #damaged = new WeakSet<SnapshotMeta>();
@@ -101,7 +101,7 @@ export class SnapshotStore {
   /** Starts writing a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
   async create(meta: SnapshotMeta): Promise<SnapshotWriter> {
     this.#checkNotFailed();
-    // The snapshot may count as damaged because the whole directory was deleted, so recreate it.
+    // If the newest snapshot is marked as damaged, the whole directory may have been deleted, so recreate it.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
     const ending = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
@@ -238,7 +238,8 @@ export class SnapshotStore {
   }
 
   #keep(path: string, meta: SnapshotMeta): Promise<void> {
-    // The log now starts after a newer snapshot, so there would be a gap between this snapshot and the log.
+    // A newer snapshot was received meanwhile and the log restarts after it, so the log cannot continue this
+    // one.
     if (meta.index < (this.newest()?.index ?? 0)) {
       reached("own-snapshot-overtaken");
       const reason = `the snapshot up to entry ${meta.index} is outdated: a later one was received meanwhile`;

@@ -24,7 +24,7 @@ export class RecordGroup {
 
   /**
    * Starts a new write at file offset `position`. `durable`, the highest synced sequence number, is stored in
-   * each record header.
+   * each record header. `salt` is the segment's checksum seed.
    */
   begin(position: number, durable: number, salt: number): void {
     this.#parts = [];

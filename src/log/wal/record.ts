@@ -35,7 +35,10 @@ export interface StoredPayload {
   readonly mask: number;
 }
 
-/** Writes a record header; README.md describes the layout. `salt` is the segment's checksum seed. */
+/**
+ * Writes a record header; README.md describes the layout. `sequence` is the record's sequence number,
+ * `durable` the highest synced one, and `salt` the segment's checksum seed.
+ */
 export function writeHeader(
   into: Buffer,
   at: number,

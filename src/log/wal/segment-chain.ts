@@ -25,7 +25,7 @@ export interface SegmentChainOptions {
   readonly waitForSpace: (bytes: number, times: number) => Promise<boolean>;
 }
 
-/** The segment files of a log. The last one is open for writing. All methods reject with DiskError. */
+/** The segment files of a log. The last one is open for writing. Async methods reject with DiskError. */
 export class SegmentChain {
   /** All segments, oldest first. */
   readonly segments: Segment[];

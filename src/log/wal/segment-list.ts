@@ -41,8 +41,8 @@ export class SegmentList {
   #successor = 0;
 
   /**
-   * Reads the segment headers. `clusterId` defaults to that of the first segment. `behind` is the file name
-   * of the last segment to skip.
+   * Reads the segment headers. `clusterId` defaults to that of the first segment. Segments with file names up
+   * to and including `behind` are skipped.
    */
   static async read(
     disk: Disk,

@@ -41,7 +41,7 @@ export class Spare {
   readonly #options: SpareOptions;
   #state: "none" | "making" | "ready" | "lacking" | "closed" = "none";
   #isShort = false;
-  /** Target size of the file, and the minimum size that is still useful. */
+  /** Target size of the file, and the smallest size to fall back to if disk space is short, in bytes. */
   #fileBytes = 0;
   #leastBytes = 0;
   #making: Promise<void> = Promise.resolve();
@@ -70,8 +70,8 @@ export class Spare {
   }
 
   /**
-   * Starts creating a file of `fileBytes` bytes, unless one exists. Falls back to a smaller file, down to
-   * `leastBytes`, if space is short.
+   * Starts creating a file of `fileBytes` bytes, unless one was already started or the reserved space is lent
+   * to a snapshot. Falls back to a smaller file, down to `leastBytes`, if space is short.
    */
   prepare(fileBytes: number, leastBytes: number = limits.logSegmentBytesMin): void {
     if (this.#state !== "none" || this.#ballast.isLent) return;
@@ -91,7 +91,7 @@ export class Spare {
       return;
     }
     if (!this.#options.isNeeded() && !(await this.#mayHaveSpace())) return;
-    // A truncation of the file may be in progress.
+    // Wait for `releaseReserve`, which may still be truncating the file.
     await this.#making;
     if (this.#state === "lacking") this.#making = this.#make();
   }

@@ -77,7 +77,7 @@ export class Wal {
   readonly #cache: EntryCache;
   /** Total payload bytes appended since the log was opened. */
   appendedBytes = 0;
-  /** Highest start index of any failed read; 0 if no read has failed. */
+  /** Highest log index at which a failed disk read started; 0 if no read has failed. */
   unreadableIndex = 0;
   #stableIndex: number;
   #isClosed = false;
@@ -186,7 +186,7 @@ export class Wal {
 
   /**
    * Queues an entry for the next write and retains its payload. It replaces any entry with the same or a
-   * higher index. Does nothing after a disk failure.
+   * higher index. Does nothing after a disk failure or `close`.
    */
   append(entry: Entry): void {
     if (!this.#isWritable) return;

@@ -112,7 +112,7 @@ export class Writer {
 
   /** On-disk size of all records, including queued ones. */
   get bytes(): number {
-    // The segment already counts the records of the write in flight.
+    // `waitingBytes` and the segment both count the write in flight, so subtract it once.
     const inFlight = this.#isWriting ? this.#group.bytes : 0;
     return this.#chain.recordBytes + this.waitingBytes - inFlight;
   }

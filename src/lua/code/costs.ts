@@ -19,8 +19,8 @@ export const sizes = { closure: 64, capturedVariable: 32 } as const;
 export class Cost {
   steps = 0;
   /**
-   * Number of operands, operators and variables. If it far exceeds `steps`, the excess is charged
-   * additionally.
+   * Number of operands, operators and variables, which `steps` does not count individually. If it far exceeds
+   * `steps`, each excess item is charged extra steps.
    */
   items = 0;
   bytes = 0;

@@ -13,8 +13,9 @@ import { writeBinary, writeUnary } from "./operators.ts";
 type Link = Binary | Call | Extract<Expression, { kind: "index" }>;
 
 /**
- * Code length above which a chain such as `a.b.c` is flattened by storing its intermediate result in the
- * variable `c`. This limits nesting, since V8's parser is recursive.
+ * Length of generated code above which a chain such as `a.b.c` is flattened, by storing its intermediate
+ * result in a scratch variable (`c` in the generated code). This limits nesting, since V8's parser is
+ * recursive.
  */
 const nestedLengthMax = 1_000;
 /** Native frame size, in machine words, added by a call to a runtime function such as `index` or `concat`. */
@@ -44,7 +45,8 @@ export function writeExpression(writer: FunctionWriter, expression: Expression):
       code = mapTexts(code, () => "c", "(c!==undefined&&c!==false)");
       mostWords = Math.max(mostWords, writer.expressionWords);
       writer.expressionWords = 0;
-      // Reuse temporaries, except for old log entries: their number affects the call depth limit on replay.
+      // Reuse temporaries, except when replaying entries of release 0.1.0. There the number of temporaries
+      // counts toward the call depth limit, so it must not change.
       mostHeld = Math.max(mostHeld, writer.held);
       if (!writer.script.rules.isLegacy) writer.held = held;
     }
@@ -174,7 +176,8 @@ function writeIndex(writer: FunctionWriter, table: Code, key: Expression, line: 
     table.constant instanceof Table && field !== undefined ? table.constant.get(field) : undefined;
   if (known !== undefined) return writeConstant(writer, known, name);
   writer.cost.steps += costs.index;
-  // Long keys use the runtime's `index`, which unlike `field` charges for the bytes that it compares.
+  // Long or computed keys use the runtime's `index()`, which unlike `field()` charges for the bytes that it
+  // compares.
   if (field === undefined || (field.length > fieldLengthMax && !writer.script.rules.isLegacy)) {
     const { text } = writeExpression(writer, key);
     return { text: writer.slowPath(`index(${table.text},${text}${nameArgument(table)})`, line), name };
@@ -218,7 +221,10 @@ export function writeCallee(writer: FunctionWriter, call: Call, object: Code): C
   return { text, self, isKnown: false };
 }
 
-/** The line number of a call, negated for a method call (see `passed` in error.ts). */
+/**
+ * Returns the line number of a call. It is negated for a method call, so that error messages do not count
+ * `self` as an argument (see `passed` in error.ts).
+ */
 export function lineOf({ method, line }: Call): number {
   return method === undefined ? line : -line;
 }
@@ -255,8 +261,8 @@ export function writeNativeArguments(writer: FunctionWriter, args: Arguments): s
 }
 
 /**
- * Generates a call from a function that runs on the heap (see run/heap-frames.ts). `mark` is the code that
- * sets the current line.
+ * Generates a call from a function that runs as a generator, with its frame on the heap (see
+ * run/heap-frames.ts). `mark` is the code that sets the current line.
  */
 export function writeHeapCall(writer: FunctionWriter, callee: string, args: Arguments, mark: string): string {
   writer.expressionWords += 2 * wordsPerOperation;

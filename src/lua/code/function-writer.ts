@@ -33,7 +33,7 @@ export interface ScriptWriter {
   readonly rules: Rules;
   /** Whether the script's functions may be suspended by `coroutine.yield`. */
   readonly hasCoroutines: boolean;
-  /** Whether this generates the heap (generator) versions of the functions; see script-writer.ts. */
+  /** Whether functions are emitted as generators, whose frames live on the heap; see script-writer.ts. */
   readonly isOnHeap: boolean;
   /** Returns a new number for generating unique names. */
   nextId(): number;
@@ -50,8 +50,8 @@ const registersMax = 64;
 /** Fixed overhead of a native frame in machine words, excluding variables and expressions. */
 const frameWords = 24;
 /**
- * Number of operands and operators by which a function body or loop iteration may exceed its step cost before
- * it is charged extra.
+ * Number of operands and operators that a function body or loop iteration may have beyond its cost in steps
+ * (deterministic units of CPU cost) before it is charged extra.
  */
 const freeItems = 64;
 const stepsPerItem = 8;
@@ -77,7 +77,7 @@ export class FunctionWriter {
   line = 0;
   /**
    * Number of variables declared as JavaScript locals and of those captured by closures. `#inArray` maps the
-   * remaining variables to their elements in the array `V`.
+   * generated name of each remaining variable to its element in the spill array, such as "v70" to "V[3]".
    */
   #inRegisters = 0;
   #captured = 0;

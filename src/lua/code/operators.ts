@@ -48,8 +48,8 @@ export function writeBinary(
       ),
     };
   }
-  // A local variable on the left is not copied, so a call on the right that changes it affects the result, as
-  // in Lua.
+  // A local variable on the left is not copied to a temporary. If a call in the right operand assigns it, the
+  // operation therefore uses the new value, as in Lua.
   const [a, beforeA] = writer.hold(first);
   const second = write(right);
   const [b, beforeB] = writer.hold(second);

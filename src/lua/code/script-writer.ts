@@ -14,7 +14,7 @@ import { writeBlock } from "./statements.ts";
 /**
  * Generates the functions of one script. Every Lua function has a native version, which is fast, and a heap
  * version, which is a generator and uses no native stack while it waits for a call. Both are charged the same
- * steps and depth.
+ * steps (deterministic units of CPU cost) for their body, and the same call depth.
  *
  * In the generated code, `L` is the current line, `w` is the frame size charged to `budget.depth`, `s` and
  * `b` are the values of `budget.stack` before and during the call, and `c`, `r`, `t1`, `t2` … are

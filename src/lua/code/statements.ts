@@ -32,8 +32,8 @@ export function writeBlock(
 }
 
 /**
- * Generates a loop body. Each iteration first charges its own cost, plus `items` for work outside the block,
- * such as the condition.
+ * Generates a loop body. Each iteration first charges its own cost to the script's budget. `items` is the
+ * number of operands and operators that it also evaluates outside the block, such as in the condition.
  */
 function writeLoopBody(
   writer: FunctionWriter,

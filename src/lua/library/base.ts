@@ -151,6 +151,7 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
 };
 
 export const osLibrary: Readonly<Record<string, Value>> = {
-  // Derived from the steps used rather than from a real clock, so that it is the same on every member.
+  // Derived from the remaining CPU budget (in steps of about a nanosecond) rather than from a real clock, so
+  // that it is the same on every member.
   clock: () => (idleSteps - budget.steps) / 1e9,
 };

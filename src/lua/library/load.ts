@@ -9,7 +9,7 @@ import { StringBuilder } from "../string-builder.ts";
 import type { Value, Values } from "../value.ts";
 import { textAt, wrongType } from "./arguments.ts";
 
-/** Steps charged per source character when compiling. */
+/** Steps (deterministic units of CPU cost) charged per source character when compiling. */
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 

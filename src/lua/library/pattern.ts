@@ -51,7 +51,10 @@ export class LuaPattern {
   readonly #starts: number[] = [];
   readonly #lengths: number[] = [];
 
-  /** Charges the same steps and memory whether or not the pattern is cached. */
+  /**
+   * Charges the script the same CPU and memory cost whether or not the pattern is cached. If `mayAnchor` is
+   * false, a leading "^" is a literal character.
+   */
   constructor(source: string, mayAnchor = true) {
     spend(500 + 100 * source.length);
     if (source.length > cachedLengthMax) allocate(bytesPerCharacter * source.length);

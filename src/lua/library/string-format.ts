@@ -36,8 +36,8 @@ export function format(...args: Value[]): string {
 
 function textPiece(args: readonly Value[], index: number, digits: number | undefined): string {
   const text = textAt(args, index, "format");
-  // As in Lua, a long string without a precision is copied whole. Others end at the first NUL byte, like C
-  // strings.
+  // As in Lua, a string of 100 bytes or more without a precision is copied whole. Others end at the first NUL
+  // byte, like C strings.
   spendBytes(text.length);
   if (digits === undefined && text.length >= 100) return text;
   const end = text.indexOf("\0");

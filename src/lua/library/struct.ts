@@ -59,7 +59,7 @@ function sizeOf(type: string, count: number | undefined, name: string): number {
 }
 
 function pack(...given: Value[]): string {
-  // Treat the first missing argument as nil.
+  // Append nil, so that the error for the first missing argument says "got nil" instead of "got no value".
   const args = [...given, undefined];
   const text = new StringBuilder();
   let index = 0;

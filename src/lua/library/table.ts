@@ -61,7 +61,7 @@ const stackWordsPerSort = 40;
 
 /**
  * Lua's quicksort, with the same sequence of comparisons. Elements that compare as equal end up in the same
- * order, and an inconsistent comparator gives the same result on every member.
+ * order as in Lua, and an inconsistent comparator gives the same result on every cluster member.
  */
 class Sorter {
   readonly #table: Table;

@@ -18,8 +18,8 @@ export function power(x: number, y: number): number {
 }
 
 /**
- * Largest exponent computed by repeated squaring. Larger ones give 0, 1 or infinity, except for bases close
- * to 1.
+ * Largest absolute exponent computed by repeated squaring. Larger ones use exp and log; their results are 0,
+ * 1 or infinite unless the base is close to 1.
  */
 const wholeMax = 4096;
 

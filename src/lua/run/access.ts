@@ -10,7 +10,7 @@ import { strings } from "./strings.ts";
 
 /** Maximum length of an `__index` or `__newindex` chain. */
 const tablesPassedMax = 100;
-/** Steps charged per table in an `__index` or `__newindex` chain. */
+/** Steps (deterministic units of CPU cost) charged per table in an `__index` or `__newindex` chain. */
 const stepsPerMeta = 50;
 
 export function unknownGlobal(name: string): never {

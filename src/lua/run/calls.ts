@@ -39,8 +39,8 @@ export function callWith(value: Value, args: Value[]): Values {
 }
 
 /**
- * Maximum length of an argument list that is not charged separately. The calling function's own step and
- * stack charges cover it.
+ * Maximum length of an argument list that is not charged separately. The CPU and stack cost charged for the
+ * calling function already covers it.
  */
 const shortListMax = 8;
 
@@ -65,7 +65,7 @@ export function pushed(results: Values, stack: number): Value[] {
   return values;
 }
 
-/** Charges steps for copying all values of `...`, and returns them. */
+/** Charges the script's CPU budget for copying all values of `...`, and returns them. */
 export function copied(values: Value[]): Value[] {
   budget.steps -= 4 * values.length;
   checkSteps();

@@ -3,8 +3,8 @@ import { LuaError, passed, stackOverflow } from "../error.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 
 /**
- * The body of a Lua function that runs on the heap. It calls another Lua function by yielding its current line, and is resumed
- * with the results.
+ * The body of a Lua function that runs as a generator, with its frame on the heap. It calls another Lua
+ * function by yielding its current line, and is resumed with the results.
  */
 export type FrameBody = Generator<number, Values, Values>;
 
@@ -83,8 +83,8 @@ let request: Frame | Suspension | undefined;
 /** Native stack used by `onHeap`, `runFrames`, a generator resume and `enter` together, in machine words. */
 const loopWords = 70;
 /**
- * Steps charged for creating a frame and suspending and resuming its caller. `invoke` charges them in scripts
- * with coroutines, and `onHeap` in all others.
+ * Steps (deterministic units of CPU cost) charged for creating a frame and suspending and resuming its
+ * caller. `invoke` charges them in scripts with coroutines, and `onHeap` in all others.
  */
 const stepsPerFrame = 150;
 /**

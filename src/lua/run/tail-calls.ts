@@ -42,7 +42,9 @@ export function tailCall(depth: number, callee: LuaFunction, args: Value[]): Val
   return result;
 }
 
-/** Like `tailCall`, for a function that runs on the heap. `line` is its current line. */
+/**
+ * Like `tailCall`, for a function that runs as a generator (see heap-frames.ts). `line` is its current line.
+ */
 export function* tailCallOnHeap(depth: number, callee: LuaFunction, args: Value[], line: number): FrameBody {
   nextCallee = callee;
   nextArgs = args;

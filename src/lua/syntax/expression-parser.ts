@@ -59,8 +59,8 @@ export abstract class ExpressionParser {
   }
 
   /**
-   * Counts an extra nesting level when replaying log entries of release 0.1.0. It counted each operand and
-   * chain element as a level, and so rejected some valid Lua.
+   * Counts an extra nesting level when replaying log entries of release 0.1.0. That release counted each
+   * operand and chain element as a level, and so rejected some valid Lua.
    */
   #deeperIfLegacy(): void {
     if (this.#isLegacy) this.#deeper();

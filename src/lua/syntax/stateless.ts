@@ -11,8 +11,9 @@ export function isStateless(text: string, source: string, rules: Rules): boolean
 }
 
 /**
- * Whether a top-level statement creates no mutable state. Release 0.1.0 assumed this of every call, although
- * a call may create stateful closures, and its log entries must replay the same way.
+ * Whether a top-level statement creates no mutable state. Release 0.1.0 treated every call and return as
+ * stateless, although a call may create stateful closures. `isLegacy` keeps that behavior for replaying its
+ * log entries.
  */
 function isHarmless(statement: Statement, { isLegacy }: Rules): boolean {
   switch (statement.kind) {

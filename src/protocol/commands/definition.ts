@@ -59,9 +59,9 @@ export interface CommandDefinition {
   /**
    * Which component executes the command:
    *
-   *     read, write    the engine, through the replica
+   *     read, write    the engine (state machine), through this node's replication layer
    *     local          the connection alone (PING, HELLO, CLIENT …)
-   *     transaction    the connection and the replica together (MULTI, EXEC, WATCH …)
+   *     transaction    the connection and the replication layer together (MULTI, EXEC, WATCH …)
    */
   readonly route: "read" | "write" | "local" | "transaction";
   /**
@@ -75,15 +75,15 @@ export interface CommandDefinition {
    */
   readonly insideMulti?: "select" | "branch" | "run" | "end" | "commit";
   /**
-   * An internal command that only members submit. It trusts its arguments, so clients get an unknown-command
-   * error.
+   * Set for an internal command that only cluster members submit. It trusts its arguments, so clients get an
+   * unknown-command error.
    */
   readonly isInternal?: true;
   /** Position of the wrapped command's name, for a command that wraps another, such as SESSION ID. */
   readonly wrappedCommandAt?: number;
   /**
-   * Whether the command opens a client session or refers to one by its first argument. An ACL-restricted user
-   * can only use its own sessions.
+   * Whether the command opens a client session (which deduplicates retried writes) or refers to one by its
+   * first argument. An ACL-restricted user can only use its own sessions.
    */
   readonly session?: "opens" | "names";
   /**
@@ -135,9 +135,9 @@ export interface CommandDefinition {
    */
   readonly waitsWith?: "block";
   /**
-   * Minimum engine version of all members for MULTI to queue the command (see `broughtBy` in
-   * engine/version.ts). Set only for new commands that the connection executes. Engine commands declare their
-   * version with their handler.
+   * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the
+   * command; see `broughtBy` in engine/version.ts. Set only for new commands that the connection executes.
+   * Engine commands declare their version with their handler.
    */
   readonly queuedSince?: number;
   /**

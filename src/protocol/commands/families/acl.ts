@@ -1,7 +1,10 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
-/** Fields shared by all ACL subcommands. `queuedSince` is the engine version that introduced users. */
+/**
+ * Fields shared by the ACL subcommands. MULTI can queue them from engine version 7 (the version of the
+ * command semantics that introduced users).
+ */
 const own = { since: "6.0.0", queuedSince: 7 } as const;
 const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
 const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;

@@ -48,7 +48,8 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         "O(M*log(N)) where M is the number of keys that it names",
       ),
       maintenance("compact", "Executes a CompactionRequest", "O(1)"),
-      // The history must start before the first write that CLIENT PAUSE delays.
+      // Exempt from CLIENT PAUSE, because recording of the key history must start before any paused write is
+      // applied.
       { ...maintenance("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
       write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(

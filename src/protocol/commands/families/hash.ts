@@ -10,7 +10,7 @@ const listsHash = {
   syntax: "key",
 } as const;
 
-/** The fields shared by HEXPIRE and its variants. */
+/** The definition fields shared by HEXPIRE and its variants. */
 const setsExpiry = {
   arity: -6,
   flags: ["write", "denyoom", "fast"],
@@ -27,7 +27,7 @@ const readsExpiry = {
   syntax: "key <FIELDS numfields field [field ...]>",
 } as const;
 
-/** The fields shared by the commands that return neither fields nor values. */
+/** The definition fields shared by HEXISTS, HLEN and HSTRLEN, which return no hash contents. */
 const measures = {
   flags: ["readonly", "fast"],
   keys: [1, 1, 1],

@@ -15,7 +15,10 @@ const wrapsScript = {
   syntax: "username command script numkeys [key [key ...]] [arg [arg ...]]",
 } as const;
 
-/** Commands for operators, which `kvorum status`, `kvorum member` and `kvorum transfer` send. */
+/**
+ * KVORUM subcommands: those that `kvorum status`, `kvorum member` and `kvorum transfer` send for operators,
+ * and internal ones that only cluster members submit.
+ */
 export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
     ...container,

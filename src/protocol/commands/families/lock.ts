@@ -1,7 +1,10 @@
 import type { CommandDefinition } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
-/** The name of a lock counts as its key, for ACL and for clients that route by keys. */
+/**
+ * The fields shared by the LOCK subcommands. The lock name counts as the key, for ACL checks and for clients
+ * that route by key.
+ */
 const named = {
   keys: [2, 2, 1],
   complexity: "O(N) where N is the number of leases waiting for the lock",
@@ -9,8 +12,8 @@ const named = {
 const write = { ...named, arity: 4, syntax: "key lease" } as const;
 
 /**
- * Locks held by leases. The engine's lock commands keep their state, and the server implements the wait of
- * LOCK ACQUIRE.
+ * Commands for locks that are held by leases. The engine stores each lock's holder and queue; the server
+ * blocks the client during LOCK ACQUIRE.
  */
 export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
   {

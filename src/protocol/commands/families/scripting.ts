@@ -1,7 +1,10 @@
 import type { CommandDefinition, CommandFlag, KeyUse } from "../definition.ts";
 import { container, family, help } from "../family.ts";
 
-/** The engine version that introduced the scripting commands that the connection executes itself. */
+/**
+ * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the scripting
+ * commands that the connection executes itself, such as SCRIPT KILL.
+ */
 const queuedSince = 7;
 const flags: readonly CommandFlag[] = [
   "noscript",
@@ -26,7 +29,7 @@ const reads = { ...runs, keyUse: reading, flags: readingFlags, route: "read" } a
 
 const changesFunctions = { flags: ["write", noscript], reaches: "nothing" } as const;
 
-/** Lua scripts and functions: src/engine/scripts. */
+/** Commands for Lua scripts and functions, implemented in src/engine/scripts. */
 export const scriptingDefinitions: readonly CommandDefinition[] = family("scripting", [
   {
     ...runs,

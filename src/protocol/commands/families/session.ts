@@ -4,10 +4,15 @@ import { container, family, help } from "../family.ts";
 const flags: readonly CommandFlag[] = ["write", "noscript", "no_multi"];
 const own = { since: "kvorum", complexity: "O(1)" } as const;
 
-/** Number of arguments of SESSION ID that precede the wrapped write. */
+/**
+ * Number of arguments before the wrapped write in `SESSION ID session-id sequence lowest-sequence command …`.
+ */
 export const sessionPrefixLength = 5;
 
-/** Commands for writes that are applied exactly once, however often a client sends them: engine/commands/internal/sessions.ts. */
+/**
+ * Commands for client sessions, which number writes so that each is applied exactly once, however often it is
+ * sent. Implemented in engine/commands/internal/sessions.ts.
+ */
 export const sessionDefinitions: readonly CommandDefinition[] = family("transactions", [
   {
     ...own,
