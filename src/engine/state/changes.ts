@@ -7,11 +7,14 @@ import { ScriptMessages } from "./scripts/script-messages.ts";
 /** A change of a key or of a whole database, as a listener receives it. */
 export interface Change {
   readonly db: number;
-  /** Undefined if the change affects all keys of the database: FLUSHDB, SWAPDB, and "replaced". */
+  /**
+   * The changed key; undefined if the change affects the whole database (FLUSHDB, SWAPDB, or the "replaced"
+   * event).
+   */
   readonly key: Buffer | undefined;
   /**
-   * The event name, as in Redis' keyspace notifications: "set", "append", "expire", "del", "expired" … Only
-   * "replaced" is not from Redis; see `Changes.replaced`.
+   * The event name, as in Redis' keyspace notifications: "set", "append", "expire", "del", "expired" … The
+   * exception is "replaced", which means that the leader's snapshot has replaced all data.
    */
   readonly event: string;
   /** Whether the key was absent before the change. */

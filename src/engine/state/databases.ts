@@ -22,7 +22,7 @@ export class Databases {
   #shared: Shared;
   /** The mapping at the start of the running transaction; undefined while it is unchanged. */
   #before: readonly Keyspace[] | undefined;
-  /** The database that `maintain` checked last. */
+  /** The number of the database that `maintain` checked last. */
   #lastChecked = 0;
   /** The database in which `maintain` last found work. */
   #lastBusy = 0;

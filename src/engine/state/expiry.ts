@@ -28,8 +28,8 @@ export class Expiry {
   }
 
   /**
-   * Removes expired keys, fields and leases until their count reaches `limit`, and returns that count. Leases
-   * and their keys are weighted more.
+   * Removes expired keys, hash fields and leases until their count reaches `limit`, and returns that count. A
+   * lease and each of its keys count more than an ordinary key, since they cost more to remove.
    */
   remove(limit: number): number {
     let removed = 0;

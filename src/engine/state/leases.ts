@@ -61,7 +61,8 @@ export class Leases {
     rows.readValue(found);
     const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
     if (times.deadline > this.#context.estimate) return times;
-    // The lease expired only by the read's estimated time and may still be renewed, so request a retry.
+    // The lease has expired only by a read's estimate of the time, not by the log's, so it may still be
+    // renewed. Setting `metOverdue` requests a retry of the read.
     if (times.deadline > this.#context.now) this.#context.metOverdue = true;
     return undefined;
   }
@@ -163,8 +164,8 @@ export class Leases {
 
   /**
    * Revokes a lease: removes its keys in order, and then the lease. At most `limits.keysPerSlice` keys are
-   * removed per call; later log entries remove the rest. Returns the cost, in units of removing one key
-   * without a lease.
+   * removed per call; later log entries remove the rest. Returns the cost, where removing one key that has no
+   * lease costs 1.
    */
   revoke(id: LeaseId, keyspaces: readonly Keyspace[]): number {
     const keys = this.keysOf(id, limits.keysPerSlice);

@@ -30,7 +30,8 @@ import { Waiters } from "./waiters/waiters.ts";
 import { WriteTimes } from "./write-times.ts";
 
 /**
- * A point-in-time snapshot of the state that is being read, to save or send it or for a consistency check.
+ * A snapshot in progress: a point-in-time view of the state that is being saved, sent, or hashed for a
+ * consistency check.
  */
 export interface ActiveImage {
   /** Whether this snapshot is closed when another one begins. */
@@ -49,7 +50,10 @@ export interface ActiveImage {
 export class State {
   /** The revision of the last write that changed anything. */
   revision = 0;
-  /** The engine version under which entries are applied, so that members of different releases agree. See version.ts. */
+  /**
+   * The engine version: the version of the rules under which log entries are applied, so that members of
+   * different releases get the same results. See version.ts.
+   */
   version = 1;
   /** Number of keys evicted since startup. */
   evictedKeys = 0;
@@ -105,7 +109,7 @@ export class State {
   readonly eviction: Eviction = new Eviction(this, this.accesses);
   /** Local: the size thresholds that determine which encoding OBJECT ENCODING reports. */
   forms: Readonly<FormLimits> = defaultEncodingLimits;
-  /** Local: the snapshot in progress, if any. `Image` sets and clears this field. */
+  /** Local: the snapshot in progress, if any. The snapshot itself sets and clears this field. */
   image: ActiveImage | undefined = undefined;
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
   onScriptLog: (level: number, message: string) => void = () => {};
@@ -216,8 +220,9 @@ export class State {
   }
 
   /**
-   * Applies a correction of wall time. Returns false for a backward correction while an expired key is not yet removed, since
-   * that key would reappear. The caller retries after `advance` has removed the key.
+   * Sets the offset of wall time from cluster time, after a clock adjustment. Returns false if wall time
+   * would move back while a key with an absolute deadline has expired but is not yet removed, since that key
+   * would reappear. The caller retries after `advance` has removed the key.
    */
   setWallAhead(wallAheadMs: number): boolean {
     const goesBack = wallAheadMs < this.context.wallAheadMs;
@@ -251,8 +256,8 @@ export class State {
 
   /**
    * Does a few microseconds of background work in one keyspace: defragments its memory or builds its ordered
-   * index. No reply depends on it. It runs with each write, and on the replica's timer tick in case there are
-   * no writes.
+   * index. No reply depends on it. It runs with each write, and on the replication layer's timer tick in case
+   * there are no writes.
    */
   maintain(): void {
     if (this.isWritingInSlices) return;
@@ -352,7 +357,8 @@ export class State {
     this.context.wallAheadMs = wallAheadMs;
     this.revision = revision;
     this.advance(timeMs, 0);
-    // Loaded records must be older than the first write, which may be undone.
+    // Loaded records must get a lower revision than the first write, since undoing a write removes everything
+    // with its revision.
     this.context.revision = revision;
     for (const [db, count] of keys.entries()) this.keyspaces[db]!.store.index.reserve(count);
   }

@@ -10,13 +10,17 @@ export interface StoredSetting {
 }
 
 /**
- * The cluster-wide settings, by name. The engine stores them without interpreting them, and they never affect how an entry is
- * applied. Names and values are latin1 text; a row holds "TIME VALUE".
+ * The cluster-wide settings, stored in a system table. The engine does not interpret them, and they never
+ * affect how a log entry is applied. A row's key is the setting's name; its value is `changedAtMs`, a space
+ * and the setting's value. All are latin1 text.
  */
 export class StoredSettings {
-  /** Called when the settings or the engine version may have changed. It must not throw. Not replicated. */
+  /**
+   * Called when the settings may have changed, or the engine version, which determines `isSupported`. It must
+   * not throw. Not replicated.
+   */
   onChange: () => void = () => {};
-  /** The number of snapshots that have begun to load. Not part of the state. */
+  /** The number of snapshots that this member has begun to load. Not replicated. */
   snapshotLoads = 0;
   readonly #state: { readonly version: number };
   readonly #tables: Tables;

@@ -17,9 +17,9 @@ export class WriteTimes {
   }
 
   /**
-   * Returns the approximate time at which `revision` was written, or the earliest known time. The time is
-   * sampled before each write, so the last sample of an earlier revision is less than a second older than the
-   * write.
+   * Returns the approximate time at which `revision` was written: that of the last sample of an earlier
+   * revision, or else the earliest known time. A sample is taken before a write unless one exists from the
+   * last second, so the error is under a second until samples are downsampled.
    */
   timeOf(revision: number, nowMs: number): number {
     let low = 0;

@@ -8,7 +8,7 @@ export interface CommandContext {
   readonly command: Command;
   readonly args: Arguments;
   readonly keyspace: Keyspace;
-  /** The command's cost so far, in steps of about one nanosecond (../costs.ts). */
+  /** The command's CPU cost so far, in steps: deterministic units of about one nanosecond (../costs.ts). */
   work: number;
   /** Set when the command changes something. */
   changed: boolean;

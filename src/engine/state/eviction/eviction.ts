@@ -82,7 +82,10 @@ export class Eviction {
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
 
-  /** Call before evicting a key: tracks its tree memory if the snapshot in progress will retain it. */
+  /**
+   * Call before evicting a key. If the snapshot in progress will retain the key's tree nodes, adds their size
+   * to `looseBytes`.
+   */
   goes(keyspace: Keyspace, handle: number): void {
     const { arena, saver } = keyspace;
     const { image } = this.#state;
@@ -157,7 +160,8 @@ export class Eviction {
     const found: Candidate[] = [];
     const seen = new Set<number>();
     /**
-     * Per database: the sampled keys exempt from eviction, minus `protectedPerEvictable` per evictable key.
+     * Per database: the number of sampled keys that are exempt from eviction, minus `protectedPerEvictable`
+     * for each evictable one. At `excessMax`, the database switches to a `CandidateSet`.
      */
     const excess = keyspaces.map(() => 0);
     for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
@@ -269,8 +273,8 @@ const perRound = 8;
 const roundsMax = (2 * limits.evictionCandidatesMax) / perRound;
 const candidatesMin = 32;
 /**
- * A database switches to a `CandidateSet` when samples find clearly more than this many exempt keys per
- * evictable key.
+ * Ratio of exempt to evictable sampled keys above which a database switches from random sampling to a
+ * `CandidateSet`. `excessMax` is the margin, in keys.
  */
 const protectedPerEvictable = 7;
 const excessMax = 64;

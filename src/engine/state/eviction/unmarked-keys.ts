@@ -8,8 +8,9 @@ import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, tables } from "../tables/tables.ts";
 
 /**
- * Records the current revision on the upgrade to engine version 8. From then on, etcd puts flag their keys as
- * exempt from eviction. Older keys do not show which API wrote them.
+ * Records the current revision when the cluster upgrades to engine version 8 (the version of the rules for
+ * applying log entries). From then on, etcd puts flag their keys as exempt from eviction. Older keys do not
+ * show which API wrote them.
  */
 export function noteMarksBegin(state: State): void {
   if (state.keyspaces[etcdDatabase]!.records === 0) return;
@@ -18,7 +19,7 @@ export function noteMarksBegin(state: State): void {
 
 /** Returns the last revision at which an etcd put may have written a key without the etcd flag; 0 if none. */
 export function lastUnmarkedRevision(state: State): number {
-  // The first etcd request enables the history, so without a history there are no etcd keys.
+  // The first etcd request enables the database's MVCC history, so a database without one has no etcd keys.
   if (!state.history.isKept(etcdDatabase)) return 0;
   if (state.version < broughtBy.containment) return Number.POSITIVE_INFINITY;
   const rows = new Rows(state.tables);

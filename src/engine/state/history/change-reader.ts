@@ -15,7 +15,7 @@ export interface KeyChange {
   readonly previous: KeyState | undefined;
 }
 
-/** Reads changed keys from the history, for watches. */
+/** Reads key changes from the MVCC history, for etcd-style watches. */
 export class ChangeReader {
   readonly #state: State;
 
@@ -55,8 +55,8 @@ export class ChangeReader {
   }
 
   /**
-   * Sets the callback for key changes in databases with a history. It may be called before the revision is
-   * complete.
+   * Sets the callback for key changes in databases with a history. It may be called while a write is still
+   * running, before all changes of its revision are recorded.
    */
   onChange(wake: () => void): void {
     this.#state.history.wake = wake;

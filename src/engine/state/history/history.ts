@@ -105,7 +105,10 @@ export class History {
     this.#hasCompactedRows |= 1 << db;
   }
 
-  /** Reads from the rows which databases have a history, after a snapshot was loaded or a transaction undone. */
+  /**
+   * Rebuilds the in-memory state (which databases have a history, and from which revision) from the system
+   * tables, after a snapshot was loaded or a transaction undone.
+   */
   reload(): void {
     this.kept = 0;
     this.#oldest.fill(0);
@@ -119,7 +122,10 @@ export class History {
     }
   }
 
-  /** Saves the version of a record that is about to change or be removed. */
+  /**
+   * Saves the version of a record that is about to change or be removed. A value longer than
+   * `limits.historyValueBytesMax` is not saved, and the history before this revision is compacted.
+   */
   replaces(keyspace: Keyspace, handle: number): void {
     const { arena, db } = keyspace;
     // Readers never see intermediate states of a revision, so skip versions written by this revision.
@@ -153,7 +159,8 @@ export class History {
   #add(db: number, bytes: Buffer, from: number, to: number, version: KeyVersion): void {
     const { revision } = this.#context;
     rowKey.clear().byte(db).text(bytes, from, to).number(revision);
-    // A key that is removed and set again in one revision has one change.
+    // If the row exists, the key has already changed in this revision (removed and set again), which counts
+    // as one change.
     if (!this.#tables.add(tables.replaced, rowKey, version.writeRow(rowValue))) return;
     if (revision !== this.#revision) this.#changes = 0;
     this.#revision = revision;
@@ -314,8 +321,8 @@ export class ChangedKeys {
 }
 
 /**
- * The total bytes of a database's keys and string values. Before engine version 8, it returns their memory
- * usage, which can differ between members.
+ * Returns the total bytes of a database's keys and string values. Under engine versions (rules for applying
+ * log entries) before 8, returns their memory usage instead, which can differ between members.
  */
 function clearedBytes(keyspace: Keyspace, version: number): number {
   const { arena } = keyspace;
@@ -327,7 +334,7 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
   return bytes;
 }
 
-/** Maximum bytes of keys and values copied to the history by a flush, which takes about 20 ms. */
+/** Maximum bytes of keys and values that FLUSHDB copies to the history, which takes about 20 ms. */
 const clearedBytesMax = 16_777_216;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();

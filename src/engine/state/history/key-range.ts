@@ -15,7 +15,10 @@ export interface KeyRange {
   readonly to: Buffer | undefined;
 }
 
-/** Visits a key and its version, and returns false to stop. Both are valid until the next change. */
+/**
+ * Visits a key and its version, and returns false to stop. Both objects are reused for the next key, so copy
+ * whatever must outlive the call.
+ */
 export type VisitKey = (key: Span, version: KeyVersion) => boolean;
 
 /** Returns the ordered key index of a keyspace, after building the rest of it if necessary. */
@@ -42,7 +45,8 @@ export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = un
   skipped.rows += expired;
   spend(expired * stepsPerLookup);
   if (expired < limits.expiredPerTick) return count;
-  // Not all expired keys were checked, and members differ in which were, so count the live keys one by one.
+  // Only `limits.expiredPerTick` expired keys were checked, and which ones differs between members, so count
+  // the live keys one by one.
   count = 0;
   forEachKey(keyspace, range, false, () => ++count > 0, spend);
   skipped.rows += count;

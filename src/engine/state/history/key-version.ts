@@ -16,12 +16,15 @@ import type { LeaseId } from "../leases.ts";
 import { type RowKey, readNumber } from "../tables/row-key.ts";
 
 /**
- * A version of a key, read from its record or from a history row. The object is reused, and its value is
- * valid until the next change of any key.
+ * A version of a key, read from its record or from a history row. The object is reused: `value` points into
+ * the engine's memory, and is valid until the next read into this object or the next change of any key.
  */
 export class KeyVersion {
   exists = false;
-  /** 0 for a string; otherwise the kind of a collection, whose value is omitted. */
+  /**
+   * 0 for a string; otherwise the collection's type number (list 1, set 2, hash 3, zset 4, stream 5). `value`
+   * is empty for a collection.
+   */
   kind = 0;
   created = 0;
   modified = 0;

@@ -3,8 +3,9 @@ import { headerBytesMax } from "../../storage/memory/record.ts";
 import type { LongArgument } from "./long-arguments.ts";
 
 /**
- * Returns the bytes to reserve in front of a large argument's buffer, for the command's other arguments and
- * for a record's header and key. `index` and `key` are the indexes of the large argument and of the key.
+ * Returns the bytes to reserve in front of a large argument (one that is split across log entries) in its
+ * buffer, for the command's other arguments and for a record's header and key. `index` and `key` are the
+ * argument indexes of the large argument and of the key.
  */
 export function reservedBytes(args: Arguments, index: number, key: number): number {
   return aligned(bytesExcept(args, 0, index) + headerBytesMax) + args.lengthOf(key);

@@ -16,7 +16,7 @@ export class LongArgument {
   readonly from: number;
   /** The number of bytes received so far. Bytes that were received are never modified. */
   length = 0;
-  /** Cluster time at which the parts are dropped unless another one arrives. */
+  /** Cluster time at which the incomplete argument is discarded, unless another part arrives first. */
   deadline = 0;
   /** The size of the other arguments at the start of `bytes`, once the last entry has arrived. */
   wordBytes = 0;
@@ -87,7 +87,7 @@ export class LongArguments {
     return argument;
   }
 
-  /** Adds an argument from a snapshot. */
+  /** Registers an incomplete argument, either a new one or one from a snapshot. */
   restore(argument: LongArgument): void {
     this.#byId.set(argument.id, argument);
     endsAt(this.#context, argument.deadline);

@@ -7,8 +7,8 @@ import type { LongArgument, LongArguments } from "./long-arguments.ts";
 const headBytes = 20;
 
 /**
- * Yields the first `length` bytes of a partly received argument as snapshot chunks. Those bytes never change,
- * so they are not copied.
+ * Yields snapshot chunks with the first `length` bytes of a large command argument that is split across log
+ * entries and has only partly arrived. Those bytes never change, so they are not copied.
  */
 export function* partChunks(
   kind: number,

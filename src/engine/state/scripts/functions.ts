@@ -34,9 +34,9 @@ export interface KnownFunction {
 }
 
 /**
- * The function libraries from FUNCTION LOAD. They are replicated state.
- *
- * A row's key is the library name. Its value is the functions' metadata as JSON, a newline, and the code.
+ * The function libraries from FUNCTION LOAD. They are replicated state, stored as one system table row per
+ * library. The row's key is the library name. Its value is the functions' metadata as JSON, a newline, and
+ * the code.
  */
 export class Functions {
   readonly #libraries = new Map<string, Library>();

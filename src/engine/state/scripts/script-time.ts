@@ -5,18 +5,18 @@ import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 
 /**
- * Scripts that were recently stopped at a limit, by name and oldest first. Each has a reduced time limit
- * until the cluster time `until`; `forMs` is the length of that penalty period.
+ * Scripts that were recently stopped for exceeding a limit, keyed by script name, oldest first. Each has a
+ * reduced time limit until the cluster time `until`; `forMs` is the length of that penalty period.
  */
 type Stopped = Map<string, readonly [until: number, forMs: number]>;
 
 /**
  * The time limit of scripts: `busy-reply-threshold`, or a reduced limit for a script that was recently
- * stopped for exceeding it. Time is counted in deterministic steps, and the limits are replicated, since
- * every member must stop a script at the same step.
+ * stopped for exceeding it. Time is counted in steps (deterministic units of CPU cost, about 1 ns each), and
+ * the limits are replicated, since every member must stop a script at the same step.
  *
- * They are stored in one row with an empty key, as JSON: [limit in ms, [[name, until, period] …]]. The row is
- * absent until it is needed.
+ * The limits are stored in one system table row with an empty key, as JSON:
+ * [limit in ms, [[name, until, forMs] …]]. The row is absent until the limit is set or a script is penalized.
  */
 export class ScriptTime {
   /** The error reply for the script that was stopped last. Reset to "" when a transaction begins. */
@@ -25,9 +25,12 @@ export class ScriptTime {
   readonly #rows: Rows;
   #limitMs: number = limits.scriptMs;
   #stopped: Stopped = new Map();
-  /** Scripts that were stopped while running as reads. Local to this member. */
+  /** Scripts that were stopped while running as reads, which bypass the log. Local to this member. */
   readonly #stoppedReads: Stopped = new Map();
-  /** The script that was stopped in the running transaction, to be penalized after the undo. */
+  /**
+   * The name of the script that was stopped in the running transaction. Its limit is reduced after the
+   * transaction is undone.
+   */
   #culprit: string | undefined;
   /** The scripts and libraries that the running transaction has used. `#usedBytes` is their total size. */
   readonly #used = new Set<string>();
@@ -110,7 +113,7 @@ export class ScriptTime {
     this.#write();
   }
 
-  /** Reads the row, after a snapshot was loaded or a transaction undone. */
+  /** Reloads the limits from the system table, after a snapshot was loaded or a transaction undone. */
   reload(): void {
     const exists = this.#rows.seek(tables.scriptTime, noKey);
     const text = exists ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
@@ -136,7 +139,10 @@ function has(stopped: Stopped, name: string, now: number): boolean {
   return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes))?.[0] ?? now) > now;
 }
 
-/** Reduces the limit of a script. The period doubles if it is stopped again soon after the last one ended. */
+/**
+ * Starts a penalty period, in which a script has the reduced limit. The period doubles if the script is
+ * stopped again during or soon after its previous one.
+ */
 function remember(stopped: Stopped, name: string, now: number): void {
   for (const [each, [until, forMs]] of stopped) if (until + forMs <= now) stopped.delete(each);
   const key = name.slice(0, nameBytes);

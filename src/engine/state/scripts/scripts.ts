@@ -7,7 +7,8 @@ import { Rows, type Tables, tables } from "../tables/tables.ts";
 interface KnownScript {
   readonly bytes: number;
   /**
-   * True if it came from SCRIPT LOAD and stays until SCRIPT FLUSH. Other scripts are evicted by newer ones.
+   * Whether the script came from SCRIPT LOAD, and so stays until SCRIPT FLUSH. Scripts from EVAL are evicted
+   * by newer ones.
    */
   readonly isLoaded: boolean;
   /** A logical timestamp for LRU eviction; the script with the lowest is evicted first. See `Scripts.use`. */
@@ -18,7 +19,8 @@ interface KnownScript {
  * The script cache for EVALSHA. A script's `name` is the hexadecimal SHA-1 digest of its source. The cache is
  * replicated state, so scripts survive a failover or restart.
  *
- * A row's key is the binary digest. Its value is u48 usedAt, u8 isLoaded, and the source.
+ * Each script is one system table row. Its key is the binary digest. Its value is u48 usedAt, u8 isLoaded,
+ * and the source.
  */
 export class Scripts {
   /** Number of scripts evicted since startup. */

@@ -4,8 +4,8 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Session, Sessions } from "./session.ts";
 
 /**
- * Stores the reply in `from` in the session under `sequence`, for retries of the write, and copies it to
- * `out`.
+ * Stores a write's reply, which `from` holds, in the session under `sequence`, so that a retry of the write
+ * gets the same reply. Also copies it to the client's writer `out`.
  */
 export function keepReply(
   sessions: Sessions,

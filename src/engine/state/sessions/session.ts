@@ -20,7 +20,7 @@ export class Session {
    */
   readonly id: number;
   readonly ttlMs: number;
-  /** Cluster time at which the session expires. Each use sets it to `ttlMs` later. */
+  /** Cluster time at which the session expires. Each use resets it to the current time plus `ttlMs`. */
   deadline: number;
   /** The lowest sequence number that may still be applied or retried. It never decreases. */
   low = 1;
@@ -46,15 +46,18 @@ export interface SessionSaver {
   save(session: Session): void;
 }
 
-/** The deduplication result for a member's batch: "apply", or the reason why it is skipped. */
+/**
+ * The deduplication result for a batch of writes that a member has forwarded: "apply", or why it is skipped
+ * (already applied, an earlier batch is missing, or no such session).
+ */
 export type Admission = "apply" | "duplicate" | "gap" | "unknown";
 
 /**
  * All open sessions. Expired ones are removed in deadline order (ties by ID), a limited number at a time, so
  * those that await removal are still replicated state and part of snapshots.
  *
- * Every member checks the session limits while applying a write, so they can change only with a new engine
- * version. The current ones date from version 1.
+ * Every member checks the session limits while applying a write, so the limits can change only with a new
+ * engine version (the cluster-wide version of the rules for applying entries). They date from version 1.
  */
 export class Sessions {
   /** Set while a snapshot in progress still needs sessions. */

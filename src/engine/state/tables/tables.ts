@@ -183,7 +183,10 @@ export class Tables {
   }
 }
 
-/** Whether bytes from a snapshot are valid rows. As a side effect, opens the pack `loaded` on them. */
+/**
+ * Whether bytes from a snapshot are valid rows. As a side effect, points the module's cursor `loaded` at
+ * them, which `Tables.append` relies on.
+ */
 export function areRows(bytes: Buffer): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   loaded.open(bytes, view, 0, bytes.length, 0, rowShape);

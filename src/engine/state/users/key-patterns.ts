@@ -28,7 +28,7 @@ export class KeyPatterns {
     }));
   }
 
-  /** Whether the key bytes[from, to) may be used. */
+  /** Whether any pattern grants the access bits (READ, WRITE) in `rights` for the key bytes[from, to). */
   allowsKey(bytes: Uint8Array, from: number, to: number, rights: number): boolean {
     return this.#patterns.some((pattern) => grants(pattern, rights) && pattern.glob.matches(bytes, from, to));
   }

@@ -13,8 +13,8 @@ export class LeasedKeys {
   }
 
   /**
-   * Whether all keys of a lease may be accessed, in any database. All keys with an allowed prefix are skipped
-   * in one step.
+   * Whether `patterns` grant `access` to all keys of a lease, in any database. Keys that share an allowed
+   * prefix are skipped with a single seek.
    */
   areAllowed(id: LeaseId, patterns: KeyPatterns, access: number): boolean {
     const rows = this.#rows;

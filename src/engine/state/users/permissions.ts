@@ -12,7 +12,7 @@ import { READ, type SelectorRules, WRITE } from "./selector-rules.ts";
 
 /**
  * Why the ACL denies a command. The checks run in the order command, key, channel. If several selectors deny
- * it, ACL LOG and errors report the one that got furthest.
+ * the command, ACL LOG and errors report the denial from the latest check in that order.
  */
 export interface Denial {
   readonly reason: "command" | "key" | "channel";
@@ -27,7 +27,8 @@ interface Pattern {
 
 /**
  * The rules of one ACL selector, compiled for fast checks. Every member checks the commands that a script
- * calls, so the meaning of a rule can change only with a new engine version.
+ * calls and must get the same result, so the meaning of a rule can change only with a new engine version (the
+ * cluster-wide version of the rules for applying log entries).
  */
 export class Permissions {
   /** Whether everything is allowed. */

@@ -14,7 +14,10 @@ import { READ, WRITE } from "./selector-rules.ts";
  */
 type Check = (args: Arguments, patterns: KeyPatterns, leased: LeasedKeys) => number | undefined;
 
-/** The check for each value of `reaches` in a command definition. */
+/**
+ * Maps each value of a command definition's `reaches` field, which says what keys the command accesses
+ * indirectly, to a function that creates its check.
+ */
 const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>> = {
   nothing: () => undefined,
   allKeys: ({ isWrite }) => allKeys(isWrite ? READ | WRITE : READ),
@@ -53,8 +56,9 @@ function keysOfLease(rights: number, at: number = 2): Check {
 }
 
 /**
- * LOCK attaches a key under the lock's name to a lease, which from then on only users with access to that key
- * may renew. So it needs write access to the lock's queue and to the lease's keys.
+ * Checks LOCK, which needs write access both to the lock's queue (the keys "NAME/…") and to the lease's
+ * existing keys. The latter is required because LOCK attaches a queue key to the lease, after which only
+ * users with access to that key may renew it.
  */
 function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
   if (args.count < 4) return undefined;

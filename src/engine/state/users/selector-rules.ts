@@ -9,12 +9,15 @@ export const WRITE = 2;
 export class SelectorRules {
   /** Whether all commands are allowed, including those of later releases, unless a rule denies them. */
   allowsCommands = false;
-  /** The command rules in the order in which they apply, keyed by the name without "+" or "-". */
+  /**
+   * Maps a command or category name ("get", "@dangerous") to its rule ("+get", "-@dangerous"), in the order
+   * in which the rules apply.
+   */
   readonly #commands: Map<string, string> = new Map();
-  /** The "command|subcommand" names in `#commands`, grouped by command. */
+  /** Maps a command name to the "command|subcommand" names that have a rule in `#commands`. */
   readonly #subcommands: Map<string, Set<string>> = new Map();
   allowsKeys = false;
-  /** The key patterns, each with its access bits (READ, WRITE). */
+  /** Maps each key pattern to its access bits (READ, WRITE). */
   readonly keys: Map<string, number> = new Map();
   allowsChannels = false;
   readonly channels: Set<string> = new Set();

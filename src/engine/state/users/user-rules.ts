@@ -13,14 +13,14 @@ export class UserRules {
   /** Hashes of passwords: 64 hexadecimal digits, or "scrypt-" with salt and digest. */
   readonly passwords: Set<string> = new Set();
   /**
-   * etcd's role data: a user has "role:NAME", and a role has "range:KEY:END" with a digit for the permitted
-   * access. Only the etcd API uses these.
+   * etcd's role data, used only by the etcd API. For a user, maps "role:NAME" to "". For a role, maps
+   * "range:KEY:END" to a digit that encodes the permitted access.
    */
   readonly grants: Map<string, string> = new Map();
   /** The ACL selectors. The first is the root selector: the rules that are not in parentheses. */
   selectors: SelectorRules[] = [new SelectorRules()];
 
-  /** Reads a user from its `text`. */
+  /** Parses a user from rules in the format of ACL LIST, as the `text` getter returns them. */
   static from(text: string): UserRules {
     const user = new UserRules();
     for (const rule of splitRules(text)) user.apply(rule);

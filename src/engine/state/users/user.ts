@@ -21,9 +21,10 @@ export function userOf(name: string, text: string, leased: LeasedKeys): User {
 }
 
 /**
- * Returns why a user may not execute a command, or undefined if it may. If all selectors deny it, the one
- * that got furthest is reported. Code that runs while a log entry is applied must pass the engine's
- * `version`, so that old entries keep their results.
+ * Returns why a user may not execute a command, or undefined if it may. If all selectors deny it, returns the
+ * denial from the latest check (command, then key, then channel), and among those the one with the highest
+ * argument index. Code that runs while a log entry is applied must pass the state's current engine `version`,
+ * so that replayed entries keep their original results.
  */
 export function denialOf(
   user: User,

@@ -13,7 +13,10 @@ export interface DeniedToScript {
   /** The command, the key or the channel, as latin1 text. */
   readonly object: string;
   readonly user: string;
-  /** The reply writer of the client that runs the script. On other members it belongs to no client. */
+  /**
+   * The reply writer of the client that runs the script. Other members also execute the script, but there the
+   * writer belongs to no client.
+   */
   readonly out: ReplyWriter;
 }
 
@@ -27,7 +30,10 @@ export class Users {
   changes = 0;
   /** Called when a script is denied access. Local to this member. */
   onDenied: (denied: DeniedToScript) => void = () => {};
-  /** A cache of compiled users whose scripts have run. It is valid while `changes` equals `#compiledAt`. */
+  /**
+   * Caches, by user name, the compiled permissions of users who have run scripts. It is valid while `changes`
+   * equals `#compiledAt`.
+   */
   readonly #compiled: Map<string, User> = new Map();
   #compiledAt = 0;
   readonly #tables: Tables;
@@ -85,8 +91,8 @@ export class Users {
 
 export const defaultUser = "default";
 /**
- * The name prefix under which an etcd role is stored among the users. User names cannot contain a space. A
- * role has no password and no permissions of its own.
+ * The name prefix under which an etcd role is stored among the users. It is a space, which real user names
+ * cannot contain. A role has no password and no ACL permissions of its own.
  */
 export const roleMark = " ";
 /** The rules of the user "default" until they are changed: everything is allowed. */

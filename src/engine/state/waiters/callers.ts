@@ -2,8 +2,8 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Waiter } from "./waiter.ts";
 
 /**
- * Delivers the outcomes of blocked commands to this member's clients. Every member reports every outcome
- * here, even if the client is connected to another member.
+ * Delivers the outcomes of waiters (blocked commands, such as BLPOP) to this member's clients. It is called
+ * for every waiter, even one whose client is connected to another member.
  */
 export interface Callers {
   /** Returns the writer for the reply that a waiter is about to get. */

@@ -4,7 +4,7 @@ import { keepReply } from "../sessions/keep-reply.ts";
 import type { State } from "../state.ts";
 import type { Waiter } from "./waiter.ts";
 
-/** Times out up to `limit` waiters whose deadline has passed. */
+/** Times out up to `limit` waiters (blocked commands, such as BLPOP) whose deadline has passed. */
 export function endWaiters(state: State, limit: number): void {
   const { waiters } = state;
   for (let ended = 0; ended < limit; ended++) {
@@ -14,7 +14,10 @@ export function endWaiters(state: State, limit: number): void {
   }
 }
 
-/** Unblocks a waiter with a reply that consumes no element. */
+/**
+ * Unblocks a waiter with the reply that `write` produces, such as a timeout or an error, without consuming an
+ * element.
+ */
 export function endWaiter(state: State, waiter: Waiter, write: (out: ReplyWriter) => void): void {
   replyToWaiter(state, waiter, (out) => {
     write(out);

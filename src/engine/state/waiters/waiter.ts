@@ -6,16 +6,22 @@ import { type RowKey, readNumber } from "../tables/row-key.ts";
 
 /** A blocked command, such as BLPOP, that waits for data in one of its keys. */
 export interface Waiter {
-  /** The revision of the command, so that waiters are ordered by when they blocked. */
+  /** The revision at which the command blocked, so IDs order waiters by arrival. */
   readonly id: number;
   readonly db: number;
-  /** The type that the keys must have: one of `kinds`. */
+  /**
+   * The value type that the command waits for: a type number from `kinds` in storage/trees/head.ts, or
+   * `groupReaders` for XREADGROUP.
+   */
   readonly kind: number;
   /** Cluster time at which the command times out; 0 for never. */
   readonly deadline: number;
   /** The member to which the client is connected. */
   readonly member: string;
-  /** The session and sequence number under which the reply is stored. Session 0 means that there is none. */
+  /**
+   * The client session and sequence number under which the reply is stored for retries. Session 0 means that
+   * there is none.
+   */
   readonly session: number;
   readonly sequence: number;
   /** The command, with its keys at [firstKey, endKey). */
@@ -61,8 +67,8 @@ export function readWaiter(id: number, row: Span): Waiter {
 }
 
 /**
- * The offset of the first argument's bulk string. A command wrapped in KVORUM WAIT has no array header of its
- * own.
+ * Returns the offset of the `$` that starts the first argument's bulk string. Serialization starts there
+ * because a command wrapped in KVORUM WAIT has no RESP array header of its own.
  */
 export function firstBulk({ bytes, start }: Arguments): number {
   let at = start[0]! - 1;

@@ -67,9 +67,12 @@ export class Waiters {
   earliest: number = Number.POSITIVE_INFINITY;
   /** Set while the running command is allowed to block. Undefined inside a transaction or script. */
   caller: Caller | undefined;
-  /** The ID of the last waiter that blocked. The replica resets this to 0 once it has recorded the client. */
+  /**
+   * The ID of the last waiter that blocked. The local replication layer resets this to 0 once it has recorded
+   * which client is waiting.
+   */
   begun = 0;
-  /** The blocked clients of this member. Not replicated. */
+  /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
 
   readonly #tables: Tables;
@@ -169,7 +172,7 @@ export class Waiters {
       if (!rows.readKey(found).beginsWith(start(), length)) break;
       const group = readText(found, length);
       groups.push(group);
-      // Skip all waiters of this group. No ID starts with the byte 255.
+      // Seek past all waiters of this group: 255 is greater than the first byte of any waiter ID.
       rows.seek(tables.awaited, row.text(group, 0, group.length).byte(255));
     }
     return groups;
@@ -238,7 +241,7 @@ export class Waiters {
       if (found.bytes[found.from] !== db) break;
       const key = readText(found, 1);
       this.#ready.push({ db, key });
-      // Skip all waiters for this key. No kind is 255.
+      // Seek past all waiters for this key: 255 is greater than any `kind` byte, which follows the key.
       rows.seek(
         tables.awaited,
         row

@@ -31,14 +31,17 @@ export class Accesses {
   /** Idle minutes after which the LFU counter is decremented: Redis' lfu-decay-time. */
   decayMinutes = 1;
 
-  /** Whether accesses are reported to the other members. Set during reads, which only this member sees. */
+  /**
+   * Whether accesses are reported to the other members. Set during reads, because no other member executes
+   * them.
+   */
   isShared = false;
   /** Whether accesses are ignored. Set during commands of a client with CLIENT NO-TOUCH. */
   isMuted = false;
 
   /**
-   * Accesses to report to the other members, each as hash (4 bytes), database (1 byte) and `lfu` counter (1
-   * byte).
+   * Buffer of accesses to report to the other members. Each item is a key hash (4 bytes), a database number
+   * (1 byte) and an LFU counter (1 byte).
    */
   readonly #report = Buffer.alloc(reportKeysMax * reportItemBytes);
   #reportBytes = 0;
@@ -159,7 +162,7 @@ export class Accesses {
   #decayed(cell: number, nowMs: number): number {
     const counter = cell >>> 24;
     if (this.decayMinutes === 0) return counter;
-    // Reads use an estimated time, so the stored minute may be ahead of the log's time.
+    // Reads use an estimate of the current time, so the stored minute may be later than `nowMs`.
     const minutes = Math.max(0, this.#minute(nowMs) - (cell & minuteMask));
     return Math.max(0, counter - Math.floor(minutes / this.decayMinutes));
   }
@@ -174,7 +177,7 @@ export class Accesses {
 }
 
 const stepMs = 16;
-/** How far the epoch is set before `begin`, so that a restored key can have an idle time of 30 days. */
+/** How far `#sinceMs` is backdated (30 days), so that a restored key can have an idle time that long. */
 const memoryMs = 2_592_000_000;
 /** Low bits of the LRU time that reports ignore, so a key is reported about once per second at most. */
 const reportStepBits = 6;

@@ -8,17 +8,18 @@ export interface ApplyContext {
   /** Cluster time of the last applied log entry, in ms since 1970. Deadlines up to it have expired. */
   now: number;
   /**
-   * A read's estimate of the current cluster time, at least `now`. Whether a key with a deadline between the
-   * two has expired is not decided by the log yet.
+   * A read's estimate of the current cluster time, at least `now`. The log has not yet decided whether a key
+   * with a deadline between `now` and `estimate` has expired.
    */
   estimate: number;
   /** Set when a read finds a deadline between `now` and `estimate`. */
   metOverdue: boolean;
-  /** Wall time minus cluster time, in ms. See deadline.ts. */
+  /** Wall time minus cluster time, in ms. It converts absolute deadlines (EXPIREAT) to cluster time. */
   wallAheadMs: number;
   /**
    * A lower bound of all deadlines, in cluster time; nothing expires before it. Every log entry and read
-   * checks it. `endsAt` lowers it, and the exact earliest deadline is computed only when it is reached.
+   * checks it. `endsAt` lowers it, and the exact earliest deadline is computed only when time reaches this
+   * bound.
    */
   quietUntil: number;
   /** The revision assigned to the current write if it changes anything. */

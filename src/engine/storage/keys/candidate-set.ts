@@ -14,7 +14,7 @@ export class CandidateSet {
   readonly #keyspace: Keyspace;
   readonly #isEvictable: (handle: number) => boolean;
   readonly #hashes = new Index(new SegmentPool(), movedPerChange, () => false);
-  /** The hash at which the scan continues; -1 after the last key. */
+  /** The hash at which the scan of the keyspace continues; -1 once the scan is complete. */
   #cursor = 0;
 
   constructor(keyspace: Keyspace, rule: string, isEvictable: (handle: number) => boolean) {
@@ -46,7 +46,7 @@ export class CandidateSet {
       this.#keyspace.candidates = undefined;
   }
 
-  /** Continues the scan for about a millisecond at most. */
+  /** Continues the keyspace scan that fills the set, for at most about 1 ms. */
   scan(): void {
     if (this.isComplete) return;
     this.#cursor = this.#keyspace.walk(this.#cursor, limits.evictionCandidatesMax, (handle, hash) => {

@@ -15,8 +15,8 @@ import { compareKeys, deadlineOf, heapIndexOf, setHeapIndex } from "../memory/re
  */
 export class DeadlineHeap {
   /**
-   * The earliest deadline, in cluster time or wall time depending on the heap's kind; Infinity if there is
-   * none.
+   * The earliest deadline: in cluster time for a heap of relative deadlines, in wall time for one of absolute
+   * deadlines. Infinity if the heap is empty.
    */
   earliest: number = Number.POSITIVE_INFINITY;
 
@@ -159,7 +159,8 @@ export class DeadlineHeap {
 }
 
 /**
- * The deadline without its sign. The sign only gives the kind, which is the same for all records of a heap.
+ * Returns a record's deadline without its sign, which only tells relative (+) from absolute (−) and is the
+ * same throughout a heap.
  */
 function timeOf(arena: Arena, handle: number): number {
   return Math.abs(deadlineOf(arena, handle));

@@ -14,7 +14,10 @@ import { broughtBy } from "../../version.ts";
  * In engine version 1, `wallAheadMs` is 0 and all deadlines are positive.
  */
 
-/** The deadline of a key that expires at the wall time `wallMs`, under this engine version. */
+/**
+ * Encodes the wall time `wallMs` as a deadline. `version` is the engine version, which selects the rules for
+ * applying log entries; version 1 has no negative deadlines.
+ */
 export function absoluteDeadline(wallMs: number, version: number): number {
   return version < broughtBy.calendarDeadlines ? wallMs : -wallMs;
 }

@@ -13,8 +13,9 @@ import { clusterTimeOf } from "./deadline.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";
 
 /**
- * The records that have a deadline, in one heap for relative deadlines and one for absolute ones. A
- * correction of wall time shifts all absolute deadlines equally and keeps their order, so it costs nothing.
+ * The records that have a deadline, in one heap for relative deadlines (EXPIRE) and one for absolute ones
+ * (EXPIREAT). A change of the wall clock shifts all absolute deadlines equally, so neither heap needs
+ * reordering.
  */
 export class Deadlines {
   readonly #arena: Arena;
@@ -60,7 +61,7 @@ export class Deadlines {
 
   /**
    * Counts up to `limits.expiredPerTick` expired records. Sets `context.metOverdue` if more have expired by
-   * the time `context.estimate`.
+   * `context.estimate`, a read's estimate of the current time.
    */
   countExpired(): number {
     const context = this.#context;

@@ -25,7 +25,10 @@ export class ExpiringHashes {
    */
   #relative = Number.POSITIVE_INFINITY;
   #absolute = Number.POSITIVE_INFINITY;
-  /** The tree at the start of the running transaction; undefined while it is unchanged. */
+  /**
+   * The tree's root and counts at the start of the running transaction, for `undo`; undefined until the
+   * transaction changes the tree.
+   */
   #before: (Pick<Tree, "root" | "height" | "count"> & { readonly size: number }) | undefined;
 
   constructor(keyspace: Keyspace) {

@@ -21,8 +21,8 @@ export class IndexTable {
    */
   readonly #segments: (Int32Array | undefined)[] = [];
   /**
-   * The access statistics of each slot (accesses.ts), in one array per two segments. Undefined if nothing is
-   * tracked.
+   * The LRU or LFU statistics of each slot (accesses.ts), in one array per two segments. Undefined if
+   * accesses are not tracked.
    */
   #uses: (Int32Array | undefined)[] | undefined = undefined;
   readonly #scale: number;

@@ -79,8 +79,8 @@ export class Index {
   }
 
   /**
-   * The access statistics of the key with this hash; 0 if there are none. Keys with the same hash share the
-   * cell of the first.
+   * Returns the LRU or LFU statistics of the key with this hash; 0 if there are none. Keys with the same hash
+   * share the statistics of the first such key.
    */
   useOf(hash: number): number {
     const table = this.tableOf(hash);
@@ -118,7 +118,8 @@ export class Index {
       const table = this.tableOf(at);
       const isFirst = table === this.#next;
       let slot = table.home(at);
-      // The new table is filled only up to the boundary, so the first empty slot past its home ends the scan.
+      // The new table is filled only up to `#boundary`, so an empty slot past the boundary's home slot ends
+      // the scan of that table.
       const last = isFirst ? table.home(this.#boundary) : table.slots;
       for (const end = table.slots; slot < end; slot++) {
         const handle = table.handleAt(slot);

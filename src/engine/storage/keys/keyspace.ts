@@ -40,9 +40,9 @@ import { UndoLog } from "./undo-log.ts";
  * The keys of one database. Every write goes through this class, which updates the undo log, the snapshot in
  * progress and the observer. `RecordStore` places the records in memory.
  *
- * A handle identifies a record and is valid until the next change of the keyspace. A method that may move a
- * record returns its new handle. Keys and values are passed as byte ranges of a buffer and are copied.
- * Deadlines are encoded as described in deadline.ts; 0 means none.
+ * A handle identifies a record, and any change of the keyspace may invalidate it. A method that may move a
+ * record returns its new handle. Keys and values are passed as byte ranges of a buffer and are copied, except
+ * by `putAdopted`. Deadlines are expiry times, encoded as described in deadline.ts; 0 means none.
  */
 export class Keyspace {
   readonly store: RecordStore;
@@ -97,7 +97,7 @@ export class Keyspace {
 
   /** The earliest deadline of a key or field, in cluster time; Infinity if there is none. */
   get earliestDeadline(): number {
-    // Called for all databases with each batch, and most of them are empty.
+    // Fast path: this is called for every database with each batch of commands, and most databases are empty.
     if (this.#index.size === 0) return Number.POSITIVE_INFINITY;
     return Math.min(this.deadlines.earliest, this.expiring.earliest);
   }
@@ -152,7 +152,10 @@ export class Keyspace {
     return this.#finder.hashOf(handle);
   }
 
-  /** Hashes an element of a collection with the cluster's key. All members order the elements of sets and hashes by it. */
+  /**
+   * Hashes a collection element with the cluster's secret hash key. All members order large sets and hashes
+   * by the result.
+   */
   hashElement(bytes: Buffer, start: number, end: number): number {
     return this.#finder.hash(bytes, start, end);
   }
@@ -337,8 +340,8 @@ export class Keyspace {
   }
 
   /**
-   * Adds a record from a snapshot, as `RecordStore.load` describes. The caller must copy the rest of a long value with
-   * `RecordStore.fill` before any other change. Returns 0 if the key exists already.
+   * Adds a record from a snapshot. Only the first `limits.copyBytesPerStep` bytes are copied; the caller must
+   * copy the rest with `RecordStore.fill` before any other change. Returns 0 if the key exists already.
    */
   restore(facts: RecordFacts, bytes: Buffer, keyFrom: number, keyTo: number, valueTo: number): number {
     const hash = this.#finder.hash(bytes, keyFrom, keyTo);
@@ -397,7 +400,10 @@ export class Keyspace {
     return this.store.defragmenter.step();
   }
 
-  /** Runs one step of background work during a tick without writes. Returns false if there is no work. */
+  /**
+   * Does one unit of background work: builds the ordered index, frees tree nodes or defragments. Returns
+   * false if there is no work.
+   */
   maintain(): boolean {
     if (this.order?.isComplete === false) this.order.build(keysOrderedPerStep);
     else if (this.nodes.hasGarbage) this.nodes.collectGarbage(limits.nodesFreedPerTick);

@@ -42,7 +42,7 @@ export interface RecordFacts {
   created: number;
   modified: number;
   version: number;
-  /** The kind of value, as `flagsOf` returns it. */
+  /** The kind of value: `rawFlag`, `collectionFlag`, `etcdFlags`, or 0 for an ordinary string. */
   flags: number;
 }
 
@@ -228,7 +228,7 @@ export class RecordStore {
     const { arena } = this;
     const shape = wordsOf(arena, handle)[firstWord(handle)]!;
     const bytes = recordBytes(shape, keyLength(arena, handle), shape & lengthMask);
-    // When few pages are left, do not allocate one: commands that were already proposed may need it.
+    // When few pages are left, do not allocate one: commands already proposed to the Raft log may need it.
     if (!arena.hasFreeSlot(bytes) && this.#pages.leastLeft <= pagesAmple(this.#pages)) return 0;
     const moved = arena.allocate(bytes);
     if (moved >>> 17 === handle >>> 17) {

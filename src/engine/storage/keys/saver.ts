@@ -1,7 +1,10 @@
 import { bytesOf, modifiedOf } from "../memory/record.ts";
 import type { RecordStore } from "./record-store.ts";
 
-/** Copy-on-write hook of a snapshot in progress. It receives unread records just before they change. */
+/**
+ * Copy-on-write hook of a snapshot in progress. It receives each record that the snapshot has not read yet,
+ * just before the record changes.
+ */
 export interface Saver {
   /** The snapshot's cursor: records with a smaller hash are already in the snapshot. */
   readonly from: number;

@@ -4,7 +4,7 @@ import type { Arena } from "./arena.ts";
 const wasteBytesMin = 8 << 20;
 /** Minimum fraction of resident memory in free slots for defragmentation to start. */
 const wasteFraction = 0.2;
-/** Stricter thresholds, which apply when memory is nearly exhausted. */
+/** Replacements for `wasteBytesMin`, `wasteFraction` and `sparseFraction` when memory is nearly exhausted. */
 const tightWasteBytesMin = 1 << 20;
 const tightWasteFraction = 0.01;
 const tightSparseFraction = 0.97;

@@ -44,7 +44,7 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  * reserve (`pagesReserved`) covers that excess.
  */
 export class Demand {
-  /** Whether one of the commands is refused when memory is short (flag denyoom). */
+  /** Whether any of the commands has the `denyoom` flag, and so is rejected when memory is short. */
   grows = false;
   #puts = 0;
   #putBytes = 0;
@@ -86,7 +86,10 @@ export class Demand {
     }
   }
 
-  /** All scripts of a transaction share one work limit, so they are counted once. */
+  /**
+   * Adds the demand of a script. All scripts of a transaction share one CPU limit, so only the first adds
+   * any.
+   */
   #addScript(): void {
     if (this.#hasScript) return;
     this.#hasScript = true;
@@ -119,8 +122,8 @@ function pagesForElements(elements: number, bytes: number): number {
 }
 
 /**
- * Maximum number of elements that a transaction can change. It is undone once it exceeds its work limit, so
- * only its last command can go beyond that limit.
+ * Maximum number of elements that a transaction can change. A transaction is undone once it exceeds its work
+ * limit (a budget of CPU cost), so only its last command can go beyond that limit.
  */
 const elementsMax: number = limits.transactionWorkMax / stepsPerArgument + limits.argumentsMax;
 
@@ -130,7 +133,10 @@ const scriptWorkMax: number = limits.scriptMsMax * 1e6;
  * `limits.argumentsMax` for the last command.
  */
 const elementsOfScriptMax: number = scriptWorkMax / stepsPerCommand + limits.argumentsMax;
-/** Maximum number of large records (one page each) that a script can copy, at one work step per byte. */
+/**
+ * Maximum number of large records (one page each) that a script can copy. Each copied byte uses one unit of
+ * the script's CPU budget.
+ */
 const copiesOfScriptMax: number = Math.ceil(scriptWorkMax / slabBytesMax) + 1;
 
 const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) / pageBytes);
@@ -153,7 +159,9 @@ export function pagesReserved(pool: PagePool): number {
   return pool.numbers >>> 5;
 }
 
-/** The number of free pages above which every command fits, so that its demand need not be computed. */
+/**
+ * Returns the number of free pages above which any command fits, so that no `Demand` needs to be computed.
+ */
 export function pagesAmple(pool: PagePool): number {
   return pagesReserved(pool) + pagesDemandedMax;
 }

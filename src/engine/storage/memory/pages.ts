@@ -36,7 +36,7 @@ interface PageUser {
 
 /** The pool of memory pages shared by all databases of an engine. */
 export class PagePool {
-  /** The size of each arena's page number space. Page number 0 is reserved. */
+  /** The number of page numbers available to each arena, including the reserved number 0. */
   readonly numbers: number;
   /** The minimum of `pagesLeft` over all arenas. */
   leastLeft: number;

@@ -26,11 +26,14 @@ export const rawFlag: number = 1 << 29;
 /** The value is a list, set, hash, sorted set or stream rather than a string. */
 export const collectionFlag: number = 1 << 28;
 /**
- * Both flags together mark a string that was written through the etcd API. Eviction never removes it. The mark stays until the key is
- * deleted or replaced by a collection.
+ * `rawFlag` and `collectionFlag` together mark a string that was written through the etcd API, which exempts
+ * it from eviction. The mark stays until the key is deleted or replaced by a collection.
  */
 export const etcdFlags: number = rawFlag | collectionFlag;
-/** The created revision and the version take one extra header word instead of three. */
+/**
+ * Marks the compact header form, in which the created revision and the version take one extra word instead of
+ * three.
+ */
 export const briefFlag: number = 1 << 27;
 export const lengthMask = 0x07ffffff;
 /** Maximum key length and maximum version of a record with `briefFlag`. */

@@ -153,8 +153,8 @@ export function itemBytesOf(arena: Arena, handle: number): number {
 }
 
 /**
- * Redis' reply to OBJECT ENCODING under its default thresholds, except for long lists. See
- * structures/collections/encodings.ts.
+ * Returns Redis' reply to OBJECT ENCODING under its default thresholds. Lists always get "listpack" here;
+ * structures/collections/encodings.ts decides which are "quicklist".
  */
 export function collectionEncodingOf(arena: Arena, handle: number): string {
   const form = formOf(arena, handle);
@@ -199,8 +199,8 @@ export function isCollectionHead(bytes: Buffer, from: number, to: number): boole
 }
 
 /**
- * Frees the tree nodes of a collection whose record is about to be removed, and removes it from
- * `Keyspace.expiring`.
+ * Frees the tree nodes of a collection whose record is about to be removed. A hash with field TTLs is also
+ * removed from the expiry index `Keyspace.expiring`.
  */
 export function dropNodes(keyspace: Keyspace, handle: number): void {
   const { arena, nodes } = keyspace;

@@ -12,7 +12,8 @@ export interface Hold {
  */
 export class HeldNodes {
   /**
-   * Nodes up to this revision are immutable, and are queued here when replaced; -1 while no read is running.
+   * The revision of the newest running read; -1 if there is none. Nodes written up to it are immutable, and
+   * are queued here when replaced.
    */
   upTo = -1;
   /** The running reads, oldest first. */
@@ -42,7 +43,7 @@ export class HeldNodes {
     return free;
   }
 
-  /** Forgets the nodes, because their arena is freed as a whole. */
+  /** Empties the queue without returning its nodes. Called when all node memory is freed together. */
   clear(): void {
     this.#before += this.#waiting.length;
     this.#waiting = [];

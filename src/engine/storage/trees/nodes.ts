@@ -150,7 +150,7 @@ export class Nodes {
   #made: Set<number> = new Set();
   /** Nodes that the running transaction does not need any more. */
   readonly #replaced: number[] = [];
-  /** Trees that the running transaction has dropped, in the format of `#garbage`. */
+  /** Trees that the running transaction has dropped, as triples: root handle, height and item prefix size. */
   readonly #dropped: number[] = [];
   /** Replaced nodes that only the snapshot in progress still needs. */
   #heldByImage: number[] = [];

@@ -97,8 +97,9 @@ export class Pack {
   }
 
   /**
-   * Returns the offset after `count` strings starting at `at`, or 0 unless all have a one-byte length and can
-   * be copied into a reply unchanged. Only for a pack without prefixes.
+   * Returns the offset after `count` strings starting at `at`, or 0 if any of them lacks a one-byte length
+   * prefix. Such strings can be copied into a reply unchanged. Only for packs whose items have no hash or
+   * score.
    */
   afterShortTexts(at: number, count: number): number {
     const { bytes } = this;

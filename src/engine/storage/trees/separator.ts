@@ -1,7 +1,7 @@
 import { Item, type Shape, type Span } from "./item.ts";
 import { compareScores } from "./scores.ts";
 
-/** The shapes of a tree's inner nodes, by prefix size. */
+/** The item layouts of a tree's inner nodes, keyed by the size in bytes of the items' sort prefix. */
 export const innerShapes: Readonly<Record<Shape["prefixBytes"], Shape>> = {
   0: { prefixBytes: 0, isValued: true },
   4: { prefixBytes: 4, isValued: true },

@@ -40,7 +40,10 @@ export class SideTree implements Readers {
     reader.open(this.#nodes, this.#shape, root, height, count);
   }
 
-  /** Must be called before each change in a transaction. Returns whether this is the first one. */
+  /**
+   * Must be called before each change in a transaction. Returns whether it is the transaction's first change
+   * to this tree.
+   */
   beforeChange(): boolean {
     if (this.#before !== undefined) return false;
     const { root, height, count } = this.tree;

@@ -75,7 +75,8 @@ export class TreeBuilder {
       this.#startNext(level, nodeHeaderBytes + bytes);
       return;
     }
-    // The keys are long, so move the node to a larger slot.
+    // The node is full with fewer than `childrenMin` children because its keys are long, so move it to a
+    // larger slot.
     const { bytes: page, first, end, count, at, handle } = node;
     this.#open(level, node, 2 * (node.size + bytes));
     page.copy(node.bytes, node.first, first, end);

@@ -174,8 +174,8 @@ export class Tree {
   }
 
   /**
-   * Removes `count` elements from `rank` on. Whole nodes are freed later, so the cost hardly depends on
-   * `count`.
+   * Removes `count` elements from `rank` on. Subtrees within the range are unlinked whole and freed later, so
+   * the cost hardly depends on `count`.
    */
   removeRange(rank: number, count: number): void {
     for (let left = count; left > 0; ) {
@@ -212,7 +212,7 @@ export class Tree {
   edit(more: number = 0): void {
     this.#copyOnWrite(1);
     const { leaf } = this;
-    // The length of a value takes up to four more bytes when it grows.
+    // Reserve four more bytes, since the value's length prefix may grow from one byte to five.
     const size = more === 0 ? leaf.size : leaf.size + more + 4;
     if (size > nodeBytesMax && more > 0 && leaf.count > 1) {
       this.#moveOut(more);
@@ -505,7 +505,7 @@ function withHeadroom(bytes: number): number {
 /** Initial capacity for the items of a new tree's root, in bytes. */
 const initialItemBytes = 64;
 
-// Scratch objects, each used within a single step.
+// Reusable scratch objects. They hold no state between operations.
 const spare: Node = new Node();
 const other: Node = new Node();
 const neighbour: Item = new Item();

@@ -24,7 +24,7 @@ import type { CommandContext } from "../command-context.ts";
 import { SecondTree } from "./second-tree.ts";
 
 /**
- * Number of elements that a linear search may visit at no cost beyond that of its argument. It equals Redis'
+ * Number of elements that a linear search may visit without being charged extra CPU cost. It equals Redis'
  * largest default listpack size.
  */
 const shortPackElements = 512;
@@ -89,7 +89,10 @@ export class Elements {
     return isOpen;
   }
 
-  /** Charges a single-key command for one linear search of the pack per argument beyond the fourth. */
+  /**
+   * Adds to the CPU cost of a single-key command: one linear search of the pack per argument beyond the
+   * fourth.
+   */
   #countSearches(x: CommandContext): void {
     if (this.kind === kinds.list || x.command.lastKey !== 1 || x.command.keyCount !== undefined) return;
     addWork(x, Math.max(0, x.args.count - 4) * (this.count - shortPackElements) * stepsPerSearchedElement);
@@ -171,8 +174,8 @@ export class Elements {
   }
 
   /**
-   * The encoding that Redis' default thresholds would give the collection, as a number that is specific to
-   * its kind.
+   * The encoding that Redis' default thresholds would give the collection, as an index into the encoding
+   * names of its type (for a set: 0 intset, 1 listpack, 2 hashtable).
    */
   get encoding(): number {
     return this.#encoding;
@@ -370,7 +373,10 @@ export class Elements {
     return end - pack.at;
   }
 
-  /** Raises the encoding that OBJECT ENCODING reports. Redis never converts back to a smaller one. */
+  /**
+   * Raises the encoding that OBJECT ENCODING reports. Lower values are ignored, since Redis never converts
+   * back to a more compact encoding.
+   */
   raiseEncoding(encoding: number): void {
     if (encoding <= this.#encoding) return;
     this.#encoding = encoding;

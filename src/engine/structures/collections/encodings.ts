@@ -23,9 +23,8 @@ export interface FormLimits {
 }
 
 /**
- * Redis' defaults. When a collection outgrows them, its record is marked permanently, since Redis never
- * converts back. The result under these thresholds is therefore replicated state, and the same on all
- * members.
+ * Redis' default thresholds. A collection that outgrows them is marked permanently in its record, since Redis
+ * never converts back. The mark is replicated, so with these thresholds all members report the same encoding.
  */
 export const defaultEncodingLimits: Readonly<FormLimits> = {
   hashEntries: 512,
@@ -68,7 +67,10 @@ function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, nu
   return [forms.setEntries, forms.setBytes, forms.intsetEntries];
 }
 
-/** The encodings of each kind, smallest first. */
+/**
+ * The encoding names of each collection type, most compact first. The outer index is the type's number in
+ * `kinds`.
+ */
 const encodingNames: readonly (readonly string[])[] = [
   [],
   [],

@@ -63,5 +63,7 @@ function seekExpired(): boolean {
 }
 
 const elements: Elements = new Elements(kinds.hash);
-/** A stand-in for the running command, since fields expire without one. */
+/**
+ * A stand-in for the running command. `Elements` needs one to write, but no command runs when fields expire.
+ */
 const noCommand: Writer = { args: new Arguments(), changed: false };

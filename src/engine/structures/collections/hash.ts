@@ -21,8 +21,8 @@ export class Hash {
   /** Number of fields that the command is about to set. */
   #expected = 0;
   /**
-   * Whether the hash is temporarily out of `Keyspace.expiring`, because one of its deadlines is being
-   * changed.
+   * Whether the hash is temporarily removed from `Keyspace.expiring`, the index of hashes by earliest field
+   * deadline, because one of its deadlines is being changed.
    */
   #hasLeft = false;
   #isHeld = false;
@@ -156,7 +156,10 @@ export class Hash {
     return true;
   }
 
-  /** Starts a batch of changes. `release` then updates `Keyspace.expiring` once for all of them. */
+  /**
+   * Starts a batch of changes. `release` then updates the expiry index `Keyspace.expiring` once for all of
+   * them.
+   */
   hold(): void {
     this.#isHeld = true;
   }
@@ -180,7 +183,7 @@ export class Hash {
   }
 
   #isLarge(field: Span, value: Span): boolean {
-    // Redis converts to a hashtable by the number of fields in the command, even if some are duplicates.
+    // Redis converts to a hashtable if the command has too many fields, even if some are duplicates.
     if (Math.max(this.elements.count, this.#expected) > listpackFieldsMax) return true;
     return field.length > listpackBytesMax || value.length > listpackBytesMax;
   }

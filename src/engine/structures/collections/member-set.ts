@@ -34,7 +34,8 @@ export class MemberSet {
     const isOfNumbers =
       elements.encoding === 0 &&
       (elements.count > 0 || isNumber(args.bytes, args.start[first]!, args.end[first]!));
-    // Redis converts to a hashtable by the number of members in the command, even if some are duplicates.
+    // Redis converts to a hashtable (encoding 2) if the command has too many members, even if some are
+    // duplicates.
     if (given > (isOfNumbers ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
   }
 

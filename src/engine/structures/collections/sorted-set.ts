@@ -212,7 +212,7 @@ export class SortedSet {
     if (elements.count === 0) return 0;
     const { item } = elements;
     setScore(item, score + 0);
-    // The smallest greater score is the next 64-bit pattern.
+    // Advance to the next representable score by incrementing its 64-bit encoding.
     if (isAbove) {
       item.low = (item.low + 1) | 0;
       if (item.low === 0) item.high++;
@@ -223,9 +223,10 @@ export class SortedSet {
   }
 
   /**
-   * The number of elements whose member sorts before `member`, or with `isAbove` before or equal to it. If
-   * the scores differ, the members may be out of order. As in Redis, the result is then the rank of the first
-   * later member, and a range that starts there (`isStart`) is empty if the last member is earlier.
+   * Counts the members that sort bytewise before `member`, or with `isAbove` before or equal to it. If scores
+   * differ, members may not be in byte order. As in Redis, the result is then the rank of the first member
+   * past that bound. For the start of a range (`isStart`), it is the set's size if the last member is not
+   * past the bound.
    */
   rankOfMember(member: Span, isAbove: boolean, isStart: boolean): number {
     const { elements } = this;
@@ -248,7 +249,10 @@ export class SortedSet {
     return this.score;
   }
 
-  /** Searches a small set linearly, and a large one by bisection as if its members were in order. */
+  /**
+   * Returns the first rank for which `#isLater` holds. Searches a small set linearly, and a large one by
+   * bisection as if its members were in byte order.
+   */
   #rankAmongScores(member: Span, isAbove: boolean): number {
     const { count, isTree } = this.elements;
     if (!isTree) {

@@ -72,5 +72,8 @@ export class TreeCopy {
   }
 }
 
-/** Bytes copied in the time that other commands spend on one element. Used to size a time slice. */
+/**
+ * Number of copied bytes that count as one element toward `limits.elementsPerSlice`, the size of a time
+ * slice.
+ */
 const bytesPerElement = 64;

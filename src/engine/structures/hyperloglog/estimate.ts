@@ -16,7 +16,8 @@ function estimate(): Int64 {
   for (let rank = rankMax - 1; rank > 0; rank--) sum = (sum + ranks[rank]!) * 0.5;
   sum += registerCount * sigma(ranks[0]! / registerCount);
   const elements = Math.round((halfByLogarithm * registerCount * registerCount) / sum);
-  // If all registers hold impossible ranks, Redis replies with the smallest 64-bit integer.
+  // If all registers hold impossibly high ranks, the estimate overflows. Redis then replies with the smallest
+  // 64-bit integer.
   return elements < 2 ** 63 ? toInt64(BigInt(elements)) : -(2n ** 63n);
 }
 

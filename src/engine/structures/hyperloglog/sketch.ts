@@ -123,7 +123,8 @@ export class Sketch {
     let at = this.#resumeAt;
     /** The distance in registers from the start of the run at `at` to the target register. */
     let left = index - this.#resumeFirst;
-    // Offsets of the two runs before the target's run. A change may merge with `nearer`, but never `farther`.
+    // Offsets of the two runs before the target register's run. The changed run may merge with `nearer` but
+    // never with `farther`, so the next search can resume at `farther`.
     let nearer = -1;
     let farther = -1;
     while (at < length) {

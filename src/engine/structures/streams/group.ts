@@ -84,7 +84,7 @@ export class Group {
   }
 }
 
-/** The value of an unknown entry count. */
+/** The value of `entriesRead` when the count is unknown. */
 export const unknown = -1;
 
 /** Allocates the internal number of a new group or consumer, and stores its name under that number. */
@@ -96,7 +96,10 @@ export function takeNumber(stream: Stream, name: Span): number {
   return facts.lastNumber;
 }
 
-/** Counts the pending entries of the group or consumer with this internal number. */
+/**
+ * Counts the pending entries of the group or consumer with this internal number: all its rows except the one
+ * with its name.
+ */
 export function pendingOf(stream: Stream, number: number): number {
   return stream.rowsBefore(number + 1) - stream.rowsBefore(number) - 1;
 }

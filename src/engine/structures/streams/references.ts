@@ -10,7 +10,10 @@ import { groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 import { type Trim, trimBlocksBefore } from "./trim.ts";
 
-/** The parts of a group that determine which entries it references. */
+/**
+ * The fields of a consumer group that determine which entries it still needs: its internal number and last
+ * delivered ID.
+ */
 export type Reader = Pick<Group, "number" | "lastId">;
 
 export function readGroups(stream: Stream): readonly Reader[] {
@@ -30,9 +33,9 @@ export function isNeeded(stream: Stream, id: StreamId, groups: readonly Reader[]
 }
 
 /**
- * Trims with DELREF or ACKED, and adds the cost to `counter.work`. Removes whole blocks up to the first
- * pending entry, and then a limited number of single entries. Returns the number of entries removed. The
- * caller must then call `Stream.save`.
+ * Trims with DELREF or ACKED, and adds the CPU cost to `counter.work`. Removes whole blocks up to the first
+ * pending entry, and then single entries within `limits.trimmedReferencesMax` lookups. Returns the number of
+ * entries removed. The caller must then call `Stream.save`.
  */
 export function trimByReferences(stream: Stream, trim: Trim, counter: { work: number }): number {
   const { facts } = stream;
@@ -74,7 +77,8 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
 function firstPending(stream: Stream, groups: readonly Reader[], otherwise: StreamId): StreamId {
   const least = new StreamId().assign(otherwise);
   const found = new StreamId();
-  // Groups may have pending entries that were deleted, so start at the first existing one.
+  // A pending ID may refer to an entry that was already deleted, so search from the stream's first existing
+  // entry.
   if (!walk.seek(stream, found)) return least;
   firstKey.of(walk.id);
   for (const { number } of groups) {

@@ -25,7 +25,7 @@ export function rowBytesOf(keyspace: Keyspace, handle: number): number {
 
 function blockBytes(): number {
   block.open(stream.tree.leaf);
-  // A growing block is allocated an eighth more and uses most of that, so add a sixteenth.
+  // A growing block is allocated an eighth more than it needs and fills part of that, so add a sixteenth.
   return slotBytes(block.size + (block.size >> 4) + blockOverheadBytes);
 }
 

@@ -10,7 +10,9 @@ import { StreamMetadata } from "./metadata.ts";
 import { blocksPart, IdKey, noKey } from "./rows.ts";
 
 /**
- * A reusable cursor over one stream: its metadata and its tree of rows (rows.ts). Call order:
+ * A reusable cursor over one stream: its metadata and its B+ tree. The tree's rows hold groups, consumers,
+ * pending entries and blocks of entries, sorted by a number (`part`) and then by key; see rows.ts. Call
+ * order:
  *
  *     open ──► seek, seekBlock ──► read `tree.leaf`
  *                              └─► touch ──► change metadata and rows ──► save
@@ -39,7 +41,10 @@ export class Stream {
     return this.openRecord(keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
-  /** Opens an empty stream. `touch` then replaces whatever the key in argument `key` holds with it. */
+  /**
+   * Opens a new empty stream. The next `touch` stores it at the key in argument `key`, replacing any existing
+   * value.
+   */
   openNew(x: CommandContext, key: number, deadline: number = 0): void {
     this.#x = x;
     this.#key = key;
