@@ -4,9 +4,9 @@ import type { Method } from "./calls/call.ts";
 import { errorOf } from "./calls/status.ts";
 
 /**
- * Delays Range requests until this member has started recording history. Clients read a range and then watch
- * from the revision in the response. If the history started after that revision, the watch would fail as
- * compacted.
+ * Delays Range requests until this member has started recording the history of key changes. Clients read a
+ * range and then watch from the revision in the response. If the history started after that revision, the
+ * watch would fail as compacted.
  */
 export class FirstRanges {
   readonly #changes: ChangeReader;

@@ -70,9 +70,7 @@ export class EtcdServer implements CallHost {
   #listener: Listener | undefined;
   #isClosing = false;
   #keepsHistory = false;
-  /**
-   * The value of the user change counter when the permissions of all long-running calls were last rechecked.
-   */
+  /** The ACL change counter (`users.changes`) at the last permission recheck of all long-running calls. */
   #reviewedAt = -1;
 
   constructor(
@@ -182,7 +180,7 @@ export class EtcdServer implements CallHost {
   #keepHistory(): void {
     this.#keepsHistory = true;
     this.#ownClient.request("keep", {}).catch(() => {
-      // The cluster had no leader or no free space. The next call retries.
+      // Enabling the history failed, for lack of a leader or of free space. The next call retries.
       this.#keepsHistory = false;
     });
   }

@@ -7,7 +7,10 @@ import { REPLY, ReplyDecoder } from "../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { DONE, FULL, LATER, type Origin, type Replica, type Request, type Verdict } from "./contract.ts";
 
-/** The target of an internal command: a replica, or a wrapper that applies further checks first. */
+/**
+ * The target of an internal command: the replication layer (`Replica`), or a wrapper that applies further
+ * checks first.
+ */
 export type CallTarget = Pick<Replica, "submit"> & Partial<Pick<Replica, "trouble">>;
 
 /**

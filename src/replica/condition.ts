@@ -3,8 +3,9 @@ import type { Unavailability } from "./contract.ts";
 import { corrupt, failedInstalling, loading } from "./errors.ts";
 
 /**
- * The stage of a member's life cycle. While "loading", or "installing" a snapshot from the leader, the state
- * is incomplete. A sole voter is "starting" until it has applied all previously committed entries.
+ * The stage of a member's life cycle. The engine's state is incomplete while the member is "loading" it from
+ * disk or "installing" a snapshot from the leader. A sole voter is "starting" until it has applied all
+ * previously committed entries.
  *
  *     loading ─► starting ─► serving ⇄ installing
  *        └──────────────────────▲
@@ -22,7 +23,7 @@ export class Condition {
   isCorrupt = false;
   /** The code of the disk error that stopped all writing. */
   diskFailure: string | undefined;
-  /** Whether the log and snapshots were discarded because they diverged from the leader's. */
+  /** Whether this member discarded its log and snapshots because they diverged from the leader's log. */
   isDiscarded = false;
   #stage: Stage = "loading";
   /** Why this member has left consensus. A failure is permanent. */

@@ -14,10 +14,10 @@ import type { NodeId } from "../raft/types.ts";
 import type { Lag } from "./members/lag.ts";
 
 /**
- * The server's interface to the store. The server submits a command, and the replica writes the reply to the
- * `out` of the command's origin (a connection), immediately or later. The commands of one origin are answered
- * in the order in which they were accepted. The interface hides the write path: log, replicate, commit,
- * apply.
+ * The replication layer of this node, as the server sees it. The server submits a command, and the replica
+ * writes the reply to the `out` of the command's origin (a connection), immediately or later. The commands of
+ * one origin are answered in the order in which they were accepted. The interface hides the write path: log,
+ * replicate, commit, apply.
  */
 export interface Replica {
   /**
@@ -39,7 +39,7 @@ export interface Replica {
   /** The data that this node has applied. */
   readonly store: Store;
 
-  /** The clients that are blocked on a key. */
+  /** Controls the clients that are blocked in commands such as BLPOP. */
   readonly waiting: WaitingCommands;
 
   /** Which commands are currently rejected, and why; undefined if none are. */
@@ -62,7 +62,7 @@ export interface Replica {
 
   /**
    * Counts, for WAIT, the other members that durably store every entry applied here so far. Calls `heard`
-   * with the known number immediately, and again whenever it grows, until the count is ended.
+   * with the current count immediately, and again whenever it grows, until `end` is called on the result.
    */
   countHolders(heard: (others: number) => void): Count;
 
@@ -72,7 +72,7 @@ export interface Replica {
 
 /** Samples batches of writes for tracing and receives their timings. Its methods must not throw. */
 export interface WriteTracer {
-  /** Whether to trace the batch that is sealed at `nowMs`, in monotonic ms. */
+  /** Whether to trace a batch that is sealed (closed to new commands) at the monotonic time `nowMs`. */
   wants(nowMs: number): boolean;
   trace(way: WriteTimings): void;
 }
@@ -159,8 +159,8 @@ export interface Origin {
   readonly isWaiting: boolean;
   /**
    * Executes a command that concerns the connection itself: WATCH, PUBLISH, or such a command within a
-   * transaction. The replica calls it when the state may be read. For a transaction it does so even if the
-   * client is gone.
+   * transaction. The replica calls it once the data is recent enough for a read at that position. For a
+   * transaction it does so even if the client has disconnected.
    */
   perform(command: Command, args: Arguments): void;
   /** Called when the complete reply to the oldest pending command is in `out`. */
@@ -211,7 +211,10 @@ export interface Persistence {
   save(hurries: boolean): Promise<void>;
   /** Resolves when every write that was acknowledged before this call is on the disk. */
   sync(): Promise<void>;
-  /** Changes `fsync`, after syncing all earlier writes. The caller ensures that the mode is safe. */
+  /**
+   * Syncs all earlier writes, then changes the fsync mode. The caller must check that the new mode is safe
+   * for this member.
+   */
   setFsync(fsync: Persistence["fsync"]): Promise<void>;
   /**
    * Takes a snapshot that contains every write applied here before this call. Its file is kept until it is
@@ -306,7 +309,9 @@ export interface Store {
   readonly evictedKeys: number;
   /** Whether the client session with this id is open. */
   hasSession(id: number): boolean;
-  /** The numbers of scripts, functions and libraries in the cluster, and `busy-reply-threshold`. */
+  /**
+   * The numbers of stored scripts, functions and libraries. `limitMs` is the `busy-reply-threshold` setting.
+   */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
   /** The cluster-wide settings, which are replicated through the log. */
   readonly settings: Omit<StoredSettings, "set">;

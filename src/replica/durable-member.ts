@@ -31,14 +31,14 @@ import { EngineStore } from "./store.ts";
 import { Supervisor, type SupervisorParts } from "./supervisor.ts";
 
 /**
- * Manages the life cycle of a node with a data directory. It recovers the state, builds the `Member`, reports
- * persistence status, and decides what the node still serves after a failure.
+ * Manages the life cycle of a node with a data directory. It recovers the state, builds the running `Member`,
+ * reports persistence status, and decides what the node still serves after a failure. Its phases are:
  *
  *     constructor ─► start: Loader.recover ─► Supervisor builds the Member ─► serving ─► close
  *     └──────── `replica` replies LOADING ────────┘
  */
 export class DurableMember implements Persistence, FailureHandler {
-  /** The `Replica` to which the server submits commands. It is available before recovery finishes. */
+  /** The interface through which the server submits commands. It is available before recovery finishes. */
   readonly replica: DurableReplica;
   fsync: "always" | "interval";
   readonly #parts: SupervisorParts;
@@ -195,8 +195,8 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   /**
-   * Called when the log fails to preallocate its next segment, and when it succeeds again. No write has
-   * failed.
+   * Called when the log fails to preallocate its next segment, and when it succeeds again. This is an early
+   * warning: no write has failed yet.
    */
   #spaceChanged(isEnough: boolean): void {
     if (this.#condition.hasFailed || this.#isShortOfSpace !== isEnough) return;

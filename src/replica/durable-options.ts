@@ -24,7 +24,7 @@ export interface DurableOptions {
    * timeout.
    */
   readonly leaderWaitMs?: number;
-  /** Minimum interval between two comparisons of the members' data. 0, the default, disables them. */
+  /** Minimum interval between two comparisons of the members' data hashes. 0, the default, disables them. */
   readonly stateCheckIntervalMs?: number;
   /** Receives the timings of sampled writes. */
   readonly writeTracer?: WriteTracer | undefined;
@@ -40,7 +40,10 @@ export interface ClusterOptions {
    * this node alone.
    */
   readonly first?: Configuration;
-  /** Called when the log and snapshots were discarded. The node must be restarted to receive its state from the leader. */
+  /**
+   * Called after this node discarded its log and snapshots because they diverged from the leader's log. The
+   * node must be restarted to receive the leader's state.
+   */
   startAgain?(): void;
   /** Called when an entry cannot be applied: the node must exit with this message. Without this callback the error is thrown. */
   exit?(reason: string): void;

@@ -18,9 +18,9 @@ import type { Member } from "./member.ts";
 import { notAvailable } from "./members/changes.ts";
 
 /**
- * The `Replica` of a node with a data directory. The server already listens during recovery, before the
- * `Member` exists. Until `attach` is called, this object rejects commands with LOADING and reports no Raft
- * status.
+ * The replication layer of a node with a data directory. The server already listens during recovery, before
+ * the `Member` exists. Until `attach` is called, this object rejects commands with LOADING and reports no
+ * Raft status.
  */
 export class DurableReplica implements Replica {
   readonly store: Store;

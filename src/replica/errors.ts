@@ -49,7 +49,8 @@ export const unknownSinceApplyFailed =
   "UNKNOWN_OUTCOME this member failed to apply a log entry and is exiting: the write may or may not be applied";
 
 /**
- * Rejects writes after the cluster has raised its engine version to one that this release does not support.
+ * Rejects writes after the cluster has raised its engine version (the version of the rules for applying log
+ * entries) to one that this release does not support.
  */
 export function releaseOutdated(reason: string): Unavailability {
   const everyWrite = `MISCONF ${reason}; this node takes no more writes, and knows nothing that is newer`;
@@ -57,7 +58,8 @@ export function releaseOutdated(reason: string): Unavailability {
 }
 
 /**
- * Rejects writes that may need more space. No write has failed, and the log still has space for deletions.
+ * Rejects writes that may need more disk space. No write has failed, and the log still has space to record
+ * commands that delete data.
  */
 export const diskAlmostFull: Unavailability = {
   everything: undefined,
@@ -87,10 +89,12 @@ export const noLeader = "CLUSTERDOWN no leader is known: this was not applied, t
 /** The error for a quorum read that did not get replies from enough voters (R) in time. */
 export const tooFewAnswers =
   "CLUSTERDOWN too few voters have answered for this quorum read: nothing was read, try again";
-/** The error for a read whose read index this node did not apply in time. */
+/**
+ * The error for a read that timed out before this node had applied all the entries that the read must see.
+ */
 export const notCaughtUp =
   "CLUSTERDOWN this node has not applied yet what this read has to see: nothing was read, try again";
-/** The error for writes that were proposed but are not known to be committed in time. */
+/** The error for proposed writes whose commit was not confirmed within the write timeout. */
 export const unknownInTime =
   "UNKNOWN_OUTCOME not known to be committed within the write timeout: it may be applied, or not";
 /**
@@ -98,7 +102,10 @@ export const unknownInTime =
  * writes.
  */
 export const staleOnly = "CLUSTERDOWN the disk of this node failed: it answers stale reads only";
-/** The error for writes whose quorum (W) exceeds a majority and was not confirmed in time. */
+/**
+ * The error for applied writes that too few voters confirmed in time to satisfy a write quorum (W) above the
+ * majority.
+ */
 export const underReplicated =
   "UNDER_REPLICATED this was applied, but fewer voters than wanted are known to hold it in time";
 
@@ -127,7 +134,10 @@ export function releaseUnknown(command: string, member: string): string {
   return `CLUSTERDOWN '${command}' waits until ${member} tells which release it runs: this was not applied, start ${member} and try again`;
 }
 
-/** The error for a command that all members support, if no leader has raised the engine version in time. */
+/**
+ * The error for a command that all members support, but that timed out waiting for a leader to raise the
+ * engine version.
+ */
 export function versionNotRaised(command: string): string {
   return `CLUSTERDOWN '${command}' waits for a leader that knows the releases of all members: this was not applied, try again`;
 }
@@ -136,7 +146,10 @@ export function versionNotRaised(command: string): string {
 export const partLost =
   "CLUSTERDOWN not all parts of a long argument were taken in time: this was not applied, try again";
 
-/** The error for a blocked command whose result is unknown because this node was cut off while it waited. */
+/**
+ * The error for a blocked command whose result is unknown because this node lost contact with the cluster
+ * while it waited.
+ */
 export const unknownWait =
   "UNKNOWN_OUTCOME this node was cut off while the command waited: it may have taken something, or not";
 

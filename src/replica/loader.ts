@@ -26,7 +26,7 @@ import { type Base, loadNewest, progressLogger, replay } from "./snapshots/recov
 export interface Recovered {
   readonly log: Wal;
   readonly hardState: StoredHardState;
-  /** The initial configuration, used until the log or a snapshot contains one. */
+  /** The initial cluster membership, used until the log or a snapshot contains a configuration. */
   readonly first: Configuration;
   readonly state: AppliedState;
   /** Index of the snapshot that was loaded; 0 if there was none. */
@@ -96,7 +96,8 @@ export class Loader {
     const { snapshots } = this.#directory;
     const onProgress = this.#phase("loading the leader's snapshot", 0, 1);
     const { base, damage } = await loadNewest(this.#engine, snapshots, this.#clock, this.#logger, onProgress);
-    // Falling back to an older snapshot is impossible, because the log continues from this one.
+    // The received snapshot is damaged. An older one cannot replace it, because the log now starts after the
+    // received one.
     if (damage !== undefined) throw damage;
     assert(base.index === index, "the installed snapshot is loaded");
     return { index, term: base.term, placed: placedOf(base, emptyConfiguration) };
@@ -147,7 +148,7 @@ export class Loader {
     const onProgress = this.#phase("replaying the log", 0.6, 1);
     const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
     await replay(log, base, index, applier, this.#clock, onProgress);
-    // Log this even if no entries follow the snapshot, because all of them may have been lost.
+    // Warn even if no entries follow the snapshot, because a crash may have lost all of them.
     if (syncsLate && log.lastIndex > 0) {
       this.#logger.info(
         `fsync interval: if the machine stopped, up to a second of writes behind entry ${log.lastIndex} may be lost`,

@@ -157,7 +157,7 @@ export class Member implements Replica, Administration {
     return Math.max(this.#configuredQuorum, Math.floor(voters / 2) + 1);
   }
 
-  // State accessors for snapshots, the state check and membership changes
+  // State accessors for snapshots, the state check (comparison of members' data) and membership changes
 
   /** Whether no entry is partly applied, so that a snapshot may begin. */
   get isBetweenEntries(): boolean {
@@ -183,14 +183,14 @@ export class Member implements Replica, Administration {
   }
 
   /**
-   * The engine version of the applied state, or the higher one that this leader has proposed. A node that does not support this
-   * version cannot join.
+   * The engine version (the version of the rules for applying entries) of the applied state, or the higher
+   * one that this leader has proposed. A node that does not support this version cannot join.
    */
   get engineVersion(): number {
     return Math.max(this.#engine.version, this.#pipeline.ownEntries.proposedVersion);
   }
 
-  /** This node's estimate of cluster time, in ms since 1970. */
+  /** This node's estimate of cluster time (the clock that timestamps log entries), in ms since 1970. */
   get timeMs(): number {
     return this.#pipeline.time.estimate();
   }
@@ -216,8 +216,8 @@ export class Member implements Replica, Administration {
   }
 
   /**
-   * Turns backpressure on new writes on or off. A snapshot turns it on while it buffers too much unwritten
-   * data.
+   * Turns backpressure on new writes on or off. A running snapshot turns it on while too much of its data is
+   * waiting to be written to disk.
    */
   hold(isHeld: boolean): void {
     const { queue } = this.#pipeline;

@@ -24,8 +24,8 @@ import { WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
 /**
- * The replica of a node without a data directory (`--memory`). It applies and answers each command
- * immediately, without copying it. It has no log, so no other member can join.
+ * The `Replica` implementation for a node without a data directory (`--memory`). It applies and answers most
+ * commands immediately, without copying them. It has no log, so no other member can join.
  */
 export class MemoryReplica implements Replica {
   readonly store: EngineStore;
@@ -114,8 +114,8 @@ export class MemoryReplica implements Replica {
   }
 
   /**
-   * Handles a command while a time-sliced write is running. Reads see the state before that write, and other
-   * commands wait for it.
+   * Handles a command while a write that spans several event loop iterations is running. Reads see the state
+   * before that write, and other commands wait for it.
    */
   #submitDuringLongWrite({ command, args, db, origin }: Request): Verdict {
     if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {

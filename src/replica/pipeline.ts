@@ -33,7 +33,10 @@ export interface MemberSettings {
   readonly writeTimeoutMs: number;
   /** Time without a known leader after which commands that need one are rejected immediately. */
   readonly leaderWaitMs: number;
-  /** Idle timeout, in cluster time, of the session that deduplicates this node's write batches. */
+  /**
+   * Idle timeout of the session that deduplicates this node's write batches, measured in cluster time (the
+   * clock that timestamps log entries).
+   */
   readonly nodeSessionMs: number;
 }
 
@@ -264,15 +267,15 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.time.leads = role === "leader";
     if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());
-    // A newly added voter may be the leader now, so reads need a read index again.
+    // Another voter may have been added and elected, so reads can no longer be answered without a read index.
     if (role !== "leader") this.reads.isAtOnce = false;
     this.time.notBefore(this.#engine.now);
     this.#proposer.runSoon();
   }
 
   /**
-   * Schedules the proposer for the end of this event loop iteration. It proposes this node's open batch
-   * before consensus continues, so that the batch shares a log write and a message with other members'
+   * Schedules the proposer for the end of this event loop iteration. It proposes this node's pending writes
+   * before the deferred Raft output is executed, so they share a log write and a message with other members'
    * entries.
    */
   turnSoon(): void {
@@ -344,7 +347,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.changes.applied(applied);
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;
-    // A single node raises its engine version to the newest before it serves its first client.
+    // Before it serves its first client, a sole voter raises the engine version (the version of the rules for
+    // applying entries) if it can.
     if (this.#condition.isStarting && reads.isAtOnce && !this.ownEntries.raisesVersion()) {
       this.#condition.serves();
       this.#onServing?.();

@@ -27,7 +27,10 @@ export class EngineStore implements Store {
   readonly #engine: Engine;
   readonly #removeExpired: () => void;
 
-  /** `removeExpired` is called before keys are read, if the engine may remove expired keys without a log entry. */
+  /**
+   * `removeExpired` is called before keys are read. Only an in-memory node passes it, because other nodes
+   * remove expired keys through log entries.
+   */
   constructor(engine: Engine, removeExpired: () => void = () => {}) {
     this.eviction = engine.eviction;
     this.events = engine.changes;

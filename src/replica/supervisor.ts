@@ -33,7 +33,7 @@ export interface SupervisorParts {
   readonly failures: FailureHandler;
 }
 
-/** Interval at which disk maintenance and the state check are polled. */
+/** Interval at which disk maintenance and the state check (comparison of members' data) are polled. */
 const maintenanceMs = 200;
 
 /** A no-op transport for a standalone node. */
@@ -47,7 +47,10 @@ export class Supervisor implements SnapshotKeeper {
   readonly upkeep: DiskUpkeep;
   readonly #parts: SupervisorParts;
   readonly #timer: Timer;
-  /** The engine version that was last logged, or with which the node started. */
+  /**
+   * The engine version (the version of the rules for applying entries) that was last logged, or with which
+   * the node started.
+   */
   #loggedVersion: number;
   #repairing: Promise<void> | undefined;
 
@@ -122,8 +125,8 @@ export class Supervisor implements SnapshotKeeper {
   }
 
   /**
-   * Starts the member and resumes a state repair that a restart interrupted. Resolves when clients can be
-   * served.
+   * Starts the member. If a restart interrupted the replacement of corrupt data, resumes that too. Resolves
+   * when clients can be served.
    */
   start(): Promise<void> {
     const served = this.member.start();

@@ -39,11 +39,11 @@ export interface CallHost {
   /** The open streaming and blocking calls. The node ends them at shutdown. */
   readonly longCalls: Set<Call>;
   /**
-   * Looks up the method in `pass` and stores the caller's permissions there. Throws EtcdError if the method
-   * is unknown or not allowed.
+   * Returns the method named by `pass.path`, and stores the caller's permissions in `pass.rights`. Throws
+   * EtcdError if the method is unknown or not allowed.
    */
   admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method;
-  /** Ends a call whose user has lost permissions since it was admitted. */
+  /** Rechecks a call's permissions, and ends the call if its user has lost any since it was admitted. */
   review(call: Call): void;
   readonly clock: Clock;
   /** Records a finished call in the metrics. `method` is undefined if the call was not admitted. */

@@ -8,7 +8,10 @@ import type { Draft, Message } from "../messages/schema.ts";
 import { type ReplyReceiver, RequestLane, type Store } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
-/** The ETCD subcommands, each with its request and response type. */
+/**
+ * Maps each subcommand of ETCD, the internal command that executes etcd requests, to its protobuf request and
+ * response types.
+ */
 const commandsOfEtcd = {
   range: ["RangeRequest", "RangeResponse"],
   put: ["PutRequest", "PutResponse"],

@@ -25,7 +25,10 @@ export interface ReplyReceiver {
 /** The parts of the node that handle requests. */
 export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
 
-/** A queued request that admission control has delayed, or for which the replica had no capacity. */
+/**
+ * A queued request that admission control has delayed, or for which the replication layer (`replica`) had no
+ * capacity.
+ */
 interface Held {
   readonly command: Command;
   readonly body: Buffer;
@@ -33,8 +36,9 @@ interface Held {
 }
 
 /**
- * An ordered queue of one client's requests to the replica. Each client has several, so that reads do not
- * wait for writes. A request waits in `#held` if it cannot be submitted yet, and in `#taken` for its reply:
+ * An ordered queue (lane) of one client's requests to the replication layer. Each client has several, so that
+ * reads do not wait for writes. A request waits in `#held` if it cannot be submitted yet, and in `#taken` for
+ * its reply:
  *
  *   submit ─► [held] ─► admission ─► replica ─► [taken] ─► receiver
  */
@@ -116,7 +120,7 @@ export class RequestLane implements Origin {
 
   /**
    * Tries to submit a request. Returns false if it has to wait for `drain`. Admission control may drain other
-   * lanes re-entrantly, so the shared buffer is reserved for the duration of the call.
+   * lanes re-entrantly, so the shared `spareArgs` buffer is reserved for the duration of the call.
    */
   #offer(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): boolean {
     const args = spareArgs ?? new Arguments();
@@ -163,13 +167,13 @@ export class RequestLane implements Origin {
   }
 }
 
-/** Encodes the command (ETCD PUT body) into `args`. */
+/** Encodes `ETCD <subcommand> <body>` as RESP into `args`. The body is bytes[from, to). */
 function encode(args: Arguments, command: Command, bytes: Buffer, from: number, to: number): void {
   const head = headOf(command);
   const size = to - from;
   const wanted = head.length + size + 32;
-  // Do not reuse a buffer above `wholeArgumentBytesMax`. The replica does not copy such large commands, and
-  // may still be reading the previous one.
+  // Do not reuse a buffer above `wholeArgumentBytesMax`. The replication layer does not copy such large
+  // commands, and may still be reading the previous one.
   if (args.bytes.length < wanted || args.bytes.length > limits.wholeArgumentBytesMax)
     args.bytes = Buffer.allocUnsafeSlow(Math.max(wanted, 65_536));
   const out = args.bytes;

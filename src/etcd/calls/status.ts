@@ -40,7 +40,7 @@ const noSpace = new EtcdError(codes.resourceExhausted, "etcdserver: mvcc: databa
 /** The error for a write that may or may not have been applied. */
 const timedOut = new EtcdError(codes.unavailable, "etcdserver: request timed out");
 
-/** etcd's equivalents of kvorum's error codes. */
+/** Maps each kvorum error code (the first word of an error reply) to the equivalent etcd error. */
 const errors: Readonly<Record<string, EtcdError>> = {
   CLUSTERDOWN: noLeader,
   NOT_LEADER: noLeader,

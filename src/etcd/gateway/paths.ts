@@ -1,4 +1,4 @@
-/** Maps the gateway paths under /v3/ to gRPC methods, by service. */
+/** Maps each gRPC service name to a table from gateway path (under /v3/) to method name. */
 const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "etcdserverpb.KV": {
     "kv/range": "Range",

@@ -12,7 +12,7 @@ function field(name: string, value: string): Buffer {
 function text(value: string): Buffer {
   const bytes = Buffer.from(value, "latin1");
   if (bytes.length < 127) return Buffer.concat([Buffer.from([bytes.length]), bytes]);
-  // Longer lengths continue in groups of seven bits.
+  // HPACK encodes a length of 127 or more as 127, followed by the remainder in groups of seven bits.
   const length = [127];
   let rest = bytes.length - 127;
   for (; rest > 127; rest >>>= 7) length.push((rest & 127) | 128);

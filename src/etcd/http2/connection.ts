@@ -44,8 +44,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   /** The highest stream ID that the client has opened. */
   #lastId = 0;
   /**
-   * Whether a SETTINGS frame in the current read has changed the initial window size, which affects all
-   * streams.
+   * Whether a SETTINGS frame in the current socket read has changed the initial window size, which affects
+   * all streams.
    */
   #hasNewWindow = false;
   /** The DATA bytes received since the last connection-level WINDOW_UPDATE was sent. */
@@ -202,8 +202,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   }
 
   /**
-   * Sends a WINDOW_UPDATE once half of a window is used, which is safe because bodies are processed on
-   * arrival. Returns the number of received bytes not yet credited.
+   * Sends a WINDOW_UPDATE once half of a flow-control window is used. No backpressure is needed, because
+   * bodies are processed on arrival. Returns the number of received bytes not yet credited.
    */
   #replenishWindow(id: number, receivedBytes: number): number {
     if (receivedBytes < limits.http2WindowBytes / 2) return receivedBytes;

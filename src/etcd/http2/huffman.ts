@@ -29,7 +29,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
       length = 0;
     }
   }
-  // The last byte must be padded with one bits.
+  // The unused bits of the last byte must all be 1.
   if (length > 7 || code !== (1 << length) - 1) throw new HpackError("a text that ends within a symbol");
   return text;
 }

@@ -1,7 +1,7 @@
 /**
- * A response header block: HPACK-encoded fields, optionally followed by one field that many responses share.
- * That field is added to the client's dynamic table (RFC 7541, section 2.3), so that it takes a single byte
- * after its first use.
+ * A response header block: HPACK-encoded fields (`start`), optionally followed by one field that many
+ * responses share. That field is added to the client's dynamic table (RFC 7541, section 2.3), so that it
+ * takes a single byte after its first use.
  */
 export interface Header {
   readonly start: Buffer;

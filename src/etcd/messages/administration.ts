@@ -1,4 +1,7 @@
-/** The protobuf messages of etcd's Cluster, Maintenance and Auth services. */
+/**
+ * The protobuf messages of etcd's Cluster, Maintenance and Auth services. Each field is [field number, type];
+ * see schema.ts.
+ */
 export const administrationMessages = {
   HashKVRequest: { revision: [1, "int64"] },
   HashKVResponse: {

@@ -1,4 +1,7 @@
-/** The protobuf messages of etcd's Watch, Lease, Lock and Election services. */
+/**
+ * The protobuf messages of etcd's Watch, Lease, Lock and Election services. Each field is [field number,
+ * type]; see schema.ts.
+ */
 export const coordinationMessages = {
   WatchRequest: {
     create_request: [1, "WatchCreateRequest"],
@@ -33,7 +36,10 @@ export const coordinationMessages = {
     TTL: [3, "int64"],
     error: [4, "string"],
   },
-  /** A kvorum extension for imports: a lease granted elsewhere, with its remaining TTL in seconds. */
+  /**
+   * A kvorum extension for migrating from etcd: a lease granted by the source cluster. `left` is its
+   * remaining TTL in seconds.
+   */
   LeaseCopyRequest: { TTL: [1, "int64"], ID: [2, "int64"], left: [3, "int64"] },
   LeaseRevokeRequest: { ID: [1, "int64"] },
   LeaseKeepAliveRequest: { ID: [1, "int64"] },

@@ -2,7 +2,7 @@ import { administrationMessages } from "./administration.ts";
 import { coordinationMessages } from "./coordination.ts";
 import { kvMessages } from "./kv.ts";
 
-/** The names of an enum's values, by number. */
+/** Maps each protobuf enum to the names of its values, indexed by number. */
 const enums = {
   EventType: ["PUT", "DELETE"],
   SortOrder: ["NONE", "ASCEND", "DESCEND"],

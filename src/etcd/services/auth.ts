@@ -100,7 +100,7 @@ export class Auth {
     if (path === authenticate) return noPermissions;
     const { access, settings } = this.#server;
     const { users } = access;
-    // The cache key includes `requirepass` and the user table, so that the token is verified again after
+    // The cached token is valid only for the same `requirepass` and user table, so it is verified again after
     // either changes.
     const proven = `${token} ${settings.requirepass}`;
     if (client.verifiedToken === proven && client.verifiedUsers === users) return undefined;
@@ -109,7 +109,8 @@ export class Auth {
         ? this.#certified(client)
         : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
     if (user === undefined) {
-      // Patroni asks the gateway for the addresses of members before it logs in.
+      // Patroni (a PostgreSQL failover manager) asks the gateway for the members' addresses before it logs
+      // in.
       if (path === memberList && client.usesGateway) return noPermissions;
       throw token === "" ? noName : wrongToken;
     }

@@ -27,7 +27,8 @@ export function clusterService(
 ): Readonly<Record<string, Method>> {
   const members = (): readonly MemberInfo[] => {
     const { self, members: all = [] } = topologyOf(server) ?? {};
-    // A node that has always been standalone has no announced address, so use its own.
+    // A node that has always been standalone has no etcd address in the membership, so use the one that it
+    // serves on.
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
   const list = (call: Call): Draft<"Member">[] =>
@@ -103,8 +104,8 @@ function urlsOf(address: Address | undefined, hasTls: boolean): string[] {
 }
 
 /**
- * Returns the interface for membership and leadership changes, which work on any member. Throws EtcdError if
- * the node has none.
+ * Returns the interface for membership and leadership changes, which may be requested on any member. Throws
+ * EtcdError during startup and with --memory.
  */
 export function changesOf({ changes }: Changing): MemberChanges {
   if (changes !== undefined) return changes;

@@ -9,8 +9,8 @@ import { compareCreated, leave, WaitQueue, type WaitQueueHost } from "./wait-que
 type Host = Answering & WaitQueueHost;
 
 /**
- * The Election service. The first candidate in the queue is the leader, and its key holds the proclaimed
- * value.
+ * The Election service. Candidates wait in a queue ordered by the create revision of their keys. The first is
+ * the leader, and its key holds the proclaimed value.
  */
 export function electionService(host: Host): Readonly<Record<string, Method>> {
   return {

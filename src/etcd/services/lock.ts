@@ -3,7 +3,8 @@ import { type Answering, long, unary } from "./unary.ts";
 import { WaitQueue, type WaitQueueHost } from "./wait-queue.ts";
 
 /**
- * The Lock service, for clients without their own lock implementation. The head of the queue holds the lock.
+ * The Lock service, for clients without their own lock implementation. Clients queue for each lock name, and
+ * the first in the queue holds the lock.
  */
 export function lockService(host: Answering & WaitQueueHost): Readonly<Record<string, Method>> {
   return {

@@ -12,8 +12,8 @@ import { BackupSender, sendSnapshot } from "./snapshot.ts";
 import { forAllUsers, unary } from "./unary.ts";
 
 /**
- * The Maintenance service: status, alarms, hashes and snapshots. Unlike in etcd, defragmenting and clearing
- * alarms need no operator.
+ * The Maintenance service: status, alarms, hashes and snapshots. Unlike in etcd, free space is reclaimed and
+ * alarms are cleared automatically.
  */
 export function maintenanceService(
   host: Changing & { readonly ownClient: Client },

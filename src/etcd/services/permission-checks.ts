@@ -39,7 +39,7 @@ export function withPermissionCheck(method: Method, rights: KeyPermissions): Met
   const { answer, request } = method;
   const rule = rules[request] as Rule<MessageName> | undefined;
   if (rule === undefined) throw denied;
-  // Each watch is checked when it is created.
+  // Streaming requests pass through here. The Watch service checks each watch when it is created.
   if (answer === undefined) return method;
   return {
     ...method,
@@ -134,8 +134,8 @@ function leasesOf(name: MessageName, message: unknown): bigint[] {
 }
 
 /**
- * Rejects if a lease has a key for which `mayUse` fails. Access to a lease gives access to its keys, which
- * are deleted with it.
+ * Rejects with "permission denied" if one of the leases has a key for which `mayUse` returns false. Using a
+ * lease affects its keys, which are deleted with it.
  */
 async function mayUseLeases(
   { client }: Call,

@@ -10,8 +10,8 @@ import type { Call } from "../calls/call.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 
 /**
- * Streams snapshots to etcd clients: a backup that `kvorum restore` reads, followed by the digest that etcd
- * clients expect.
+ * Streams snapshots to etcd clients: a backup that `kvorum restore` reads, followed by the SHA-256 digest
+ * that etcd clients expect.
  */
 export class BackupSender {
   readonly #answers: ResponseEncoder;

@@ -14,7 +14,10 @@ export class Tokens {
   readonly #random: Random;
   readonly #clusterSecret: string;
   readonly #ownSecret: string;
-  /** The cached scrypt hash of `requirepass`, with its input. */
+  /**
+   * The cached scrypt hash of `requirepass` (`secret`), and the salt and password that it was computed from
+   * (`source`).
+   */
   #stretched = { source: "", secret: "" };
 
   constructor(server: ServerContext, random: Random, clusterSecret: string) {
@@ -47,7 +50,8 @@ export class Tokens {
 
   /**
    * The signing key: the cluster secret, else the scrypt hash of `requirepass`, else a random per-process
-   * key. A token signed with the password itself would let its holder test millions of guesses per second.
+   * key. scrypt is needed because a token signed with the plain password would let its holder test millions
+   * of guesses per second.
    */
   get #secret(): string {
     if (this.#clusterSecret !== "") return this.#clusterSecret;

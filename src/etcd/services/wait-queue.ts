@@ -74,8 +74,8 @@ export class WaitQueue {
     for (let place = first; ; ) {
       const revision = await this.#reach(place);
       if (revision !== undefined) return { place, revision };
-      // Another call with the same lease shared the entry and removed it. Joining again fails if the lease
-      // has expired.
+      // The entry is gone, for example because another call with the same lease shared and removed it. Join
+      // again, which fails if the lease has expired.
       place = await this.join(place.lease, place.value).catch(() => {
         throw expired;
       });

@@ -33,8 +33,8 @@ export class WatchStream implements RequestStream {
   #newest: KeyWatch | undefined;
   #nextId = 0n;
   /**
-   * The revision at which the client requested progress. A notification is due once all events up to it have
-   * been sent.
+   * The revision at which the client requested a progress notification, or undefined if none is pending. It
+   * is due once all events up to that revision have been sent.
    */
   #owedFrom: number | undefined;
   /** Whether a timer is scheduled to check again if the progress notification can be sent. */
@@ -109,9 +109,9 @@ export class WatchStream implements RequestStream {
   }
 
   /**
-   * Handles a watch that the server has ended. If its revision was compacted, the client must read the keys
-   * again. Otherwise the whole stream is closed, which makes clients resume automatically on this or another
-   * member.
+   * Handles a watch that the server has ended. If its revision was compacted, only this watch is canceled,
+   * and the client must read the keys again. Otherwise the whole stream is closed, which makes clients resume
+   * automatically on this or another member.
    */
   watchEnded({ id }: KeyWatch, end: WatchEnd): void {
     if (end.reason === "compacted") {
@@ -205,12 +205,12 @@ export class WatchStream implements RequestStream {
 /** The watch ID for a response that concerns all watches of a stream, or a watch that was not created. */
 const noWatch = -1n;
 /**
- * The delay before checking again whether all events have been sent. They normally arrive within
- * milliseconds.
+ * The delay before rechecking whether a requested progress notification can be sent. The events that it waits
+ * for normally arrive within milliseconds.
  */
 const progressRetryMs = 10;
 /**
- * The limit on unread event bytes. Beyond it, the stream's other watches pause and later catch up from the
- * history.
+ * Maximum event bytes queued for a slow client. Above this, the stream's watches pause and later catch up
+ * from the key history.
  */
 const unreadBytesMax = 8_388_608;

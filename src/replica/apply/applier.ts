@@ -96,7 +96,8 @@ export class Applier {
 
   /**
    * Applies a whole entry and discards its replies. Throws KvorumError and changes nothing if the entry
-   * raises the engine version to one that this release does not support.
+   * raises the engine version (the version of the rules for applying entries) to one that this release does
+   * not support.
    */
   applyEntry(entry: Entry): void {
     const { kind, payload } = entry;
@@ -129,8 +130,8 @@ export class Applier {
   }
 
   /**
-   * Applies a whole batch, discarding replies, if it is next in its session. Returns the result of that
-   * check.
+   * Applies a whole batch and discards its replies, provided that its sequence number is the next one in its
+   * session. Returns the result of the sequence number check.
    */
   applyBatchEntry(entry: Entry): Admission {
     const admission = this.admit(entry);
@@ -143,7 +144,10 @@ export class Applier {
     return admission;
   }
 
-  /** Advances the engine to a batch's time, then checks whether the batch is the next one of its session. */
+  /**
+   * Advances the engine's clock to a batch's timestamp, then checks whether the batch has the next sequence
+   * number of its session.
+   */
   admit({ kind, payload, index, term }: Entry): Admission {
     if (this.#skipped.length > 0)
       this.#skippedHere = this.#skipped
@@ -155,8 +159,9 @@ export class Applier {
   }
 
   /**
-   * Applies a local batch and writes its replies, from its next item until the time slice ends. Returns
-   * whether the batch is done. Clients that already got a disk failure error get no second reply.
+   * Applies a batch of this node's clients and writes its replies, from its next item until the time slice
+   * ends. Returns whether the batch is done. Clients that already got a disk failure error get no second
+   * reply.
    */
   applyBatch(batch: Batch): boolean {
     if (!batch.isBegun && !batch.isReadOnly && !batch.isAdmitted)
@@ -185,8 +190,9 @@ export class Applier {
   }
 
   /**
-   * Applies a wall time correction. The engine ignores one that would revive expired keys, and the leader
-   * retries after they are removed.
+   * Applies an entry that changes the offset between the wall clock and cluster time (the timestamps in the
+   * log). The engine ignores a change that would revive expired keys, and the leader retries after they are
+   * removed.
    */
   #correctWallTime(payload: Buffer): void {
     this.#begin(payload, true);
@@ -279,8 +285,8 @@ export class Applier {
   }
 
   /**
-   * Registers the command that was just applied if it blocked. Returns whether it did, so that its reply
-   * comes later.
+   * If the command that was just applied has blocked (such as BLPOP), registers its client as waiting and
+   * returns true. Its reply then comes later.
    */
   #hasBegunToWait(origin: Origin | undefined, batch?: Batch): boolean {
     const { waiters } = this.#engine;
@@ -291,8 +297,8 @@ export class Applier {
   }
 
   /**
-   * Applies a write that no client waits for, unless the operator marked it as skipped. Skipped commands
-   * predate the last restart, so they always take this path.
+   * Applies a write that no client waits for, unless the operator excluded it with `kvorum skip`. Excluded
+   * commands predate the last restart and have no clients, so no other method needs to check for them.
    */
   #writeAlone(command: Command, args: Arguments, db: number): void {
     if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
@@ -323,9 +329,9 @@ export class Applier {
   }
 
   /**
-   * Executes a queued read as of the time when its batch was sealed, so that TTLs and idle times advance even
-   * without writes. That time is capped just before the next expiry, so the read never needs a retry. A
-   * time-sliced read delays the entries after it.
+   * Executes a queued read as of the time when its batch was sealed (closed to new commands), so that TTLs
+   * and idle times advance even without writes. That time is capped just before the next key expiry, so the
+   * read never finds an expired key. A time-sliced read delays the entries after it.
    */
   #read(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin, batch: Batch): void {
     if (command.route === "local" || command.route === "transaction") {

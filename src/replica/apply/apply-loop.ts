@@ -189,8 +189,8 @@ export class ApplyLoop {
     const batch = this.#begun ?? this.#parts.queue.oldestWrite;
     const isOurs = batch !== undefined && batch.index === index && batch.term === term;
     const { changes } = this.#parts.engine;
-    // Flag entries that may have been applied before the restart. An entry with a later term overwrote an
-    // uncommitted one, so it is new.
+    // Flag entries that may have been applied before the restart. An entry with a later term than
+    // `#lastAtStart` replaced an uncommitted one, so it is new.
     changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
     changes.isRepeated = false;
@@ -233,8 +233,8 @@ export class ApplyLoop {
   }
 
   /**
-   * Applies an entry without commands. If it needs an engine version that this release does not support,
-   * applying stops.
+   * Applies an entry without commands. Stops the loop if the entry needs an engine version (version of the
+   * rules for applying entries) that this release does not support.
    */
   #applyOther(entry: Entry): boolean {
     try {
@@ -333,14 +333,14 @@ export class ApplyLoop {
       if (Number.isFinite(readIndex)) reached("read-waits-for-entries");
       return false;
     }
-    // Linearizable reads must not see a key that had expired when their batch was sealed, so they wait for
-    // the entry that removes it.
+    // Linearizable reads must not see a key that had expired when their batch was sealed (closed to new
+    // commands), so they wait for the entry that removes it.
     return readMode !== "linearizable" || engine.now >= sealedAtMs || !engine.isDue(sealedAtMs);
   }
 
   /**
-   * Applies the oldest unapplied batch. Its replies are buffered while it, or an earlier batch, waits for
-   * more voters. Returns whether it is done.
+   * Applies the oldest unapplied batch. Its replies are buffered while it, or an earlier batch, waits for a
+   * write quorum above the majority. Returns whether it is done.
    */
   #execute(batch: Batch): boolean {
     const { queue } = this.#parts;
@@ -364,7 +364,7 @@ export class ApplyLoop {
     return true;
   }
 
-  /** Answers applied batches in order, until one has to wait for more voters. */
+  /** Answers applied batches in order, and stops at one whose write quorum is not reached yet. */
   #deliver(): void {
     const { queue, quorums } = this.#parts;
     for (let batch = queue.oldest; batch?.isApplied; batch = queue.oldest) {

@@ -37,8 +37,8 @@ export class ClusterTime {
   /** The highest cluster time that other nodes are known to have seen. */
   #knownMs = 0;
   /**
-   * The offset from cluster time to a stepped wall clock. It has been steady since the monotonic time
-   * `#setAtMs`.
+   * The offset from cluster time to the wall clock, observed after the wall clock jumped. It has been steady
+   * since the monotonic time `#setAtMs`.
    */
   #setAheadMs = 0;
   #setAtMs = Number.POSITIVE_INFINITY;

@@ -21,8 +21,8 @@ export interface OwnEntriesParts {
  * Proposes the entries that a leader writes without a client command, so that all members make these changes
  * at the same log index:
  *
- * - Raise the engine version, when all members support a higher one.
- * - Correct wall time, when most voters' wall clocks disagree with it.
+ * - Raise the engine version (the version of the rules for applying entries), if all members support a newer one.
+ * - Correct the stored offset from cluster time to wall time, when most voters' clocks disagree with it.
  * - Remove the blocked clients of a member that seems to be down.
  *
  * At most one entry of the first two kinds is in flight. The third kind precedes all client entries of a new
@@ -35,7 +35,7 @@ export class OwnEntries {
   /** Index and term of the last engine version or wall time entry that this node proposed. */
   #index = 0;
   #term = 0;
-  /** The last term for which `beginTerm` has logged the live members, or found that unnecessary. */
+  /** The last term in which `beginTerm` proposed the list of live members, or found that unnecessary. */
   #loggedTerm = 0;
   #present: readonly NodeId[] = [];
 
@@ -57,13 +57,14 @@ export class OwnEntries {
   }
 
   /**
-   * Must be called before this node appends a client's entry. In a new term, it first logs which members are
-   * alive, which removes the blocked clients of the others.
+   * Must be called before this node appends a client's entry. In a new term, it first proposes an entry that
+   * lists the live members. Applying that entry removes the blocked clients of all other members.
    */
   beginTerm(): void {
     const { engine, consensus, progress } = this.#parts;
     if (this.#loggedTerm === consensus.term || !consensus.leads) return;
-    // Unapplied entries may contain blocking commands too. The last entry is the no-op that began this term.
+    // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
+    // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (engine.version < broughtBy.applications || !mayWait || this.#logPresent())
       this.#loggedTerm = consensus.term;

@@ -40,7 +40,7 @@ const loadRetryMs = 200;
 export interface ConsensusParts {
   readonly config: Config;
   readonly restored: Omit<Restored, "log">;
-  /** The initial configuration, used until the log or a snapshot contains one. */
+  /** The initial cluster membership, used until the log or a snapshot contains a configuration. */
   readonly first: Configuration;
   readonly directory: DataDirectory;
   readonly log: Wal;
@@ -158,7 +158,7 @@ export class Consensus {
     this.#persister.fail();
   }
 
-  /** Must be called when the log has written records. */
+  /** Must be called after the write-ahead log has written records, so that the Raft core learns of them. */
   written(): void {
     if (!this.#isStopped) this.#persister.written();
   }
@@ -404,8 +404,8 @@ export class Consensus {
         this.#turn();
         this.#view.forget(load.to);
       });
-    // After a failed read, just retry later. The log has reported the error, and DiskUpkeep replaces the
-    // damaged segment with a snapshot.
+    // If reading the entries from disk fails, retry later. The log has reported the error, and `DiskUpkeep`
+    // replaces the damaged segment with a snapshot.
     this.#view.load(load).then(resume, () => this.#parts.clock.after(loadRetryMs, resume));
   }
 

@@ -7,7 +7,10 @@ import type { LogIndex, ReadToken, Snapshot } from "../../raft/types.ts";
 export interface ConsensusHost {
   /** Called when the entries up to `index` are committed, and durable on this member. */
   mayApply(index: LogIndex): void;
-  /** Called with the read index for `token`. Its reads may be answered once `index` is applied. */
+  /**
+   * Called with the read index for the request identified by `token`. The reads that wait for it may be
+   * answered once `index` is applied.
+   */
   mayRead(token: ReadToken, index: LogIndex): void;
   /** Called when the read index request for `token` was lost or found no leader. The host must retry it. */
   readFailed(token: ReadToken): void;
@@ -16,8 +19,8 @@ export interface ConsensusHost {
   /** Called after all pending output of the Raft core has been delivered. */
   turned(): void;
   /**
-   * Called when output was deferred. The host must call `Consensus.finishTurn` at the end of this event loop
-   * iteration.
+   * Called when the Raft core's output was deferred for batching. The host must call `Consensus.finishTurn`
+   * at the end of this event loop iteration.
    */
   turnSoon(): void;
   /** Receives a peer message that is neither for the Raft core nor part of a snapshot transfer. */
@@ -34,8 +37,8 @@ export interface SnapshotKeeper {
   sendsSnapshot(): void;
   /**
    * Replaces a corrupt state with a received snapshot. The log already has the snapshot's entries and is
-   * kept. `adopt` makes the snapshot the only one in the data directory. Returns undefined if it is not
-   * needed.
+   * kept. `adopt` makes the snapshot the only one in the data directory. Returns undefined if no repair is
+   * needed or this snapshot cannot be used for it.
    */
   repair(snapshot: Snapshot, adopt: () => Promise<void>): Promise<void> | undefined;
 }

@@ -14,7 +14,7 @@ import type { Entry, LogIndex, LogView, NodeId, Snapshot, Term } from "../../raf
 export class StoredLog implements LogView {
   readonly #log: Wal;
   readonly #store: SnapshotStore;
-  /** The initial configuration, used until the log or a snapshot contains one. */
+  /** The initial cluster membership, used until the log or a snapshot contains a configuration. */
   readonly #first: Configuration;
   readonly #loaded = new Map<NodeId, readonly Entry[]>();
   #snapshot: Snapshot | undefined;

@@ -50,7 +50,7 @@ export class Persister {
     this.#advance();
   }
 
-  /** Must be called when the log has written records. */
+  /** Reports the writes that are now durable. Must be called after the log has written records. */
   written(): void {
     this.#report();
   }

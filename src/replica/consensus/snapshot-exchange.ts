@@ -65,7 +65,10 @@ export class SnapshotExchange {
     return this.#loading !== undefined;
   }
 
-  /** Starts a transfer, unless this member's state is corrupt. */
+  /**
+   * Starts sending a snapshot to another member. If this member's state is corrupt, reports a failed transfer
+   * instead.
+   */
   send(message: InstallSnapshot): void {
     const { keeper, node } = this.#parts;
     if (keeper.isCorrupt) node.reportSnapshot(message.to, false);

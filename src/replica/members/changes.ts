@@ -25,7 +25,7 @@ interface Waiting {
 
 interface Transfer extends Waiting {
   readonly to: NodeId;
-  /** False while the other node still has to catch up with the log. */
+  /** False while the target node still has to catch up with the log. */
   hasStarted: boolean;
 }
 
@@ -131,8 +131,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Rejects a transfer that has failed, and returns whether it did. Starts the transfer again if the other node had to catch up
-   * first.
+   * Rejects a transfer that has failed, and returns whether it did. Retries starting a transfer whose target
+   * had to catch up first.
    */
   #isRefused(one: Transfer, consensus: Consensus): boolean {
     if (one.hasStarted) {

@@ -20,7 +20,10 @@ interface Waiting {
   others: number;
 }
 
-/** The round number that marks a poll as one for WAIT. Quorum reads and writes number their rounds from 1. */
+/**
+ * The round number that marks a poll of the members' log positions as one for WAIT. Polls for quorum reads
+ * and writes are numbered from 1.
+ */
 export const noRound = 0;
 const askTicks = 2;
 

@@ -89,7 +89,9 @@ export class LagHistory {
   }
 }
 
-/** Largest fraction by which the age of old entries is overestimated. */
+/**
+ * Maximum time span of a merged mark, as a fraction of its age. It bounds the overestimate of the lag in ms.
+ */
 const coarseness = 1 / 16;
-/** Maximum number of marks left after merging. It is below the limit so that merging runs rarely. */
+/** Maximum number of marks left after merging. It is below `limits.lagMarks` so that merging runs rarely. */
 const thinnedMarks = limits.lagMarks * 0.75;

@@ -54,8 +54,8 @@ export class QuorumRounds {
   }
 
   /**
-   * Starts a polling round if a read or a write (`isHoldWanted`) is waiting. Unanswered reads from earlier
-   * rounds join it.
+   * Starts a polling round if a read is waiting, or if `isHoldWanted` says that a write is waiting for its
+   * quorum. Unanswered reads from earlier rounds join it.
    */
   begin(isHoldWanted: boolean): void {
     for (const batch of this.#reads) if (batch.isDone) this.#reads.delete(batch);

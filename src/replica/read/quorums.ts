@@ -78,7 +78,7 @@ export class Quorums {
     return isHolding;
   }
 
-  /** Returns a write's quorum: the requested one, or else the configured one. 0 means a simple majority. */
+  /** Returns a write's quorum: the requested one, or else the configured one. 0 means a majority. */
   wanted(writeQuorum: number): number {
     const voters = writeQuorum || this.#parts.writeQuorum;
     return voters > 1 ? voters : 0;
@@ -92,8 +92,9 @@ export class Quorums {
   }
 
   /**
-   * Whether a quorum of `voters` needs more than the commit of the current entry guarantees. The entry was
-   * committed by a majority of the current voters or, during a membership change, of one voter fewer.
+   * Whether a write quorum of `voters` needs more copies than the commit of the entry being applied
+   * guarantees. That entry was committed by a majority of the current voters or, during a membership change,
+   * of one voter fewer.
    */
   isBeyond(voters: number): boolean {
     const all = votersOf(this.#parts.progress.placed.configuration).length;
@@ -123,7 +124,8 @@ export class Quorums {
     const { lastIndex, applyIndex, configurationIndex } = consensus.status();
     const { index, configuration } = progress.placed;
     // After a snapshot is installed, consensus reports the snapshot's index as the configuration index, while
-    // `placed` has the index of the original entry. So only an unapplied index means a newer configuration.
+    // `progress.placed` has the index of the original entry. So only an index above the applied one means a
+    // newer configuration.
     const known = configurationIndex > progress.applied.index ? configurationIndex : index;
     const voters = votersOf(configuration);
     return {

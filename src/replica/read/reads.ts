@@ -22,8 +22,9 @@ export interface ReadsParts {
 }
 
 /**
- * Answers linearizable, quorum and stale reads. Stale reads are answered immediately, and so are all reads on
- * a sole voter, which has applied every acknowledged write. Other reads join the queue's open batch.
+ * Answers linearizable, quorum and stale reads. Stale reads are normally answered immediately, and so are all
+ * reads on a sole voter, which has applied every acknowledged write. Other reads join the current batch of
+ * the write queue.
  */
 export class Reads {
   /** Whether every acknowledged write is applied here, so that all reads can be answered immediately. */
@@ -35,9 +36,14 @@ export class Reads {
   hasFailed = false;
   readonly #parts: ReadsParts;
   readonly #longReads: LongReads;
-  /** The barrier of each origin whose time-sliced read is waiting to start. */
+  /**
+   * Maps each origin (client connection) whose time-sliced read is waiting to start to the `Barrier` that it
+   * waits for.
+   */
   readonly #barriers = new WeakMap<Origin, Barrier>();
-  /** Cluster time of this event loop iteration; valid while `#isTimeFresh`. */
+  /**
+   * Cluster time (the clock of the log), cached for this event loop iteration; valid while `#isTimeFresh`.
+   */
   #turnMs = 0;
   #isTimeFresh = false;
 

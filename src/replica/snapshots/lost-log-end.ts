@@ -11,7 +11,7 @@ import type { Base } from "./recovery.ts";
 /**
  * Repairs a log whose last segments are truncated or missing, so that the leader can resend their entries.
  * Resolves with false and changes nothing if the damage is of another kind or this node is the only voter.
- * `first` is the initial configuration.
+ * `base` is the loaded snapshot, and `first` is the initial cluster membership.
  */
 export async function repairLostLogEnd(
   directory: DataDirectory,

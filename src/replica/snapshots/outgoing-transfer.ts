@@ -31,7 +31,7 @@ export interface OutgoingTransferParts {
   onEnd(result: TransferResult): void;
 }
 
-/** A chunk that has been sent only once and is not acknowledged yet. */
+/** An unacknowledged chunk that has not been retransmitted, so its round-trip time can be measured. */
 interface SentPiece {
   readonly end: number;
   readonly sentMs: number;
@@ -86,8 +86,8 @@ export class OutgoingTransfer {
     if (hasFailed) this.end(this.#highest >= bytes ? "rejected" : "abandoned");
     else if (received >= bytes) this.end("done");
     else if (received > this.#confirmed) this.#advanceTo(received);
-    // Either the receiver has restarted, or this reply arrived out of order. In the second case its next
-    // reply moves the transfer forward again.
+    // The receiver reports fewer bytes than before: either it has restarted, or this reply arrived out of
+    // order. In the second case its next reply moves the transfer forward again.
     else if (received < this.#confirmed) this.#rewindTo(received);
   }
 
@@ -111,7 +111,8 @@ export class OutgoingTransfer {
     ) {
       this.#sent.shift();
       this.#window.confirmed(nowMs - piece.sentMs, bytesMax);
-      // Retain at most one window of buffers, so that memory shrinks when other transfers share the budget.
+      // Retain at most one window of buffers, so that memory use falls when concurrent transfers shrink the
+      // window.
       const heldBytes = this.#next - piece.end + this.#freeBuffers.length * piece.buffer.length;
       if (heldBytes < this.#window.bytes) this.#freeBuffers.push(piece.buffer);
     }

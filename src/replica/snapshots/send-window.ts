@@ -1,6 +1,6 @@
 /**
- * Maximum queuing delay that a transfer may cause, because heartbeats share the network path. It is a fifth
- * of the election timeout.
+ * Maximum network queuing delay that a snapshot transfer may cause, because Raft heartbeats share the path.
+ * It is a fifth of the election timeout.
  */
 const queueMsMax = 100;
 /** Lower and upper bounds of the retransmission timeout. */

@@ -83,7 +83,8 @@ export class SnapshotReceiver {
       arrival.accepted += piece.bytes.length;
     } else {
       reached("snapshot-piece-out-of-order");
-      // The reply also keeps the sender from timing out while a large file is verified.
+      // The chunk is not accepted, so report the current offset. This also keeps the sender from timing out
+      // while a large file is verified.
       this.#reply(arrival);
     }
     if (!this.#isBusy) void this.#store(arrival, previous);

@@ -25,7 +25,10 @@ export interface SnapshotSenderParts {
   readonly logger: Logger;
 }
 
-/** How long unused bandwidth stays available, so that late timers do not lower the rate. */
+/**
+ * Maximum time for which the rate limiter accumulates unused bandwidth, so that late timers do not lower the
+ * rate.
+ */
 const burstMs = 10;
 
 /**
@@ -100,8 +103,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Returns the window limit for a member. Releases before 0.2.0 drop a chunk that arrives while they write
-   * the previous one, so they get one chunk at a time.
+   * Returns the maximum unacknowledged bytes for a transfer to a member. Releases before 0.2.0 drop a chunk
+   * that arrives while they write the previous one, so they get 0, which means one chunk at a time.
    */
   #windowBytesFor(to: NodeId): number {
     const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;

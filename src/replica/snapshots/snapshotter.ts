@@ -23,8 +23,8 @@ export interface SnapshotterParts {
   readonly clusterId: string;
   readonly hashKey: readonly [number, number];
   /**
-   * Resolves when the state check has closed its point-in-time view of the engine (`Image`), of which only
-   * one can exist. Returns undefined if the state check has none open.
+   * Resolves when the state check (background hashing of the data) has closed its point-in-time view of the
+   * engine (`Image`), of which only one can exist. Returns undefined if it has none open.
    */
   readonly awaitImage: () => Promise<unknown> | undefined;
 }
@@ -65,7 +65,8 @@ export class Snapshotter {
 
   set isShort(isShort: boolean) {
     this.#isShort = isShort;
-    // Clear the backoff: snapshots can now borrow the log's reserved space, so a retry may succeed.
+    // Allow an immediate retry after a failed snapshot: it can now borrow the log's reserved disk space and
+    // may succeed.
     if (isShort) this.failedMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -86,8 +87,8 @@ export class Snapshotter {
 
   /** Takes a snapshot that begins after this call, and retains its file until the caller releases it. */
   async saveAndHold(): Promise<HeldSnapshot> {
-    // A snapshot in progress may lack writes that were acknowledged since it began. Its result does not
-    // matter here.
+    // Wait for a snapshot in progress, ignoring its result, and then take a new one. The running one may lack
+    // writes that were acknowledged since it began.
     if (this.isSaving) await this.save(true).catch(() => {});
     await this.save(true);
     const { store } = this.#parts;
@@ -152,8 +153,8 @@ export class Snapshotter {
     const { store, log, member } = this.#parts;
     const newest = store.newest();
     const isDue = (index: number): boolean => index > (newest?.index ?? 0) && index <= member.appliedIndex;
-    // Check the unreadable entry as well as the segment's end, because the end may not commit until the
-    // lagging member has received a snapshot.
+    // Check the unreadable entry as well as the damaged segment's last one. The last one may not commit until
+    // a lagging member, which cannot be sent the unreadable entry, has received a snapshot.
     return store.isDamaged(newest) || isDue(log.damagedIndex) || isDue(log.unreadableIndex);
   }
 

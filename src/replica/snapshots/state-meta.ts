@@ -7,8 +7,9 @@ type StateMeta = Pick<
 >;
 
 /**
- * Returns the snapshot header fields that describe the engine's state. The format follows the engine version,
- * so that members on older releases can read it during an upgrade.
+ * Returns the snapshot header fields that describe the engine's state. The file format depends on the
+ * cluster's engine version, which rises only when all members support it, so older releases can read the
+ * snapshot during an upgrade.
  */
 export function stateMetaOf(engine: Engine): StateMeta {
   return {

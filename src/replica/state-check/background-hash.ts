@@ -11,7 +11,7 @@ export interface BackgroundHashParts {
 }
 
 /**
- * Hashes a point-in-time view of the state in slices of 1 ms. Until it ends, writes must retain the old
+ * Hashes a point-in-time view of the state in slices of 1 ms. Until hashing ends, writes must retain the old
  * versions of what they change, so the pause between slices depends on the load:
  *
  * - Light write load: limits.stateHashQuietPauseMs.
@@ -118,11 +118,13 @@ export class BackgroundHash {
   }
 }
 
-/** Maximum hashing steps per slice, so that a slice ends even if the clock does not advance. */
+/**
+ * Maximum calls of `ImageHash.step` per time slice, so that a slice ends even if the clock does not advance.
+ */
 const stepsPerSliceMax = 100;
 /**
- * Maximum cost counted for one slice. A longer one was interrupted, for example by SIGSTOP, and must not
- * postpone the next check.
+ * Maximum time counted toward `costMs` for one slice. A longer slice was interrupted, for example by SIGSTOP.
+ * Counting all of it would delay the next state check, whose interval grows with the cost.
  */
 const sliceMsMax = 5;
 /** Number of writes between two slices above which the write load counts as heavy. */

@@ -2,9 +2,9 @@ import type { Member } from "../../raft/configuration.ts";
 import type { NodeId } from "../../raft/types.ts";
 
 /**
- * Returns the hash that a majority has reported, or undefined if there is none yet. With three or more
- * voters, only voters count. With fewer, learners count too, but the majority must include a voter, because
- * only a leader can send a snapshot.
+ * Returns the state hash that a majority of members has reported, or undefined if there is none yet. With
+ * three or more voters, only voters count. With fewer, learners count too, but the majority must include a
+ * voter: the repair snapshot comes from a leader, and only a voter can lead.
  *
  * Later reports never change the result, so members that receive them in different orders reach the same
  * verdict.

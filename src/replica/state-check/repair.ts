@@ -34,7 +34,7 @@ export class Repair {
   endedMs: number = Number.NEGATIVE_INFINITY;
   readonly #parts: RepairParts;
   #requestedMs = Number.NEGATIVE_INFINITY;
-  /** Settles when the last change of the corruption marker is on disk. */
+  /** Settles when the last update of the corruption marker file has finished. */
   #marking: Promise<void> = Promise.resolve();
   /** The index of the last snapshot that this leader took for a repair. */
   #offeredIndex: LogIndex = -1;
@@ -83,8 +83,8 @@ export class Repair {
   }
 
   /**
-   * Sends a fresh snapshot to a corrupt member. An older one could predate the check of this leader's own
-   * state.
+   * Handles a corrupt member's request by sending it a fresh snapshot. An older snapshot might have been
+   * taken before this leader's own state was verified.
    */
   requested({ from, index }: RepairRequest): void {
     const { member, snapshotter, directory, clock } = this.#parts;

@@ -66,9 +66,9 @@ export class StateCheck {
   #failedHashes = 0;
   #hashFailure: string | undefined;
   /**
-   * Whether a disputed state was copied to another member. A copy is not an independent vote, so no member is
-   * declared corrupt until all members agree again. Every report carries this flag, so it survives the
-   * restart of any one member.
+   * Whether a member sent its state to another as a snapshot during an unresolved hash mismatch. A copy is
+   * not an independent vote, so no member is declared corrupt until all members agree again. Every report
+   * carries this flag, so it survives the restart of any one member.
    */
   #hasCopies = false;
 
@@ -132,7 +132,7 @@ export class StateCheck {
     this.#round = begun;
     this.#beganMs = clock.monotonicMs();
     member.whenApplied(index, (isExact) => {
-      // Check the term, because another leader may have overwritten the entry at this index.
+      // Compare the term too, because another leader may have overwritten the entry at this index.
       const mayHash = isExact && member.appliedTerm === term && this.#canHash && this.#parts.intervalMs > 0;
       if (mayHash) this.#beginHash(begun);
       // Defer the report, because sending a message now could re-enter the running apply loop.
@@ -145,7 +145,10 @@ export class StateCheck {
     this.#evaluate(false);
   }
 
-  /** Records that this member is sending a snapshot to another one. */
+  /**
+   * Records that this member is sending a snapshot to another one. During an unresolved mismatch, this sets
+   * `#hasCopies`.
+   */
   stateCopied(): void {
     this.#hasCopies ||= this.isDisputed;
   }
@@ -306,7 +309,9 @@ export class StateCheck {
   }
 }
 
-/** After this many intervals the next round begins even if a reachable member has not reported. */
+/**
+ * Number of check intervals after which the next round begins even if a reachable member has not reported.
+ */
 const intervalsAwaitedMax = 4;
 /**
  * Number of consecutive failed hashes that raises an alarm. A single failure may just be a burst of writes.

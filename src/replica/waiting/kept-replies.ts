@@ -33,8 +33,8 @@ export class KeptReplies {
   }
 
   /**
-   * Whether the reply that the current entry produces may be sent immediately. `batch` contains the blocked
-   * command.
+   * Whether the reply to a command that the entry being applied has unblocked may be sent immediately.
+   * `batch` contains that command.
    */
   mayAnswer(batch: Batch): boolean {
     return (

@@ -56,8 +56,8 @@ export class WaitingClients implements Callers, WaitingCommands {
   readonly #clients = new Map<number, Client>();
   readonly #ids = new Map<Origin, number>();
   /**
-   * Clients that have half-closed their connection, or that this node is about to disconnect. They get no
-   * null reply.
+   * Clients that have half-closed their connection, or that this node is about to disconnect. Their blocked
+   * commands end without a reply.
    */
   readonly #leaving = new WeakSet<Origin>();
   /** Waiters of this node that have no client and must be removed. */
@@ -123,7 +123,8 @@ export class WaitingClients implements Callers, WaitingCommands {
     out.muted = client === undefined;
     if (client === undefined) return out;
     const { origin } = client;
-    // The element to put back is parsed from a RESP2 reply.
+    // A disconnected client's reply is encoded in RESP2, because `giveBack` parses it to restore the popped
+    // element.
     out.protocol = origin.isGone ? 2 : origin.out.protocol;
     return this.#mayAnswer(client) ? origin.out : out;
   }
@@ -143,7 +144,8 @@ export class WaitingClients implements Callers, WaitingCommands {
       this.#parts.kept!.keep(origin, batch!, reply, this.#parts.clock.monotonicMs());
       return;
     }
-    // A session keeps the reply for a client that reconnects, so nothing is put back then.
+    // Restore the popped element, unless the command ran in a client session, which keeps the reply until the
+    // client reconnects.
     const back = session === 0 ? giveBack(args, reply) : undefined;
     if (back !== undefined) this.#write(back, db);
   }
@@ -193,8 +195,8 @@ export class WaitingClients implements Callers, WaitingCommands {
       // A client waits for the outcome, so a rejected write is not retried.
       this.#write(command(["KVORUM", "UNBLOCK", isError ? "ERROR" : "TIMEOUT", id]), 0, done, false);
     };
-    // A command that is not applied yet has no waiter ID. It has one after a later write is applied, so retry
-    // then.
+    // A blocking command gets its waiter ID only when it is applied. If it has none yet, submit a no-op
+    // UNBLOCK, which is applied after it, and then try again.
     if (this.has(origin)) end(ended);
     else end(() => (this.has(origin) ? end(ended) : ended(false)));
   }
@@ -207,7 +209,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     this.#abandon(id);
   }
 
-  // Called by the replica
+  // Called by the replication layer
 
   /**
    * Called after a state was loaded from disk. Fails the clients that are no longer blocked in that state,
@@ -229,8 +231,9 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   /**
-   * Fails the clients whose commands should have timed out before `beforeMs`, in cluster time. This node is
-   * partitioned from the others and does not know their outcome.
+   * Fails the clients whose commands should have timed out before `beforeMs`, in cluster time (the clock of
+   * the log). If any are still blocked, this node is partitioned from the others and does not know their
+   * outcome.
    */
   expire(beforeMs: number): void {
     const { waiters } = this.#parts.engine;
@@ -314,5 +317,5 @@ const removedTogether = 1_000;
 /** Maximum number of memory pages that a command allocates when it moves one element or blocks. */
 export const pagesPerWait = 2;
 
-/** A waiter ID that is never used, because IDs are revisions. */
+/** A waiter ID that matches no waiter. IDs are store revisions, which never get this high. */
 const noWaiter: number = u48Max;

@@ -35,12 +35,16 @@ export class Batch {
    * known.
    */
   readIndex: number = Number.POSITIVE_INFINITY;
-  /** Cluster time when the batch was sealed. Its reads must not see keys that had expired by then. */
+  /**
+   * Cluster time (the clock of the log) when the batch was sealed, that is, closed to new commands. Its reads
+   * must not see keys that had expired by then.
+   */
   sealedAtMs = 0;
   /** When the first command was added, in monotonic ms. */
   sinceMs = 0;
   /**
-   * When the batch was sealed and when this node began to apply it, in monotonic ms; 0 if it is not traced.
+   * When the batch was sealed (`tracedMs`) and when this node began to apply it (`committedMs`), in monotonic
+   * ms; 0 if it is not traced.
    */
   tracedMs = 0;
   committedMs = 0;
@@ -48,7 +52,10 @@ export class Batch {
   error: string | undefined;
   /** The error for the writes if the leader rejected them and logged only the batch's sequence number. */
   refusal: string | undefined;
-  /** The strictest mode among the reads. `readQuorum` is the largest quorum that any of them requests. */
+  /**
+   * The strictest consistency mode among the reads. `readQuorum` is the largest quorum that any of them
+   * requests.
+   */
   readMode: ReadMode = "stale";
   readQuorum = 0;
   /**
@@ -169,7 +176,9 @@ export class Batch {
     bytes.copy(this.payload, batchHeaderBytes + 1, from, to);
   }
 
-  /** Undoes `number`, because this node rejected the proposal and no other node has seen it. */
+  /**
+   * Removes the session ID and sequence number again, after a failed proposal that no other node has seen.
+   */
   forgetNumber(): void {
     this.payload = beginningAt(this.#shift, this.payload);
     this.payload.fill(0, 0, batchHeaderBytes);
@@ -179,8 +188,8 @@ export class Batch {
   }
 
   /**
-   * Returns the payload to append to this node's log. It is a copy if another log may have it already,
-   * because its timestamp will be overwritten.
+   * Returns the payload to append to this node's log. The caller overwrites its timestamp, so it is a copy if
+   * the payload was appended or sent before.
    */
   takePayload(): Buffer {
     return this.isLogged ? Buffer.from(this.payload) : this.payload;
@@ -284,7 +293,8 @@ const slabBytes = 1_048_576;
 
 /**
  * Returns a cheap upper bound on the memory pages that a command allocates: one for each key that it may set.
- * Within a transaction, a key and its value occupy at least eight bytes.
+ * For a larger command it assumes one key per eight bytes, the minimum for a key and its value within a
+ * transaction.
  */
 function pagesAtMost(args: Arguments): number {
   return args.count <= 3 || isShortNumbered(args) ? 1 : (args.to - args.from) >>> 3;

@@ -1,6 +1,6 @@
 /**
- * Maximum delay of an entry, in event loop iterations. That is a few tenths of a millisecond, less than an
- * fsync on a fast disk.
+ * Maximum number of event loop iterations by which a log entry is delayed to collect more writes. That is a
+ * few tenths of a millisecond, less than an fsync on a fast disk.
  */
 const turnsMax = 12;
 /** Maximum number of entries that are proposed without delay after a delay collected too few writes. */

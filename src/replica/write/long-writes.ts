@@ -31,8 +31,8 @@ export class LongWrites {
   }
 
   /**
-   * Whether a split write of this origin is in flight. If so, its next command must wait until `drain` is
-   * called.
+   * Whether a split write of this origin (client connection) is in flight. If so, its next command must wait
+   * until `drain` is called.
    */
   refuses(origin: Origin): boolean {
     if (this.#inFlight.size === 0) return false;
@@ -117,7 +117,7 @@ class LongWrite implements Origin {
 
   #offerPart(): boolean {
     if (this.#pending >= limits.partsInFlight) return false;
-    // Leave the rest of the batch to other clients.
+    // The current batch is half full, so leave the rest of it to other clients.
     if (this.#queue.open.bytes > limits.batchBytesMax / 2) {
       this.#queue.later(this);
       return false;

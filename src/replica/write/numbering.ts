@@ -28,11 +28,11 @@ const idleFractionMax = 1 / 3;
 export class Numbering {
   /**
    * The label by which this node recognizes its session in the log: `nodeId:incarnation:boot`. The
-   * incarnation is needed because a node that lost its data directory restarts its boot count at 1, and must
-   * not mistake an old session for its own.
+   * incarnation identifies the data directory. A node that lost its directory restarts its boot count at 1,
+   * and must not mistake an old session for its own.
    */
   readonly label: string;
-  /** Idle timeout of the session, in cluster time. */
+  /** Idle timeout of the session, measured by the timestamps of log entries. */
   readonly ttlMs: number;
   readonly #clock: Clock;
   /** The session ID, or 0 if there is none. `#next` is the sequence number of the next batch. */
@@ -98,7 +98,7 @@ export class Numbering {
     this.#inFlight.push(batch);
   }
 
-  /** Records that this node, as the leader, has appended the batch `next`. */
+  /** Records that this node, as the leader, has appended the batch that `next` returned. */
   delivered(): void {
     this.#delivered++;
   }
@@ -141,7 +141,7 @@ export class Numbering {
   }
 
   /**
-   * Abandons the session, because it has expired or a snapshot was installed, which does not show which
+   * Abandons the session, because it has expired or a snapshot was installed. A snapshot does not show which
    * batches were applied. Returns the in-flight batches, whose outcome is unknown.
    */
   drop(): readonly Batch[] {

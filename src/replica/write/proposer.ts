@@ -17,7 +17,10 @@ import { encodeSessionEntry } from "./session-entry.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 export interface ProposerHost {
-  /** Called when a read-only batch has been sealed. It needs a read index. */
+  /**
+   * Called when a read-only batch has been sealed (closed to new commands). The host must obtain its read
+   * index.
+   */
   readsSealed(batch: Batch): void;
   /** Called at the end of an event loop iteration in which something may have been proposed. */
   proposed(): void;
@@ -106,7 +109,8 @@ export class Proposer {
   /** Appends an entry that another member has forwarded, if this node leads. */
   forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply {
     const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
-    // Copy the payload: it is a view of the connection's reused buffer, and the log keeps its payloads.
+    // Copy the payload: it is a view of the connection's reused buffer, and the log retains a reference to
+    // it.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
@@ -153,8 +157,8 @@ export class Proposer {
 
   #proposeAll(): void {
     const { queue } = this.#parts;
-    // A sole voter skips sequence numbers, but only after the batches numbered before the other voters left
-    // are applied.
+    // A sole voter needs no sequence numbers. It omits them once all batches that were numbered while there
+    // were other voters are applied.
     const isDirect = this.#consensus.isAlone && this.numbering.isIdle;
     if (!isDirect && !this.#deliverAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)

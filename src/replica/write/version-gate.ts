@@ -10,13 +10,15 @@ export interface VersionGateParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly consensus: Consensus;
-  /** Maximum time that a command waits until all members are known to support its engine version. */
+  /**
+   * Maximum time that a command waits for the cluster to confirm and adopt the engine version that it needs.
+   */
   readonly writeTimeoutMs: number;
 }
 
 /**
- * Keeps commands out of the log that a member on an older release could not apply. A command that needs a
- * higher engine version than the current one:
+ * Keeps commands out of the log that a member on an older release could not apply. The engine version is the
+ * cluster-wide version of the rules for applying entries. A command that needs a higher one:
  *
  * - is rejected if a member has reported an older version;
  * - waits if a member has not reported its version yet;
@@ -27,8 +29,8 @@ export class VersionGate {
   /** Whether commands are waiting at this gate. The caller clears it when it lets them retry. */
   isAwaited = false;
   /**
-   * The member whose version commands have been waiting for since `#sinceMs`, or "" if they wait only for the
-   * leader to raise the engine version.
+   * The ID of the member whose unreported version has blocked commands since `#sinceMs`, or "" if they wait
+   * only for the leader to raise the engine version.
    */
   #missing: string | undefined;
   #sinceMs = 0;

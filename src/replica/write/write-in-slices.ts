@@ -30,14 +30,19 @@ export class WriteInSlices {
     });
   }
 
-  /** Starts a write. Its last slice writes the reply. */
+  /**
+   * Starts a write. `slice` is called repeatedly until it returns true, and its last call writes the reply.
+   */
   begin(origin: Origin, slice: Slice): void {
     assert(!this.isRunning, "one long write runs at a time");
     this.#origin = origin;
     this.#continueSoon(slice);
   }
 
-  /** Whether the running write belongs to this origin, whose next command then has to wait. */
+  /**
+   * Whether the running write belongs to this origin (client connection), whose next command then has to
+   * wait.
+   */
   isOf(origin: Origin): boolean {
     return origin === this.#origin;
   }

@@ -14,9 +14,9 @@ import { Batch, comesLater, Slab } from "./batch.ts";
  *
  *     addWrite, addRead ──► open batch ──seal──► sealed: [ being applied │ in a log │ to be proposed ] ──► replies
  *
- * The proposer (proposer.ts) seals the open batch and delivers it to the leader. The apply loop
- * (apply-loop.ts) answers the sealed batches from the head. Reads are queued too, because the commands of one
- * origin are answered in order.
+ * The proposer (proposer.ts) seals the open batch, which closes it to new commands, and delivers it to the
+ * leader. The apply loop (apply-loop.ts) answers the sealed batches from the head. Reads are queued too,
+ * because the commands of one origin (client connection) are answered in order.
  */
 export class WriteQueue {
   open: Batch;
@@ -36,8 +36,8 @@ export class WriteQueue {
   #sealedBytes = 0;
   #sealedPages = 0;
   /**
-   * Number of memory pages reserved for writes that are being logged in parts and whose final command is not
-   * queued yet.
+   * Number of memory pages reserved for large writes that are split across log entries (long-writes.ts) and
+   * whose final command is not queued yet.
    */
   reservedPages = 0;
   #waiting = new Set<Origin>();
@@ -72,7 +72,7 @@ export class WriteQueue {
     return LATER;
   }
 
-  /** Requests an entry with the current time, even if no client submits a command. */
+  /** Requests an entry with the current time even if no client submits a command, so that keys can expire. */
   addTick(): void {
     this.#begin();
     this.open.isTick = true;

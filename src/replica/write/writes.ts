@@ -50,7 +50,10 @@ export class Writes {
     this.#longWrites = new LongWrites(parts.queue, parts.label);
   }
 
-  /** Whether a command of this origin is being logged in parts, so that its next command has to wait. */
+  /**
+   * Whether a large command of this origin (client connection) is being split across log entries, so that its
+   * next command has to wait.
+   */
   refuses(origin: Origin): boolean {
     return this.#longWrites.refuses(origin);
   }
@@ -69,7 +72,8 @@ export class Writes {
       return DONE;
     }
     let longest = longestOf(command, args);
-    // The cluster may still have members of an older release.
+    // The engine version (the version of the rules for applying entries) is not the newest, so some members
+    // may run an older release.
     if (this.#engine.version < engineVersionMax) {
       if (this.#engine.version < broughtBy.longArguments) longest = 0;
       const refusal = this.#refusalWhileUpgrading(command, args);
@@ -81,7 +85,7 @@ export class Writes {
     }
     const wanted = this.#quorums.wanted(writeQuorum);
     if (this.#quorums.isOutOfReach(wanted)) {
-      // The error must follow the origin's pending replies.
+      // The error must not overtake the client's pending replies, so retry after they are sent.
       if (origin.isWaiting) return this.#queue.later(origin);
       reached("too-few-voters");
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
@@ -90,8 +94,8 @@ export class Writes {
     if (mayWait(command, args))
       return this.#queue.addWrite(this.#waiting.entryOf(args), db, origin, wanted, pagesPerWait);
     if (longest === 0) return this.#queue.addWrite(args, db, origin, wanted);
-    // Reserve one memory page for the longest argument, and one per other key, which occupies at least eight
-    // bytes.
+    // Reserve one memory page for the longest argument, and one per eight remaining bytes, the least that
+    // another key occupies.
     const pages = 1 + ((args.to - args.from - args.lengthOf(longest)) >>> 3);
     return this.#longWrites.submit(request, longest, wanted, pages);
   }
