@@ -43,10 +43,10 @@ export const coordination: readonly Mutant[] = [
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/history/change-reader.js",
-    right: "if (revision !== last && (passed >= most || bytes > bytesPerRead))",
+    right: "if (revision !== last && (passed >= maxChanges || bytes > bytesPerRead))",
     wrong: `if (revision === last && passed > 1)
                 return { changes, next: revision + 1, passed };
-            if (revision !== last && (passed >= most || bytes > bytesPerRead))`,
+            if (revision !== last && (passed >= maxChanges || bytes > bytesPerRead))`,
   },
   {
     name: "history-lost-with-snapshot",

@@ -19,8 +19,9 @@ export const elections: readonly Mutant[] = [
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/raft.js",
-    right: "const hasLed = this.leader !== undefined;",
-    wrong: 'const hasLed = this.leader !== undefined; if (this.role === "candidate") this.#vote = undefined;',
+    right: "const wasLeader = this.leader !== undefined;",
+    wrong:
+      'const wasLeader = this.leader !== undefined; if (this.role === "candidate") this.#vote = undefined;',
   },
   {
     name: "vote-forgotten-at-start",
@@ -165,7 +166,7 @@ export const elections: readonly Mutant[] = [
     rule: "Election timeouts are drawn at random (paper 5.2).",
     foundBy: ["paper"],
     file: "raft/election-timer.js",
-    right: "this.#config.random(most)",
+    right: "this.#config.random(max)",
     wrong: "0",
   },
   {

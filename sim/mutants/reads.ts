@@ -68,8 +68,8 @@ export const reads: readonly Mutant[] = [
     rule: "R voters in one round (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
-    right: "this.#answers.size >= Math.max(batch.readQuorum, majority)",
-    wrong: "this.#answers.size >= 1",
+    right: "this.#replies.size >= Math.max(batch.readQuorum, majority)",
+    wrong: "this.#replies.size >= 1",
   },
   {
     name: "quorum-read-of-earlier-round",
@@ -77,7 +77,7 @@ export const reads: readonly Mutant[] = [
     rule: "One complete round begun after the read (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
-    right: "this.#answers = new Map();",
+    right: "this.#replies = new Map();",
     wrong: "",
   },
   {

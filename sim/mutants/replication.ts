@@ -209,7 +209,7 @@ export const replication: readonly Mutant[] = [
     rule: "A refusal names the term in conflict, so that the leader skips all of it (paper 5.3).",
     foundBy: ["paper"],
     file: "raft/log.js",
-    right: "while (there !== undefined && there > term && at > floor)",
+    right: "while (localTerm !== undefined && localTerm > term && at > floor)",
     wrong: "while (false)",
   },
   {

@@ -77,7 +77,7 @@ export const sessions: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/cluster-time.js",
-    right: "Math.max(-room, Math.min(room, missingMs))",
+    right: "Math.max(-maxSlewMs, Math.min(maxSlewMs, missingMs))",
     wrong: "missingMs",
   },
 ];

@@ -1,7 +1,7 @@
 import { assert } from "../../src/base/assert.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { eviction } from "../../src/engine/state/changes.ts";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../src/log/directory/identity.ts";
 import type { Wal } from "../../src/log/wal/wal.ts";
@@ -183,7 +183,7 @@ export class NodeProcess {
    */
   get wallMs(): number | undefined {
     const { member, engine } = this;
-    if (member?.leads !== true || engine!.version < broughtBy.calendarDeadlines) return undefined;
+    if (member?.leads !== true || engine!.version < introducedIn.calendarDeadlines) return undefined;
     return member.timeMs + engine!.wallAheadMs;
   }
 

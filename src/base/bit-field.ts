@@ -46,22 +46,22 @@ function withSign(value: number, width: number): number {
 
 /** Reads up to 32 bits. They span at most five bytes, which a double holds exactly. */
 function readBits(bytes: Uint8Array, start: number, end: number, offset: number, width: number): number {
-  const behind = offset + width;
-  const to = start + Math.ceil(behind / 8);
+  const endBit = offset + width;
+  const to = start + Math.ceil(endBit / 8);
   let value = 0;
   for (let at = start + Math.floor(offset / 8); at < to; at++) {
     value = value * 256 + (at < end ? bytes[at]! : 0);
   }
-  return Math.floor(value / 2 ** (-behind & 7)) % 2 ** width;
+  return Math.floor(value / 2 ** (-endBit & 7)) % 2 ** width;
 }
 
 /** Writes up to 32 bits, from the last byte to the first. */
 function writeBits(bytes: Uint8Array, start: number, offset: number, width: number, value: number): void {
-  const behind = offset + width;
-  const shift = 2 ** (-behind & 7);
+  const endBit = offset + width;
+  const shift = 2 ** (-endBit & 7);
   let mask = (2 ** width - 1) * shift;
   let bits = (value % 2 ** width) * shift;
-  for (let at = start + Math.ceil(behind / 8) - 1; mask > 0; at--) {
+  for (let at = start + Math.ceil(endBit / 8) - 1; mask > 0; at--) {
     const touched = mask % 256;
     bytes[at] = (bytes[at]! & ~touched) | ((bits % 256) & touched);
     mask = Math.floor(mask / 256);

@@ -17,8 +17,8 @@ export function countBits(
   const from = start + (first >>> 3);
   const to = start + (last >>> 3);
   const before = bytes[from]! & ~(0xff >>> (first & 7));
-  const behind = bytes[to]! & (0x7f >>> (last & 7));
-  return countInBytes(bytes, words, from, to + 1) - countInWord(before) - countInWord(behind);
+  const after = bytes[to]! & (0x7f >>> (last & 7));
+  return countInBytes(bytes, words, from, to + 1) - countInWord(before) - countInWord(after);
 }
 
 function countInBytes(bytes: Uint8Array, words: Int32Array, from: number, to: number): number {
@@ -43,7 +43,7 @@ function countInWords(words: Int32Array, from: number, to: number): number {
   let count = 0;
   for (const whole = to - 2; at < whole; at += 3) {
     const fours =
-      (countInFours(words[at]!) + countInFours(words[at + 1]!) + countInFours(words[at + 2]!)) | 0;
+      (countPerNibble(words[at]!) + countPerNibble(words[at + 1]!) + countPerNibble(words[at + 2]!)) | 0;
     const eights = (fours & 0x0f0f0f0f) + ((fours >>> 4) & 0x0f0f0f0f);
     count += Math.imul(eights, 0x01010101) >>> 24;
   }
@@ -52,12 +52,12 @@ function countInWords(words: Int32Array, from: number, to: number): number {
 }
 
 function countInWord(word: number): number {
-  const fours = countInFours(word);
+  const fours = countPerNibble(word);
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
 /** Returns a word in which each nibble holds the number of set bits in that nibble of `word`. */
-function countInFours(word: number): number {
+function countPerNibble(word: number): number {
   const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
   return (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
 }

@@ -34,7 +34,7 @@ export class Glob {
   }
 
   /** Whether the pattern matches text[start, end). Sets `gaveUp` and returns false after `most` steps. */
-  matches(text: Uint8Array, start: number, end: number, most: number = limits.globStepsMax): boolean {
+  matches(text: Uint8Array, start: number, end: number, maxSteps: number = limits.globStepsMax): boolean {
     if (this.isAll) return true;
     const pattern = this.#pattern;
     if (start === end) return pattern.length === 0;
@@ -42,7 +42,7 @@ export class Glob {
     let element = 0;
     let afterStar = -1;
     let starAt = 0;
-    const stepsMax = this.steps + most;
+    const stepsMax = this.steps + maxSteps;
     while (at < end) {
       this.steps++;
       if (this.steps > stepsMax) {

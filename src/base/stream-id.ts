@@ -174,7 +174,7 @@ function parseHalves(bytes: Buffer, from: number, to: number): boolean {
     parsed.low = whole | 0;
     return true;
   }
-  const value = whole ?? parseLoosely(bytes.toString("latin1", from, to));
+  const value = whole ?? parseLikeStrtoull(bytes.toString("latin1", from, to));
   if (value === undefined || value < 0) return false;
   const bits = BigInt(value);
   parsed.high = Number(BigInt.asIntN(32, bits >> 32n));
@@ -183,7 +183,7 @@ function parseHalves(bytes: Buffer, from: number, to: number): boolean {
 }
 
 /** Mimics the fallback of Redis to `strtoull`, which accepts leading whitespace, a sign and leading zeros. */
-function parseLoosely(text: string): bigint | undefined {
+function parseLikeStrtoull(text: string): bigint | undefined {
   const match = /^[ \t\n\v\f\r]*([+-]?)0*(\d{1,20})$/.exec(text.split("\0", 1)[0]!);
   if (match === null) return undefined;
   const size = BigInt(match[2]!);

@@ -9,15 +9,15 @@ export function viewOf(bytes: Uint8Array): DataView {
 }
 
 function otherView(bytes: Uint8Array): DataView {
-  let slot = knownBytes.indexOf(bytes);
+  let slot = cachedBuffers.indexOf(bytes);
   if (slot < 0) {
     slot = oldest;
-    oldest = (oldest + 1) % knownBytes.length;
-    knownBytes[slot] = bytes;
-    knownViews[slot] = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    oldest = (oldest + 1) % cachedBuffers.length;
+    cachedBuffers[slot] = bytes;
+    cachedViews[slot] = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
   lastBytes = bytes;
-  lastView = knownViews[slot]!;
+  lastView = cachedViews[slot]!;
   return lastView;
 }
 
@@ -101,7 +101,7 @@ export function compareRanges(
 let lastBytes: Uint8Array = new Uint8Array(0);
 let lastView: DataView = new DataView(lastBytes.buffer);
 /** Ring buffer of recently used buffers and their views. */
-const knownBytes: Uint8Array[] = Array<Uint8Array>(4).fill(lastBytes);
-const knownViews: DataView[] = Array<DataView>(4).fill(lastView);
+const cachedBuffers: Uint8Array[] = Array<Uint8Array>(4).fill(lastBytes);
+const cachedViews: DataView[] = Array<DataView>(4).fill(lastView);
 /** Index of the ring buffer slot to replace next. */
 let oldest = 0;

@@ -7,10 +7,10 @@ import { readU32, writeU32 } from "../base/numbers.ts";
  * otherwise reach different states or replies from the same log, or could not read each other's snapshots.
  *
  * A cluster keeps its version until all members support a higher one; then the leader raises it permanently
- * with a log entry. Code therefore checks `state.version >= broughtBy.something`, and keeps the old behaviour
+ * with a log entry. Code therefore checks `state.version >= introducedIn.something`, and keeps the old behaviour
  * for rolling upgrades.
  */
-export const broughtBy = {
+export const introducedIn = {
   /**
    * Absolute expiry times (EXAT, EXPIREAT) follow the wall clock when it is adjusted, while relative TTLs are
    * unaffected (deadline.ts). Snapshot format 3.
@@ -34,7 +34,7 @@ export const broughtBy = {
 } as const;
 
 /** The highest engine version that this release supports. */
-export const engineVersionMax: number = Math.max(...Object.values(broughtBy));
+export const engineVersionMax: number = Math.max(...Object.values(introducedIn));
 
 const payloadBytes = 4;
 

@@ -6,11 +6,11 @@ import type { Identity } from "./calls/answers.ts";
  * Returns the cluster ID, member ID and Raft term for etcd response headers. The numeric IDs are derived from
  * kvorum's hexadecimal ones.
  */
-export function identityOf(server: ServerContext, standing: Topology | undefined): Identity {
+export function identityOf(server: ServerContext, topology: Topology | undefined): Identity {
   return {
     clusterId: numberOf(replicationId(server)),
-    memberId: standing === undefined ? 0n : numberOf(standing.self.name),
-    term: standing?.term ?? 0,
+    memberId: topology === undefined ? 0n : numberOf(topology.self.name),
+    term: topology?.term ?? 0,
   };
 }
 

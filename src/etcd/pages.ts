@@ -45,8 +45,8 @@ function json(status: number, value: object): Page {
 function metrics(server: ServerContext): string {
   const { replica } = server;
   const { store, status } = replica;
-  const standing = topologyOf(server);
-  const { self, leader } = standing ?? {};
+  const topology = topologyOf(server);
+  const { self, leader } = topology ?? {};
   const logBytes = replica.persistence?.logBytes ?? 0;
   const committed = status?.commitIndex ?? store.revision;
   const applied = status?.applyIndex ?? store.revision;

@@ -25,7 +25,7 @@ import { Services } from "./services/index.ts";
 import { withPermissionCheck } from "./services/permission-checks.ts";
 
 /** The cluster-level dependencies of the etcd server. */
-export interface ClusterOfEtcd {
+export interface EtcdClusterOptions {
   /** The cluster secret, which is not known to clients. Empty if there is none. */
   readonly secret: string;
   /**
@@ -37,7 +37,7 @@ export interface ClusterOfEtcd {
   readonly hasPeerTls?: boolean;
 }
 
-const alone: ClusterOfEtcd = { secret: "", changes: () => undefined };
+const standaloneCluster: EtcdClusterOptions = { secret: "", changes: () => undefined };
 
 /** The interval for refreshing the IDs and term in response headers, and for enforcing login timeouts. */
 const pollIntervalMs = 100;
@@ -76,7 +76,7 @@ export class EtcdServer implements CallHost {
   constructor(
     server: ServerContext,
     random: Random,
-    { secret, changes, hasPeerTls = false }: ClusterOfEtcd = alone,
+    { secret, changes, hasPeerTls = false }: EtcdClusterOptions = standaloneCluster,
   ) {
     this.#server = server;
     this.clock = server.clock;
@@ -159,18 +159,19 @@ export class EtcdServer implements CallHost {
   }
 
   review(call: Call): void {
-    const { pass } = call;
+    const { pass: credentials } = call;
     const { changes } = this.#server.replica.store.users;
-    if (pass.checkedAt === changes || call.isOver) return;
-    pass.checkedAt = changes;
+    if (credentials.checkedAt === changes || call.isOver) return;
+    credentials.checkedAt = changes;
     try {
-      const before = pass.rights;
-      pass.rights = this.#services.auth.check(call.client, pass);
-      if (pass.rights === undefined || (before !== undefined && pass.rights.include(before))) return;
+      const before = credentials.rights;
+      credentials.rights = this.#services.auth.check(call.client, credentials);
+      if (credentials.rights === undefined || (before !== undefined && credentials.rights.include(before)))
+        return;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
     }
-    call.refused(rightsChanged);
+    call.refused(permissionsChanged);
   }
 
   /**
@@ -193,15 +194,15 @@ export class EtcdServer implements CallHost {
       this.#guard.leave(stream);
       client.close();
     };
-    const opening = new HttpVersionDetector(closed, (isHttp2) =>
+    const detector = new HttpVersionDetector(closed, (isHttp2) =>
       isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
     );
-    this.#open.set(stream, opening);
+    this.#open.set(stream, detector);
     this.#stats.openConnections = this.#open.size;
     this.#stats.connections++;
     const refusal = this.#guard.enter(stream, () => this.#services.auth.isAwaited(client));
     if (refusal !== "" || this.#isClosing) stream.destroy();
-    return opening;
+    return detector;
   }
 
   #acceptGrpc(stream: Stream, client: Client): Http2Connection {
@@ -249,7 +250,7 @@ export class EtcdServer implements CallHost {
  * The error for a call whose user's permissions have changed. Clients retry UNAVAILABLE automatically, and
  * continue with their new permissions.
  */
-const rightsChanged = new EtcdError(
+const permissionsChanged = new EtcdError(
   codes.unavailable,
   "etcdserver: the rights of the user have changed: call again",
 );

@@ -21,13 +21,13 @@ export async function executeCommands(
   const { db = 0, commands } = await readCommandsRequest(server, request, stream);
   const client = new InnerClient(server, stream, () => client.close(pushes));
   const timeoutTimer = server.clock.after(limits.httpCommandMsMax, () => client.close(timedOut));
-  const left = (): void => client.close();
-  request.socket.once("close", left);
+  const onDisconnect = (): void => client.close();
+  request.socket.once("close", onDisconnect);
   try {
     await logIn(server, client, request, stream, db);
     return { replies: (await client.call(argumentsOf(commands))).map(jsonOf) };
   } finally {
-    request.socket.off("close", left);
+    request.socket.off("close", onDisconnect);
     timeoutTimer.cancel();
     client.close();
   }
@@ -49,10 +49,10 @@ export async function follow(
     // Disconnect a client that reads too slowly. It can reconnect and resume where it left off.
     if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
   };
-  let early: (readonly Reply[])[] | undefined = [];
+  let bufferedPushes: (readonly Reply[])[] | undefined = [];
   const client = new InnerClient(server, stream, (message) => {
-    if (early === undefined) writeLine({ push: message.map(jsonOf) });
-    else early.push(message);
+    if (bufferedPushes === undefined) writeLine({ push: message.map(jsonOf) });
+    else bufferedPushes.push(message);
   });
   response.once("close", () => client.close());
   await logIn(server, client, request, stream, db);
@@ -60,8 +60,8 @@ export async function follow(
   client.whenClosed(() => response.end());
   response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
   for (const reply of replies) writeLine({ reply: jsonOf(reply) });
-  for (const message of early) writeLine({ push: message.map(jsonOf) });
-  early = undefined;
+  for (const message of bufferedPushes) writeLine({ push: message.map(jsonOf) });
+  bufferedPushes = undefined;
 }
 
 /**
@@ -80,9 +80,9 @@ async function logIn(
   const isProven = login !== undefined && access.isSecured(login.user);
   const isCertified = access.userNamedBy(stream.certifiedName) !== undefined;
   if (!isProven && !isCertified && !access.needsPassword && !isLocalRequest(request, stream)) throw notLocal;
-  const words = login && ["AUTH", Buffer.from(login.user, "latin1"), login.password];
+  const args = login && ["AUTH", Buffer.from(login.user, "latin1"), login.password];
   const [hello, select] = await client.call([
-    ["HELLO", 3, ...(words ?? []), "SETNAME", "page"],
+    ["HELLO", 3, ...(args ?? []), "SETNAME", "page"],
     ...(db === 0 ? [] : [["SELECT", db]]),
   ]);
   if (hello instanceof ReplyError) {

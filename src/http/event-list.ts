@@ -32,9 +32,9 @@ export class EventList {
     return [...this.#all.values()].filter((one) => one.number > number);
   }
 
-  record(news: NewEvent): void {
-    this.#all.delete(news.key);
-    this.#all.set(news.key, { ...news, number: ++this.#last, atMs: this.#clock.wallMs() });
+  record(event: NewEvent): void {
+    this.#all.delete(event.key);
+    this.#all.set(event.key, { ...event, number: ++this.#last, atMs: this.#clock.wallMs() });
     for (const oldest of this.#all.keys()) {
       if (this.#all.size <= limits.httpEventsMax) break;
       this.#all.delete(oldest);

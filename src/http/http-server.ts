@@ -97,9 +97,9 @@ export class HttpServer {
       const host = hostOf(remoteAddress);
       counts.set(host, (counts.get(host) ?? 0) + 1);
     }
-    const most = Math.max(...counts.values());
+    const maxCount = Math.max(...counts.values());
     for (const [duplex, stream] of this.#streams) {
-      if (counts.get(hostOf(stream.remoteAddress)) !== most) continue;
+      if (counts.get(hostOf(stream.remoteAddress)) !== maxCount) continue;
       this.#streams.delete(duplex);
       stream.destroy();
       return;
@@ -112,7 +112,7 @@ export class HttpServer {
     try {
       answer = path.startsWith("/api/")
         ? await this.#handleApiRequest(path, request, response)
-        : await this.#answerTo(path, request);
+        : await this.#handleRequest(path, request);
     } catch (error) {
       answer = errorResponse(error);
     }
@@ -128,7 +128,7 @@ export class HttpServer {
     response.end(request.method === "HEAD" ? undefined : text);
   }
 
-  async #answerTo(path: string, request: IncomingMessage): Promise<Answer> {
+  async #handleRequest(path: string, request: IncomingMessage): Promise<Answer> {
     if (request.method !== "GET" && request.method !== "HEAD")
       return { status: 405, text: "only GET and HEAD are answered here\n", headers: { allow: "GET, HEAD" } };
     switch (path) {

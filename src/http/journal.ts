@@ -14,7 +14,7 @@ export class Journal {
   readonly events: EventList;
   readonly #server: ServerContext;
   readonly #id: string;
-  #standing: Topology | undefined;
+  #topology: Topology | undefined;
   /** The most recent leader. It is kept while the cluster has no leader. */
   #leader: string | undefined;
   #leaderlessMs: number | undefined;
@@ -37,12 +37,12 @@ export class Journal {
    * second.
    */
   poll(): void {
-    const [before, now] = [this.#standing, topologyOf(this.#server)];
+    const [before, now] = [this.#topology, topologyOf(this.#server)];
     if (now !== undefined) {
       if (now.leader === undefined) this.#checkLeaderless(now);
       else this.#checkLeader(now, now.leader.id);
       if (before !== undefined) this.#checkMembers(before, now);
-      this.#standing = now;
+      this.#topology = now;
     }
     this.#checkDisk();
     this.#checkSnapshots();
@@ -78,7 +78,7 @@ export class Journal {
     const before = this.#leader;
     this.#leaderlessMs = undefined;
     this.#leader = leader;
-    if (before === leader && this.#standing?.term === term) return;
+    if (before === leader && this.#topology?.term === term) return;
     let text = `${leader} is the leader`;
     if (before !== undefined && before !== leader)
       text += this.#server.replica.status?.isHandedOver
@@ -124,8 +124,8 @@ export class Journal {
 
   /** Records a membership change. All members use the same event key and text for it. */
   #member(id: string, grade: ClusterEvent["grade"], text: string): void {
-    const place = this.#server.replica.status?.configurationIndex ?? 0;
-    this.events.record({ key: `members ${id} ${place}`, kind: "member", grade, text });
+    const configIndex = this.#server.replica.status?.configurationIndex ?? 0;
+    this.events.record({ key: `members ${id} ${configIndex}`, kind: "member", grade, text });
   }
 
   #checkDisk(): void {

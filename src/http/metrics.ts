@@ -147,8 +147,8 @@ function aboutData(text: MetricsText, server: ServerContext): void {
 
 function aboutCluster(text: MetricsText, server: ServerContext): void {
   const { status, leads } = server.replica;
-  const standing = topologyOf(server);
-  const { leader, members = [], term = 0, self } = standing ?? {};
+  const topology = topologyOf(server);
+  const { leader, members = [], term = 0, self } = topology ?? {};
   text
     .gauge("kvorum_leads", "Whether this node is the leader.", [leads])
     .gauge("kvorum_has_leader", "Whether this node knows a leader.", [leader !== undefined])
@@ -168,12 +168,12 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
     .gauge(
       "kvorum_member_lag_entries",
       "Replication lag of each member in log entries. Reported by the leader.",
-      ...(leads ? lagsOf(standing, ({ index }) => Math.max(0, status.lastIndex - index)) : []),
+      ...(leads ? lagsOf(topology, ({ index }) => Math.max(0, status.lastIndex - index)) : []),
     )
     .gauge(
       "kvorum_member_silent_seconds",
       "Time since the leader last heard from each member.",
-      ...(leads ? lagsOf(standing, ({ silentMs }) => silentMs / 1000) : []),
+      ...(leads ? lagsOf(topology, ({ silentMs }) => silentMs / 1000) : []),
     );
 }
 

@@ -51,7 +51,7 @@ export class Observer {
       trouble: unreadiness(server),
       alarms: server.parts.health?.alarmsOf(server.parts.nodeId) ?? [],
       cluster: clusterOf(server),
-      figures: figuresOf(server),
+      figures: nodeMetricsOf(server),
       samples: this.#samples.since(sinceMs),
       lastEvent: events.last,
       events: events.since(sinceEvent),
@@ -61,17 +61,17 @@ export class Observer {
 
 function clusterOf(server: ServerContext): ClusterFacts {
   const { replica, parts, settings } = server;
-  const standing = topologyOf(server);
-  const leader = standing?.leader?.id;
+  const topology = topologyOf(server);
+  const leader = topology?.leader?.id;
   return {
     id: parts.clusterId(),
-    term: standing?.term ?? 0,
+    term: topology?.term ?? 0,
     ...(leader !== undefined && { leader }),
     writeQuorum: replica.administration?.writeQuorum ?? 1,
     readMode: settings.readMode,
     readQuorum: settings.readQuorum,
     isDurable: replica.persistence !== undefined,
-    members: standing?.members.map((member) => memberOf(server, standing, member)) ?? [],
+    members: topology?.members.map((member) => memberOf(server, topology, member)) ?? [],
   };
 }
 
@@ -81,7 +81,7 @@ function memberOf(server: ServerContext, standing: Topology, member: MemberInfo)
   const { about = "" } = status?.configuration.members.find((one) => one.id === id) ?? {};
   const lag = administration?.lags.get(id);
   const { health } = server.parts;
-  const isSeen = standing.leader === standing.self && member !== standing.self;
+  const hasLinkState = standing.leader === standing.self && member !== standing.self;
   return {
     id,
     isVoter,
@@ -89,12 +89,12 @@ function memberOf(server: ServerContext, standing: Topology, member: MemberInfo)
     ...(client && { client: formatAddress(client) }),
     ...(http && { http: formatAddress(http) }),
     ...(health && { isConnected: health.isConnected(id), alarms: health.alarmsOf(id) }),
-    ...(isSeen && { link, silentMs }),
+    ...(hasLinkState && { link, silentMs }),
     ...(lag && { lagEntries: lag.entries, lagBytes: lag.bytes, lagMs: lag.ms }),
   };
 }
 
-function figuresOf(server: ServerContext): NodeMetrics {
+function nodeMetricsOf(server: ServerContext): NodeMetrics {
   const { replica, settings, clients } = server;
   const { status, store, persistence } = replica;
   let keys = 0;

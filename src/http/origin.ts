@@ -21,7 +21,7 @@ export function isAllowedOrigin(server: ServerContext, { headers }: IncomingMess
     parseAddress(withPort(host.toLowerCase(), defaultPort)),
     ...members.map(({ http }) => http),
   ];
-  return allowed.some((place) => place !== undefined && isSame(place, page));
+  return allowed.some((address) => address !== undefined && isSame(address, page));
 }
 
 /**
@@ -31,13 +31,13 @@ export function isAllowedOrigin(server: ServerContext, { headers }: IncomingMess
  */
 export function isLocalRequest({ headers }: IncomingMessage, stream: Stream): boolean {
   const remote = parseAddress(stream.remoteAddress);
-  const asked = parseAddress(withPort(headers.host ?? "", 80));
+  const requestedHost = parseAddress(withPort(headers.host ?? "", 80));
   const isForwarded = headers.forwarded !== undefined || headers["x-forwarded-for"] !== undefined;
   return (
     remote !== undefined &&
-    asked !== undefined &&
+    requestedHost !== undefined &&
     isLoopback(remote.host) &&
-    isLoopback(asked.host) &&
+    isLoopback(requestedHost.host) &&
     !isForwarded
   );
 }

@@ -37,10 +37,10 @@ export function isNewer(reason: string): boolean {
 
 /** Formats a fault as one line: file, offset, record sequence number, log index and reason. */
 export function describeFault({ file, offset, sequence, index, reason }: LogFault): string {
-  const place = [`offset ${offset}`];
-  if (sequence !== undefined) place.push(`record ${sequence}`);
-  if (index !== undefined) place.push(`index ${index}`);
-  return `${file}, ${place.join(", ")}: ${reason}`;
+  const locationParts = [`offset ${offset}`];
+  if (sequence !== undefined) locationParts.push(`record ${sequence}`);
+  if (index !== undefined) locationParts.push(`index ${index}`);
+  return `${file}, ${locationParts.join(", ")}: ${reason}`;
 }
 
 /** Creates the startup error for a log with this fault. */

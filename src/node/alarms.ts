@@ -32,7 +32,7 @@ export class LocalAlarms {
     const server = this.#server;
     return [
       stateAlarm(server),
-      troubleAlarm(server),
+      unavailabilityAlarm(server),
       lostEntriesAlarm(server),
       backupAlarm(server),
       snapshotAlarm(server),
@@ -94,7 +94,7 @@ function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {
   return { severity: "warning", summary: "corrupt data was repaired", detail };
 }
 
-function troubleAlarm({ replica: { trouble } }: ServerContext): Alarm | undefined {
+function unavailabilityAlarm({ replica: { trouble } }: ServerContext): Alarm | undefined {
   if (trouble === corrupt) return undefined;
   const error = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return error === undefined ? undefined : refusalAlarm(error);

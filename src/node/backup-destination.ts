@@ -36,11 +36,11 @@ export function backupDestinationOf(
   access: S3Access | undefined,
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
 ): BackupDestination {
-  const place = parseS3Location(directory);
-  if (place === undefined) return new BackupDirectory(directory, disk);
+  const location = parseS3Location(directory);
+  if (location === undefined) return new BackupDirectory(directory, disk);
   if (access === undefined) throw new KvorumError("ERR", s3KeysMissing);
-  const folder = place.key === "" || place.key.endsWith("/") ? place.key : `${place.key}/`;
-  return new BackupBucket(new S3Bucket(place.bucket, access, clock), folder);
+  const folder = location.key === "" || location.key.endsWith("/") ? location.key : `${location.key}/`;
+  return new BackupBucket(new S3Bucket(location.bucket, access, clock), folder);
 }
 
 class BackupDirectory implements BackupDestination {
@@ -130,8 +130,8 @@ async function copy(snapshot: HeldSnapshot, out: DiskFile, throwIfClosed: () => 
   const buffer = Buffer.allocUnsafeSlow(limits.backupReadBytesMax);
   for (let at = 0; at < snapshot.bytes; ) {
     throwIfClosed();
-    const piece = await readBackup(snapshot, at, buffer);
-    await writeTo(out, [piece], at);
-    at += piece.length;
+    const chunk = await readBackup(snapshot, at, buffer);
+    await writeTo(out, [chunk], at);
+    at += chunk.length;
   }
 }

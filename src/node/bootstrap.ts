@@ -16,7 +16,7 @@ export interface BootstrapParts {
   readonly addresses: () => AdvertisedAddresses;
   /** The initial members, including this node, with their peer addresses. */
   readonly listed: ReadonlyMap<NodeId, Address>;
-  readonly ask: (address: Address, question: PeerRequest) => Promise<ReceivedReply>;
+  readonly ask: (address: Address, request: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -70,13 +70,13 @@ export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   let lastLogged = "";
   while (isWanted()) {
     const others = [...listed].filter(([id]) => id !== parts.id);
-    const heard = await Promise.all(others.map(([id, address]) => poll(parts, id, address)));
-    for (const one of heard) {
+    const results = await Promise.all(others.map(([id, address]) => poll(parts, id, address)));
+    for (const one of results) {
       const binding = bindingOf(parts, one);
       if (binding !== undefined) return binding;
     }
-    const missing = heard.flatMap(({ problem }) => problem ?? []);
-    if (missing.length === 0 && isLowest(parts)) return createBinding(parts, heard);
+    const missing = results.flatMap(({ problem }) => problem ?? []);
+    if (missing.length === 0 && isLowest(parts)) return createBinding(parts, results);
     const text = missing.join("; ");
     if (text !== lastLogged && text !== "") logger.info(`waiting for the first members: ${text}`);
     lastLogged = text;
@@ -137,8 +137,8 @@ function createBinding(
   { id, incarnation, addresses, random }: BootstrapParts,
   heard: readonly PollResult[],
 ): Binding {
-  const abouts = heard.map(({ hello }) => ({ ...hello! }));
-  const founders = [{ id, incarnation, ...addresses() }, ...abouts]
+  const peerMetadata = heard.map(({ hello }) => ({ ...hello! }));
+  const founders = [{ id, incarnation, ...addresses() }, ...peerMetadata]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .map((one) => ({ id: one.id, about: encodeAbout(one) }));
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;

@@ -76,11 +76,11 @@ export class ClusterLink {
   readonly #networkLogger: SummedLogger;
   #membership: MembershipManager | undefined;
   /** The advertised addresses as HOST:PORT: one per client protocol, and one or more peer addresses. */
-  #reached: Omit<AdvertisedAddresses, "peer"> & { readonly peers: readonly string[] } = {
+  #advertised: Omit<AdvertisedAddresses, "peer"> & { readonly peers: readonly string[] } = {
     client: "0.0.0.0:0",
     peers: ["0.0.0.0:0"],
   };
-  #isWanted = true;
+  #isRunning = true;
 
   constructor(config: ClusterLinkConfig, parts: ClusterLinkParts) {
     this.#config = config;
@@ -90,8 +90,14 @@ export class ClusterLink {
     this.network = new PeerNetwork(
       () => {
         const { nodeId, clusterId, incarnation, boot, isUnbound } = directory.identity;
-        const place = { cluster: isUnbound ? "" : clusterId, ...this.#addresses };
-        return { id: nodeId, incarnation, boot, ...place, ...(config.syncsLate && { syncsLate: true }) };
+        const clusterInfo = { cluster: isUnbound ? "" : clusterId, ...this.#addresses };
+        return {
+          id: nodeId,
+          incarnation,
+          boot,
+          ...clusterInfo,
+          ...(config.syncsLate && { syncsLate: true }),
+        };
       },
       {
         ...parts,
@@ -101,10 +107,10 @@ export class ClusterLink {
         connectFailed: (reason) => void this.#stopIfOutdated(reason),
       },
     );
-    this.network.answer(async (question, from) => {
-      if (question.type === "who") return { ...this.#who() };
-      if (question.type === "alarms") return parts.health.receive(question, from.id);
-      if (this.#membership !== undefined) return this.#membership.answer(question, from);
+    this.network.answer(async (request, from) => {
+      if (request.type === "who") return { ...this.#who() };
+      if (request.type === "alarms") return parts.health.receive(request, from.id);
+      if (this.#membership !== undefined) return this.#membership.answer(request, from);
       throw new KvorumError("LOADING", `${directory.identity.nodeId} is starting`);
     });
   }
@@ -126,7 +132,7 @@ export class ClusterLink {
 
   /** Sets the addresses of this node, once its ports are open. */
   setAddresses({ client, peers, etcd, sentinel, http }: OpenPorts): void {
-    this.#reached = {
+    this.#advertised = {
       client: formatAddress(client),
       peers: peers.map(formatAddress),
       ...(etcd && { etcd: formatAddress(etcd) }),
@@ -140,7 +146,7 @@ export class ClusterLink {
    * know.
    */
   get #addresses(): AdvertisedAddresses {
-    const { peers, ...others } = this.#reached;
+    const { peers, ...others } = this.#advertised;
     const known = peers.length > 1 ? this.#membership?.ownPeer : undefined;
     const peer = known !== undefined && peers.includes(known) ? known : peers[0]!;
     return { peer, ...others };
@@ -158,8 +164,8 @@ export class ClusterLink {
         incarnation,
         listed,
         addresses: () => this.#addresses,
-        ask: (at, question) => this.network.ask(at, question),
-        isWanted: () => this.#isWanted,
+        ask: (at, request) => this.network.ask(at, request),
+        isWanted: () => this.#isRunning,
       });
     } catch (error) {
       if (error instanceof ClusterExistsError) return this.#join(error.address);
@@ -183,7 +189,7 @@ export class ClusterLink {
   }
 
   async close(): Promise<void> {
-    this.#isWanted = false;
+    this.#isRunning = false;
     this.#membership?.close();
     await this.network.close();
     this.#networkLogger.close();
@@ -194,8 +200,8 @@ export class ClusterLink {
       ...this.#parts,
       address,
       about: () => this.#about(),
-      ask: (at, question) => this.network.ask(at, question),
-      isWanted: () => this.#isWanted,
+      ask: (at, request) => this.network.ask(at, request),
+      isWanted: () => this.#isRunning,
     });
   }
 

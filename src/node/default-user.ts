@@ -26,7 +26,7 @@ export class DefaultUser {
     const isAlone = replica.leads && (replica.status?.configuration.members.length ?? 1) === 1;
     // Without a password or other members, drop the stored ACL rules, so that each member uses its own
     // requirepass again. Otherwise store this node's password as an ACL rule, so that all members get it.
-    const words =
+    const resetArgs =
       hasPassword && !isAlone
         ? [
             "user",
@@ -43,7 +43,7 @@ export class DefaultUser {
       ? "this node's requirepass as its password"
       : "no password at members without requirepass, such as this one";
     await new Promise<void>((attempted) => {
-      const done = this.#untilDone(["kvorum", ...words], (error) => {
+      const done = this.#untilDone(["kvorum", ...resetArgs], (error) => {
         parts.logger.error(`--reset-default-user has not taken effect yet and will be retried: ${error}`);
         attempted();
       });

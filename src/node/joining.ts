@@ -10,7 +10,7 @@ export interface JoiningParts {
   readonly address: Address;
   /** Returns this node's addresses, its incarnation (data directory ID) and whether it wants to vote. */
   readonly about: () => MemberMetadata;
-  readonly ask: (address: Address, question: PeerRequest) => Promise<ReceivedReply>;
+  readonly ask: (address: Address, request: PeerRequest) => Promise<ReceivedReply>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Returns false once the node is stopping. */

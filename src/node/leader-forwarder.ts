@@ -53,8 +53,8 @@ export class LeaderForwarder implements MemberChanges {
   }
 
   /** Executes a request that another member has forwarded to this leader. */
-  async answer(question: PeerRequest): Promise<PeerReply> {
-    const { change, leader } = question as Administer;
+  async answer(request: PeerRequest): Promise<PeerReply> {
+    const { change, leader } = request as Administer;
     const { member } = this.#parts;
     try {
       if (change !== undefined) await member.changeMembers(change);
@@ -82,13 +82,13 @@ export class LeaderForwarder implements MemberChanges {
     }
   }
 
-  async #ask(leader: NodeId, question: Administer): Promise<void> {
+  async #ask(leader: NodeId, request: Administer): Promise<void> {
     const { id, network } = this.#parts;
     const address = parseAddress(network.addressOf(leader) ?? "");
     const { refusal, message } =
       leader === id || address === undefined
-        ? await this.answer(question)
-        : (await network.ask(address, question)).answer;
+        ? await this.answer(request)
+        : (await network.ask(address, request)).answer;
     if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));
   }
 }

@@ -2,7 +2,7 @@ import { parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { decodeAbout, encodeAbout, isAbout, type MemberMetadata } from "../peers/about.ts";
-import { type Hello, versionKnownBy } from "../peers/hello.ts";
+import { engineVersionSupportedBy, type Hello } from "../peers/hello.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import type { PeerReply, PeerRequest } from "../peers/requests.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
@@ -60,10 +60,10 @@ export class MembershipManager {
   }
 
   /** Handles a request from another node. */
-  async answer(question: PeerRequest, from: Hello): Promise<PeerReply> {
-    if (question.type === "join") return this.#join(question.about, from);
-    if (question.type === "administer") return this.changes.answer(question);
-    throw new KvorumError("ERR", `unknown question '${question.type}'`);
+  async answer(peerRequest: PeerRequest, from: Hello): Promise<PeerReply> {
+    if (peerRequest.type === "join") return this.#join(peerRequest.about, from);
+    if (peerRequest.type === "administer") return this.changes.answer(peerRequest);
+    throw new KvorumError("ERR", `unknown question '${peerRequest.type}'`);
   }
 
   /** The members as of the last applied entry. */
@@ -97,7 +97,7 @@ export class MembershipManager {
    */
   #rejectOlderRelease(from: Hello): void {
     const { engineVersion } = this.#parts.member;
-    const known = versionKnownBy(from);
+    const known = engineVersionSupportedBy(from);
     if (known >= engineVersion) return;
     throw new KvorumError(
       "ERR",
@@ -233,7 +233,7 @@ export class MembershipManager {
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       if (answered === undefined) continue;
       const who = answered.answer as Who;
-      if (this.#isRemoved(who, from) || this.#isForgotten(who, answered.from)) return;
+      if (this.#isRemoved(who, from) || this.#isJoinLost(who, answered.from)) return;
     }
   }
 
@@ -260,7 +260,7 @@ export class MembershipManager {
    * Returns whether the only voter has lost the log entry that added this node, and if so calls `removed`.
    * This can happen with `fsync interval` if the voter's machine crashes before the next fsync.
    */
-  #isForgotten({ members }: Pick<Who, "members">, { id, syncsLate }: Hello): boolean {
+  #isJoinLost({ members }: Pick<Who, "members">, { id, syncsLate }: Hello): boolean {
     const { nodeId } = this.#parts.directory.identity;
     const voters = this.#members.filter(({ isVoter }) => isVoter);
     if (members === undefined || !syncsLate || voters.length !== 1 || voters[0]!.id !== id) return false;

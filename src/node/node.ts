@@ -260,7 +260,7 @@ async function durable(
   }
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
-  const place = new ClusterLink(config.place, { ...platform, directory, boots, logger, health, removed });
+  const link = new ClusterLink(config.place, { ...platform, directory, boots, logger, health, removed });
   const engine = new Engine(directory.identity.hashKey);
   const traces =
     config.otlpEndpoint === ""
@@ -277,8 +277,8 @@ async function durable(
       leaderWaitMs: leaderWaitElections * config.electionTimeoutMs,
     }),
     cluster: {
-      peers: place.network,
-      bind: () => place.bind(),
+      peers: link.network,
+      bind: () => link.bind(),
       startAgain: () => endedBy({ reason: "the master has lost what this replica has", startsAgain: true }),
       exit: (reason) => endedBy({ reason, startsAgain: false }),
       raft: raftConfigOf(config),
@@ -286,16 +286,16 @@ async function durable(
   });
   return {
     replica: durable.replica,
-    network: place.network,
+    network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
-    listen: (clientPort, others) => listen(place, config, clientPort, others),
-    reaches: (id) => place.network.isUp(id),
-    changes: () => place.changes,
+    listen: (clientPort, others) => listen(link, config, clientPort, others),
+    reaches: (id) => link.network.isUp(id),
+    changes: () => link.changes,
     async start() {
       await durable.start();
       // Enable `redis.log` output only after recovery, so that replayed scripts do not log their lines again.
       logScripts(engine, logger);
-      place.serve(durable.member);
+      link.serve(durable.member);
     },
     async handOver() {
       if (!durable.replica.leads) return;
@@ -311,7 +311,7 @@ async function durable(
     },
     async close(saves) {
       traces?.close();
-      await place.close();
+      await link.close();
       await durable.close(saves);
     },
   };

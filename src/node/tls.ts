@@ -7,7 +7,7 @@ import { type CertificateFiles, Certificates } from "../platform/net/certificate
 import { MemberNames, NotAMemberError } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../platform/net/net-connect.ts";
-import type { MemberTerms, TlsFacts, TlsTerms } from "../platform/net/tls-port.ts";
+import type { MemberVerification, TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
 import type { ServerSettings, Settings } from "../settings/settings.ts";
@@ -17,9 +17,9 @@ import type { SettingValues } from "../settings/table.ts";
 export interface TlsConfig {
   readonly files: CertificateFiles;
   /** Whether clients must present a certificate. */
-  readonly clients: TlsTerms["clients"];
+  readonly clients: TlsPortOptions["clients"];
   /** Which clients may connect without TLS. */
-  readonly plain: TlsTerms["plain"];
+  readonly plain: TlsPortOptions["plain"];
   /** Whether members connect to each other with TLS. "optional" means if the other member supports it. */
   readonly cluster: "no" | "optional" | "yes";
   /**
@@ -76,7 +76,7 @@ export class NodeTls {
   readonly net: Net;
   /** The network and dialer for connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
-  readonly facts: TlsFacts;
+  readonly facts: TlsInfo;
   readonly #timer: Timer;
   readonly #logger: Logger;
   /** The settings that the client ports consult for each new connection. */
@@ -162,13 +162,13 @@ export class NodeTls {
   }
 }
 
-function withTls(net: Net, tls: TlsTerms): Net {
+function withTls(net: Net, tls: TlsPortOptions): Net {
   return {
     listen: (options) =>
       net.listen({
         ...options,
         // Inherit from `tls` instead of copying it, so that its getters keep returning the current settings.
-        tls: Object.assign(Object.create(tls) as TlsTerms, {
+        tls: Object.assign(Object.create(tls) as TlsPortOptions, {
           protocols: options.protocols,
           answerProbe: options.answerProbe,
         }),
@@ -176,7 +176,7 @@ function withTls(net: Net, tls: TlsTerms): Net {
   };
 }
 
-function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
+function memberTerms(names: MemberNames, logger: Logger): MemberVerification {
   return {
     refusalOf: (certificate) => names.refusalOf(certificate),
     rejected(address, reason) {
@@ -201,12 +201,12 @@ function memberTerms(names: MemberNames, logger: Logger): MemberTerms {
 class MemberDialer implements Dialer {
   readonly #dialer: Dialer;
   readonly #certificates: Certificates;
-  readonly #terms: MemberTerms;
+  readonly #terms: MemberVerification;
   readonly #isOptional: boolean;
   /** Addresses of members whose last TLS handshake failed. The next attempt is made without TLS. */
   readonly #withoutTls: Set<string> = new Set();
 
-  constructor(dialer: Dialer, certificates: Certificates, terms: MemberTerms, isOptional: boolean) {
+  constructor(dialer: Dialer, certificates: Certificates, terms: MemberVerification, isOptional: boolean) {
     this.#terms = terms;
     this.#dialer = dialer;
     this.#certificates = certificates;
@@ -214,8 +214,8 @@ class MemberDialer implements Dialer {
   }
 
   connect(options: ConnectOptions): DialledStream {
-    const place = formatAddress(options);
-    if (this.#withoutTls.delete(place)) return this.#dialer.connect(options);
+    const peerAddress = formatAddress(options);
+    if (this.#withoutTls.delete(peerAddress)) return this.#dialer.connect(options);
     const tls: ConnectOptions["tls"] = {
       ...this.#certificates.options,
       checkServerIdentity: (_host, certificate) => this.#terms.refusalOf(certificate),
@@ -223,8 +223,8 @@ class MemberDialer implements Dialer {
     const handler = new Attempt(options.handler, (error) => {
       const reason =
         error instanceof NotAMemberError ? error.message : verificationFailure(error?.code ?? "");
-      if (reason !== undefined) this.#terms.rejected(place, reason);
-      if (this.#isOptional) this.#withoutTls.add(place);
+      if (reason !== undefined) this.#terms.rejected(peerAddress, reason);
+      if (this.#isOptional) this.#withoutTls.add(peerAddress);
     });
     return this.#dialer.connect({ ...options, tls, handler });
   }

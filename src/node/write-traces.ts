@@ -58,8 +58,8 @@ export class WriteTraces implements WriteTracer {
     return true;
   }
 
-  trace(way: WriteTimings): void {
-    const { offeredMs, sealedMs, committedMs, endMs, error } = way;
+  trace(timings: WriteTimings): void {
+    const { offeredMs, sealedMs, committedMs, endMs, error } = timings;
     const { clock } = this.#parts;
     // OpenTelemetry uses nanoseconds since 1970. All spans of a trace use the same clock offset, so that they
     // line up.
@@ -86,9 +86,9 @@ export class WriteTraces implements WriteTracer {
       kind: kinds.server,
       ...between(offeredMs, endMs),
       attributes: [
-        numberOf("kvorum.commands", way.writes),
-        numberOf("kvorum.bytes", way.bytes),
-        numberOf("kvorum.log.index", way.index),
+        numberOf("kvorum.commands", timings.writes),
+        numberOf("kvorum.bytes", timings.bytes),
+        numberOf("kvorum.log.index", timings.index),
       ],
       ...(error !== undefined && { status: { code: failed, message: error } }),
     });

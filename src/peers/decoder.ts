@@ -18,7 +18,7 @@ export class PeerDecoder {
    */
   damage: string | undefined;
   readonly #ends: Ends;
-  readonly #take: (message: PeerMessage) => void;
+  readonly #onMessage: (message: PeerMessage) => void;
   /** Buffer for a partially received frame header. */
   readonly #head: Buffer;
   #headLength = 0;
@@ -32,7 +32,7 @@ export class PeerDecoder {
   /** `take` is called for each message, in order, during `push`. */
   constructor(ends: Ends, take: (message: PeerMessage) => void, format: number = frameFormatMax) {
     this.#ends = ends;
-    this.#take = take;
+    this.#onMessage = take;
     this.#head = Buffer.alloc(headBytesOf(format));
   }
 
@@ -40,7 +40,7 @@ export class PeerDecoder {
   push(bytes: Buffer): boolean {
     if (this.damage !== undefined) return false;
     try {
-      for (let at = 0; at < bytes.length || this.#isWhole; )
+      for (let at = 0; at < bytes.length || this.#isEmptyFrame; )
         at = this.#kind === undefined ? this.#pushHead(bytes, at) : this.#pushBody(bytes, at);
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;
@@ -52,7 +52,7 @@ export class PeerDecoder {
   }
 
   /** Whether the current frame has no body, and so is already complete. */
-  get #isWhole(): boolean {
+  get #isEmptyFrame(): boolean {
     return this.#kind !== undefined && this.#length === 0;
   }
 
@@ -114,7 +114,7 @@ export class PeerDecoder {
     this.#kind = undefined;
     this.#body = undefined;
     this.#bodyLength = 0;
-    this.#take(message);
+    this.#onMessage(message);
   }
 }
 

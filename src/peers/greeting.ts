@@ -5,7 +5,7 @@ import type { ConnectHandler } from "../platform/net/net-connect.ts";
 import { type AuthorizationResult, Handshake } from "./handshake.ts";
 import type { Hello } from "./hello.ts";
 
-export interface GreetingParts {
+export interface HandshakeConnectionParts {
   readonly own: Hello;
   readonly secret: string;
   readonly clock: Clock;
@@ -13,10 +13,10 @@ export interface GreetingParts {
   /** Called when the handshake is done. Returns the handler that takes over the connection. */
   opened(stream: Stream, theirs: Hello): StreamHandler;
   /** Called once, instead of `opened`, if the handshake fails. */
-  failed(failure: GreetingFailure): void;
+  failed(failure: HandshakeFailure): void;
 }
 
-export interface GreetingFailure {
+export interface HandshakeFailure {
   readonly reason: string;
   /** Whether the connection was refused (ECONNREFUSED), which means that no process is listening. */
   readonly isRefusal: boolean;
@@ -26,21 +26,21 @@ export interface GreetingFailure {
 
 /**
  * Runs the handshake on a connection between members, then passes the connection to the handler that
- * `GreetingParts.opened` returns.
+ * `HandshakeConnectionParts.opened` returns.
  */
-export class Greeting implements ConnectHandler {
-  readonly #parts: GreetingParts;
+export class HandshakeConnection implements ConnectHandler {
+  readonly #parts: HandshakeConnectionParts;
   readonly #handshake: Handshake;
   readonly #timer: Timer;
   #stream: Stream | undefined;
   /** Handshake text to send once the stream is connected. */
   #unsent = "";
   #pending: Buffer = Buffer.alloc(0);
-  #isTaking = false;
+  #isProcessing = false;
   #nextHandler: StreamHandler | undefined;
-  #isOver = false;
+  #isFinished = false;
 
-  constructor(role: "dialer" | "acceptor", parts: GreetingParts) {
+  constructor(role: "dialer" | "acceptor", parts: HandshakeConnectionParts) {
     this.#parts = parts;
     const { own, secret, clock } = parts;
     this.#timer = clock.after(limits.peerGreetingMsMax, () =>
@@ -62,7 +62,7 @@ export class Greeting implements ConnectHandler {
 
   /** Aborts the handshake without calling `failed`. */
   cancel(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#timer.cancel();
     this.#stream?.destroy();
   }
@@ -74,9 +74,9 @@ export class Greeting implements ConnectHandler {
 
   received(buffer: Buffer, length: number): boolean {
     if (this.#nextHandler !== undefined) return this.#nextHandler.received(buffer, length);
-    if (this.#isOver) return true;
+    if (this.#isFinished) return true;
     this.#pending = Buffer.concat([this.#pending, buffer.subarray(0, length)]);
-    if (!this.#isTaking) void this.#takeLines();
+    if (!this.#isProcessing) void this.#processLines();
     return true;
   }
 
@@ -101,18 +101,18 @@ export class Greeting implements ConnectHandler {
     );
   }
 
-  async #takeLines(): Promise<void> {
-    this.#isTaking = true;
+  async #processLines(): Promise<void> {
+    this.#isProcessing = true;
     const handshake = this.#handshake;
-    while (!this.#isOver && !handshake.isDone && handshake.refusal === undefined) {
+    while (!this.#isFinished && !handshake.isDone && handshake.refusal === undefined) {
       const end = this.#pending.indexOf(10);
       if (end < 0 || end > limits.peerLineBytesMax) break;
       const line = this.#pending.toString("utf8", 0, end);
       this.#pending = this.#pending.subarray(end + 1);
       await handshake.take(line);
     }
-    this.#isTaking = false;
-    if (this.#isOver) return;
+    this.#isProcessing = false;
+    if (this.#isFinished) return;
     if (handshake.refusal !== undefined)
       this.#fail(handshake.isRefusedByThem ? `it refuses: ${handshake.refusal}` : handshake.refusal);
     else if (handshake.isDone) this.#handOver();
@@ -121,7 +121,7 @@ export class Greeting implements ConnectHandler {
   }
 
   #handOver(): void {
-    this.#isOver = true;
+    this.#isFinished = true;
     this.#timer.cancel();
     this.#nextHandler = this.#parts.opened(this.#stream!, this.#handshake.theirs!);
     const rest = this.#pending;
@@ -135,8 +135,8 @@ export class Greeting implements ConnectHandler {
   }
 
   #fail(reason: string, isRefusal = false): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.#timer.cancel();
     // Use `end` rather than `destroy`, so that the rejection reason is still sent.
     this.#stream?.end();

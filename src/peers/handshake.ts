@@ -91,9 +91,9 @@ export class Handshake {
     return hmac(this.#secret, `${part}\n${first}\n${second}`);
   }
 
-  #refuse(reason: string, told: string | undefined): void {
+  #refuse(reason: string, reasonForPeer: string | undefined): void {
     this.refusal = reason;
-    if (told !== undefined) this.#sendLine(`REFUSED ${told}`);
+    if (reasonForPeer !== undefined) this.#sendLine(`REFUSED ${reasonForPeer}`);
   }
 
   #refusedByThem(reason: string): void {

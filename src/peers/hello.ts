@@ -66,7 +66,7 @@ export interface Hello {
 }
 
 /** Returns the highest engine version that the sender of this Hello supports. */
-export function versionKnownBy({ engineVersion = 1 }: Hello): number {
+export function engineVersionSupportedBy({ engineVersion = 1 }: Hello): number {
   return engineVersion;
 }
 

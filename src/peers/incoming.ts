@@ -16,7 +16,7 @@ export class Incoming implements StreamHandler {
   readonly #decoder: PeerDecoder;
   readonly #onClosed: (incoming: Incoming, reason: string) => void;
   #silentTicks = 0;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(
     stream: Stream,
@@ -29,15 +29,15 @@ export class Incoming implements StreamHandler {
     this.#stream = stream;
     this.#onClosed = onClosed;
     const receive = (message: PeerMessage): void => {
-      if (!this.#isOver && message.type !== "alive") take(message);
+      if (!this.#isClosed && message.type !== "alive") take(message);
     };
     this.#decoder = new PeerDecoder(ends, receive, frameFormatWith(hello));
   }
 
   received(buffer: Buffer, length: number): boolean {
     this.#silentTicks = 0;
-    if (!this.#isOver && !this.#decoder.push(buffer.subarray(0, length))) this.close(this.#decoder.damage!);
-    return !this.#isOver;
+    if (!this.#isClosed && !this.#decoder.push(buffer.subarray(0, length))) this.close(this.#decoder.damage!);
+    return !this.#isClosed;
   }
 
   tick(): void {
@@ -56,8 +56,8 @@ export class Incoming implements StreamHandler {
   }
 
   close(reason: string): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stream.destroy();
     this.#onClosed(this, reason);
   }

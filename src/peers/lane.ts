@@ -7,7 +7,7 @@ import type { Random } from "../platform/random.ts";
 import type { Channel } from "./channel.ts";
 import { aliveFrames } from "./codec.ts";
 import { PeerDecoder } from "./decoder.ts";
-import { Greeting, type GreetingFailure } from "./greeting.ts";
+import { HandshakeConnection, type HandshakeFailure } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
@@ -28,7 +28,7 @@ export interface LaneParts {
   /** Called when an established connection closes. The last messages sent may have been lost. */
   lost(channel: Channel, reason: string): void;
   /** Called when an attempt to connect to `address` fails. */
-  failed(channel: Channel, failure: GreetingFailure, address: string): void;
+  failed(channel: Channel, failure: HandshakeFailure, address: string): void;
 }
 
 /**
@@ -42,7 +42,7 @@ export interface LaneParts {
  */
 export class PeerLane {
   readonly #parts: LaneParts;
-  #greeting: Greeting | undefined;
+  #handshake: HandshakeConnection | undefined;
   /** The address (HOST:PORT) that is being dialed or is connected. */
   #address = "";
   #stream: Stream | undefined;
@@ -51,7 +51,7 @@ export class PeerLane {
   #timer: Timer | undefined;
   #failures = 0;
   /** Number of connection attempts since the last success. It selects the next address to try. */
-  #tries = 0;
+  #attempts = 0;
   #silentTicks = 0;
   #hasSent = false;
   #isClosed = false;
@@ -107,12 +107,12 @@ export class PeerLane {
    * any attempt at another address.
    */
   reconnectNow(): void {
-    const isElsewhere = this.#greeting !== undefined && this.#address !== this.#parts.addresses()[0];
+    const isElsewhere = this.#handshake !== undefined && this.#address !== this.#parts.addresses()[0];
     if (this.#timer === undefined && !isElsewhere) return;
     this.#timer?.cancel();
-    this.#greeting?.cancel();
-    this.#greeting = undefined;
-    this.#tries = 0;
+    this.#handshake?.cancel();
+    this.#handshake = undefined;
+    this.#attempts = 0;
     this.#dial();
   }
 
@@ -125,7 +125,7 @@ export class PeerLane {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.#greeting?.cancel();
+    this.#handshake?.cancel();
     this.#stream?.destroy();
     this.#stream = undefined;
   }
@@ -134,36 +134,36 @@ export class PeerLane {
     this.#timer = undefined;
     const { dialer, clock, secret } = this.#parts;
     const addresses = this.#parts.addresses();
-    const place = addresses[this.#tries++ % Math.max(1, addresses.length)] ?? "";
-    this.#address = place;
-    const address = parseAddress(place);
+    const addressText = addresses[this.#attempts++ % Math.max(1, addresses.length)] ?? "";
+    this.#address = addressText;
+    const address = parseAddress(addressText);
     if (address === undefined) {
-      this.#tryLater();
+      this.#scheduleReconnect();
       return;
     }
-    const greeting: Greeting = new Greeting("dialer", {
+    const handshake: HandshakeConnection = new HandshakeConnection("dialer", {
       own: this.#parts.hello(),
       secret,
       clock,
       authorize: (theirs) => this.#parts.authorize(theirs),
-      opened: (stream, theirs) => this.#opened(stream, place, theirs),
+      opened: (stream, theirs) => this.#opened(stream, addressText, theirs),
       failed: (failure) => {
-        this.#greeting = undefined;
-        this.#parts.failed(this.#parts.channel, failure, place);
-        if (!this.#isClosed) this.#tryLater();
+        this.#handshake = undefined;
+        this.#parts.failed(this.#parts.channel, failure, addressText);
+        if (!this.#isClosed) this.#scheduleReconnect();
       },
     });
-    this.#greeting = greeting;
-    greeting.use(dialer.connect({ ...address, keepAliveMs: 0, handler: greeting }));
+    this.#handshake = handshake;
+    handshake.use(dialer.connect({ ...address, keepAliveMs: 0, handler: handshake }));
   }
 
   #opened(stream: Stream, place: string, theirs: Hello): StreamHandler {
     const frameFormat = frameFormatWith(theirs);
-    this.#greeting = undefined;
+    this.#handshake = undefined;
     this.#stream = stream;
     this.frameFormat = frameFormat;
     this.#failures = 0;
-    this.#tries = 0;
+    this.#attempts = 0;
     this.#silentTicks = 0;
     this.#parts.opened(this.#parts.channel, place, theirs);
     // The member only sends keepalives on this connection.
@@ -192,15 +192,15 @@ export class PeerLane {
     this.#stream = undefined;
     if (this.#isClosed) return;
     this.#parts.lost(this.#parts.channel, reason);
-    this.#tryLater();
+    this.#scheduleReconnect();
   }
 
-  #tryLater(): void {
+  #scheduleReconnect(): void {
     const { clock, random } = this.#parts;
-    const most = this.#failures === 0 ? 0 : Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
+    const maxDelayMs = this.#failures === 0 ? 0 : Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
     this.#failures = Math.min(this.#failures + 1, 10);
     // Randomize half of the delay, so that members do not keep retrying in lockstep.
-    this.#timer = clock.after(most * (0.5 + random.uint32() / 2 ** 33), () => this.#dial());
+    this.#timer = clock.after(maxDelayMs * (0.5 + random.uint32() / 2 ** 33), () => this.#dial());
   }
 }
 

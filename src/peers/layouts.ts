@@ -403,8 +403,8 @@ function readPiece(from: FieldReader, ends: Ends): SnapshotPiece {
     term: from.u48(),
     snapshot: readSnapshot(from),
   };
-  const place = { transfer: from.u48(), offset: from.u48(), totalBytes: from.u48() };
-  return { type: "snapshotPiece", ...ends, install, ...place, bytes: from.payload(from.left) };
+  const position = { transfer: from.u48(), offset: from.u48(), totalBytes: from.u48() };
+  return { type: "snapshotPiece", ...ends, install, ...position, bytes: from.payload(from.left) };
 }
 
 function writeForward(out: FieldWriter, { session, sequence, kind, voters, payload }: Forward): void {

@@ -123,8 +123,8 @@ export class Link {
       failed: (_channel, { reason, isRefusal }, address) => {
         // A refused connection only proves that the process has exited if this is the address that last
         // worked, or the only address.
-        const wasThere = address === this.#activeAddress || this.#addresses.length === 1;
-        if (isRefusal && channel === "urgent" && wasThere) refused(this.#id);
+        const isKnownAddress = address === this.#activeAddress || this.#addresses.length === 1;
+        if (isRefusal && channel === "urgent" && isKnownAddress) refused(this.#id);
         this.#failed(channel, reason, address);
         this.#parts.connectFailed?.(reason);
       },
@@ -137,9 +137,9 @@ export class Link {
    */
   get #addresses(): readonly string[] {
     const addresses = this.#parts.addresses();
-    const place = this.#activeAddress;
-    if (place === undefined || !addresses.includes(place)) return addresses;
-    return [place, ...addresses.filter((address) => address !== place)];
+    const preferred = this.#activeAddress;
+    if (preferred === undefined || !addresses.includes(preferred)) return addresses;
+    return [preferred, ...addresses.filter((address) => address !== preferred)];
   }
 
   #opened(channel: Channel, address: string, theirs: Hello): void {

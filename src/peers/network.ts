@@ -10,11 +10,11 @@ import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type AdvertisedAddresses, decodeAbout, type MemberMetadata } from "./about.ts";
 import type { PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
-import { Greeting } from "./greeting.ts";
+import { HandshakeConnection } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
-import { frameFormatMax, protocolVersion, relayFormatMax, versionKnownBy } from "./hello.ts";
+import { engineVersionSupportedBy, frameFormatMax, protocolVersion, relayFormatMax } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
 import { Link } from "./link.ts";
 import type { PeerMessage } from "./message.ts";
@@ -60,7 +60,7 @@ export interface Boots {
 }
 
 /** Handles a request from node `from`. If it rejects, the error message is sent as the reply. */
-export type RequestHandler = (question: PeerRequest, from: Hello) => Promise<PeerReply>;
+export type RequestHandler = (request: PeerRequest, from: Hello) => Promise<PeerReply>;
 
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
@@ -68,7 +68,7 @@ export class PeerNetwork implements Peers, Relay {
   readonly #run: string;
   readonly #links = new Map<NodeId, Link>();
   readonly #incoming = new Set<Incoming>();
-  readonly #greetings = new Set<Greeting>();
+  readonly #handshakes = new Set<HandshakeConnection>();
   /** Maps each other member's ID to its metadata in the Raft configuration; undefined if it has none. */
   readonly #members = new Map<NodeId, MemberMetadata | undefined>();
   /**
@@ -156,12 +156,12 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /** Sets the handler for requests from members and joining nodes. */
-  answer(answerer: RequestHandler): void {
-    this.#requestHandler = answerer;
+  answer(handler: RequestHandler): void {
+    this.#requestHandler = handler;
   }
 
-  ask(address: Address, question: PeerRequest): Promise<ReceivedReply> {
-    return ask(address, question, { ...this.#parts, own: this.#hello("ask") });
+  ask(address: Address, request: PeerRequest): Promise<ReceivedReply> {
+    return ask(address, request, { ...this.#parts, own: this.#hello("ask") });
   }
 
   /** Whether the connection to the member for urgent messages (votes and heartbeats) is open. */
@@ -175,7 +175,7 @@ export class PeerNetwork implements Peers, Relay {
 
   engineVersionOf(id: NodeId): number | undefined {
     const hello = this.#lastHello.get(id);
-    return hello && versionKnownBy(hello);
+    return hello && engineVersionSupportedBy(hello);
   }
 
   /** A member's peer address: the one currently connected, otherwise the last known one. */
@@ -186,8 +186,12 @@ export class PeerNetwork implements Peers, Relay {
   /** All candidate addresses of a member: from its handshake, from the configuration and from --cluster. */
   #addressesOf(id: NodeId): readonly string[] {
     const hint = this.#parts.hints?.get(id);
-    const places = [this.#lastHello.get(id)?.peer, this.#members.get(id)?.peer, hint && formatAddress(hint)];
-    return [...new Set(places.filter((place) => place !== undefined))];
+    const candidates = [
+      this.#lastHello.get(id)?.peer,
+      this.#members.get(id)?.peer,
+      hint && formatAddress(hint),
+    ];
+    return [...new Set(candidates.filter((place) => place !== undefined))];
   }
 
   /**
@@ -196,11 +200,11 @@ export class PeerNetwork implements Peers, Relay {
    * may advertise an unreachable address.
    */
   movedTo(id: NodeId): AdvertisedAddresses | undefined {
-    const [heard, known] = [this.#lastHello.get(id), this.#members.get(id)];
-    if (heard === undefined || known === undefined || heard.incarnation !== known.incarnation)
+    const [advertised, known] = [this.#lastHello.get(id), this.#members.get(id)];
+    if (advertised === undefined || known === undefined || advertised.incarnation !== known.incarnation)
       return undefined;
-    const { client, etcd, sentinel, http } = heard;
-    const peer = this.#links.get(id)?.activeAddress === heard.peer ? heard.peer : known.peer;
+    const { client, etcd, sentinel, http } = advertised;
+    const peer = this.#links.get(id)?.activeAddress === advertised.peer ? advertised.peer : known.peer;
     const isSame =
       client === known.client && etcd === known.etcd && sentinel === known.sentinel && http === known.http;
     if (peer === known.peer && isSame) return undefined;
@@ -214,7 +218,7 @@ export class PeerNetwork implements Peers, Relay {
     for (const port of this.#ports) await port.close();
     for (const link of this.#links.values()) link.close();
     this.#links.clear();
-    for (const greeting of this.#greetings) greeting.cancel();
+    for (const handshake of this.#handshakes) handshake.cancel();
     for (const incoming of [...this.#incoming]) incoming.close("this node stops");
   }
 
@@ -256,36 +260,38 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   #accept(stream: Stream): StreamHandler {
-    if (this.#greetings.size >= limits.peerGreetingsMax) {
+    if (this.#handshakes.size >= limits.peerGreetingsMax) {
       stream.destroy();
       return noHandler;
     }
-    const greeting: Greeting = new Greeting("acceptor", {
+    const handshake: HandshakeConnection = new HandshakeConnection("acceptor", {
       ...this.#parts,
       own: this.#hello("ask"),
       authorize: (theirs) => this.#authorize(theirs, theirs.purpose === "ask"),
       opened: (_stream, theirs) => {
-        this.#greetings.delete(greeting);
-        return theirs.purpose === "ask" ? this.#answering(stream, theirs) : this.#incomingOf(stream, theirs);
+        this.#handshakes.delete(handshake);
+        return theirs.purpose === "ask"
+          ? this.#serveRequest(stream, theirs)
+          : this.#incomingOf(stream, theirs);
       },
       failed: ({ reason, theirs }) => {
-        this.#greetings.delete(greeting);
+        this.#handshakes.delete(handshake);
         const who = theirs?.id ?? "a connection";
         this.#parts.logger.info(`refused ${who} from ${stream.remoteAddress}: ${reason}`);
       },
     });
-    this.#greetings.add(greeting);
-    return greeting.use(stream);
+    this.#handshakes.add(handshake);
+    return handshake.use(stream);
   }
 
   /** Returns the reason to reject an authenticated peer, or undefined to accept it. */
-  #authorize(theirs: Hello, isAsking: boolean): AuthorizationResult {
+  #authorize(theirs: Hello, isRequest: boolean): AuthorizationResult {
     const { cluster, id } = this.self;
-    if (cluster === "" && !isAsking) return `${id} belongs to no cluster yet`;
-    if (theirs.cluster === "" && !isAsking) return `${theirs.id} belongs to no cluster yet`;
-    if (theirs.cluster !== cluster && !(isAsking && (theirs.cluster === "" || cluster === "")))
+    if (cluster === "" && !isRequest) return `${id} belongs to no cluster yet`;
+    if (theirs.cluster === "" && !isRequest) return `${theirs.id} belongs to no cluster yet`;
+    if (theirs.cluster !== cluster && !(isRequest && (theirs.cluster === "" || cluster === "")))
       return `${theirs.id} belongs to another cluster than ${id}`;
-    if (isAsking) return undefined;
+    if (isRequest) return undefined;
     if (theirs.id === id) return `two nodes have the id ${id}: give one of them another --id`;
     const known = this.#members.get(theirs.id);
     if (known !== undefined && known.incarnation !== "" && known.incarnation !== theirs.incarnation)
@@ -293,10 +299,10 @@ export class PeerNetwork implements Peers, Relay {
     return this.#parts.boots.checkAndRecord(theirs);
   }
 
-  #answering(stream: Stream, from: Hello): StreamHandler {
-    return serveRequest(stream, async (question) => {
+  #serveRequest(stream: Stream, from: Hello): StreamHandler {
+    return serveRequest(stream, async (request) => {
       if (this.#requestHandler === undefined) throw new Error(`${this.self.id} is starting`);
-      return this.#requestHandler(question, from);
+      return this.#requestHandler(request, from);
     });
   }
 

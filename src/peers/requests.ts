@@ -5,7 +5,7 @@ import { limits } from "../base/limits.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Dialer } from "../platform/net/net-connect.ts";
-import { Greeting } from "./greeting.ts";
+import { HandshakeConnection } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
 
 /**
@@ -38,11 +38,11 @@ export function ask(address: Address, question: PeerRequest, parts: AskParts): P
       timer.cancel();
       reject(new KvorumError("ERR", `${formatAddress(address)}: ${reason}`));
     };
-    const timer = parts.clock.after(askMsMax, () => {
-      greeting.cancel();
+    const timer = parts.clock.after(requestTimeoutMs, () => {
+      handshake.cancel();
       fail("no answer in time");
     });
-    const greeting: Greeting = new Greeting("dialer", {
+    const handshake: HandshakeConnection = new HandshakeConnection("dialer", {
       ...parts,
       authorize: () => undefined,
       failed: ({ reason }) => fail(reason),
@@ -64,7 +64,7 @@ export function ask(address: Address, question: PeerRequest, parts: AskParts): P
         );
       },
     });
-    greeting.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: greeting }));
+    handshake.use(parts.dialer.connect({ ...address, keepAliveMs: 0, handler: handshake }));
   });
 }
 
@@ -72,7 +72,7 @@ export function ask(address: Address, question: PeerRequest, parts: AskParts): P
  * Request timeout in ms. It is long because a membership change waits for a quorum and for the new member to
  * catch up.
  */
-const askMsMax = 10_000;
+const requestTimeoutMs = 10_000;
 
 /** Serves one request on a connection. If `answer` rejects, the error message is sent as the reply. */
 export function serveRequest(
@@ -82,9 +82,9 @@ export function serveRequest(
   return new LineHandler(
     stream,
     (line) => {
-      const question = parseLine(line);
-      void answerOrError(question, answer).then((said) => {
-        stream.write(lineOf(said));
+      const request = parseLine(line);
+      void answerOrError(request, answer).then((reply) => {
+        stream.write(lineOf(reply));
         stream.end();
       });
     },
@@ -97,7 +97,7 @@ async function answerOrError(
   answer: (question: PeerRequest) => Promise<PeerReply>,
 ): Promise<PeerReply> {
   try {
-    if (isQuestion(question)) return await answer(question);
+    if (isRequest(question)) return await answer(question);
     return { error: "the question is not valid" };
   } catch (error) {
     return { error: error instanceof Error ? error.message : String(error) };
@@ -111,7 +111,7 @@ class LineHandler implements StreamHandler {
   readonly #onFailed: (reason: string) => void;
   readonly #chunks: Buffer[] = [];
   #bytes = 0;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(stream: Stream, onLine: (line: string) => void, onFailed: (reason: string) => void) {
     this.#stream = stream;
@@ -120,13 +120,13 @@ class LineHandler implements StreamHandler {
   }
 
   received(buffer: Buffer, length: number): boolean {
-    if (this.#isOver) return true;
+    if (this.#isFinished) return true;
     const end = buffer.subarray(0, length).indexOf(10);
     this.#chunks.push(Buffer.from(buffer.subarray(0, end < 0 ? length : end)));
     this.#bytes += length;
     if (this.#bytes > limits.peerAnswerBytesMax) this.#fail("its message is too long");
     else if (end >= 0) {
-      this.#isOver = true;
+      this.#isFinished = true;
       this.#onLine(Buffer.concat(this.#chunks).toString());
     }
     return true;
@@ -143,8 +143,8 @@ class LineHandler implements StreamHandler {
   }
 
   #fail(reason: string): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.#stream.destroy();
     this.#onFailed(reason);
   }
@@ -163,6 +163,6 @@ function parseLine(line: string): PeerReply | undefined {
   }
 }
 
-function isQuestion(value: PeerReply | undefined): value is PeerRequest {
+function isRequest(value: PeerReply | undefined): value is PeerRequest {
   return typeof value?.type === "string";
 }

@@ -20,8 +20,8 @@ export type LossListener = (lines: number, code: string) => void;
 export class LossyOutput {
   readonly #descriptor: number;
   readonly #onLoss: LossListener;
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  #buffered: Buffer[] = [];
+  #bufferedBytes = 0;
   #lostLines = 0;
   #code = "";
   #timer: NodeJS.Timeout | undefined;
@@ -35,19 +35,19 @@ export class LossyOutput {
   /** Writes complete lines, or buffers them if the output is blocked. */
   write(text: string): void {
     const bytes = Buffer.from(text);
-    if (this.#waitingBytes + bytes.length > limits.unprintedBytesMax) {
+    if (this.#bufferedBytes + bytes.length > limits.unprintedBytesMax) {
       this.#lostLines++;
       return;
     }
-    this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.length;
+    this.#buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
     if (this.#timer === undefined) this.#print();
   }
 
   #print(): void {
     this.#timer = undefined;
-    this.#writeWaiting();
-    if (this.#waitingBytes > 0) {
+    this.#writeBuffered();
+    if (this.#bufferedBytes > 0) {
       this.#timer = setTimeout(() => this.#print(), retryMs).unref();
     } else if (this.#lostLines > 0) {
       const lines = this.#lostLines;
@@ -57,16 +57,16 @@ export class LossyOutput {
   }
 
   /** Writes as much buffered output as possible. The next call continues a partially written line. */
-  #writeWaiting(): void {
-    const bytes = this.#waiting.length === 1 ? this.#waiting[0]! : Buffer.concat(this.#waiting);
+  #writeBuffered(): void {
+    const bytes = this.#buffered.length === 1 ? this.#buffered[0]! : Buffer.concat(this.#buffered);
     let written = 0;
     try {
       while (written < bytes.length) written += writeSync(this.#descriptor, bytes, written);
     } catch (error) {
       this.#code = (error as NodeJS.ErrnoException).code ?? "unknown reason";
     }
-    this.#waitingBytes = bytes.length - written;
-    this.#waiting = this.#waitingBytes > 0 ? [bytes.subarray(written)] : [];
+    this.#bufferedBytes = bytes.length - written;
+    this.#buffered = this.#bufferedBytes > 0 ? [bytes.subarray(written)] : [];
   }
 
   /**
@@ -76,9 +76,9 @@ export class LossyOutput {
   #end(): void {
     clearTimeout(this.#timer);
     const endMs = performance.now() + endMsMax;
-    while (this.#waitingBytes > 0) {
-      this.#writeWaiting();
-      if (this.#waitingBytes === 0 || this.#code !== "EAGAIN" || performance.now() > endMs) return;
+    while (this.#bufferedBytes > 0) {
+      this.#writeBuffered();
+      if (this.#bufferedBytes === 0 || this.#code !== "EAGAIN" || performance.now() > endMs) return;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
     }
   }

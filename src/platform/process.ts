@@ -80,20 +80,20 @@ const periodMs = 30_000;
 function watchLoop(): LoopWatch {
   const histogram = monitorEventLoopDelay({ resolution: sampleIntervalMs });
   histogram.enable();
-  const presentMs = (): number => Math.max(0, histogram.max / 1e6 - sampleIntervalMs);
+  const currentDelayMs = (): number => Math.max(0, histogram.max / 1e6 - sampleIntervalMs);
   let earlierMs = 0;
   let periodsMs: number[] = [];
   const periods = setInterval(() => {
-    earlierMs = Math.max(earlierMs, presentMs());
-    periodsMs = [...periodsMs.slice(-1), presentMs()];
+    earlierMs = Math.max(earlierMs, currentDelayMs());
+    periodsMs = [...periodsMs.slice(-1), currentDelayMs()];
     histogram.reset();
   }, periodMs).unref();
   return {
     get delayMsMax() {
-      return Math.max(earlierMs, presentMs());
+      return Math.max(earlierMs, currentDelayMs());
     },
     get recentDelayMsMax() {
-      return Math.max(...periodsMs, presentMs());
+      return Math.max(...periodsMs, currentDelayMs());
     },
     reset() {
       earlierMs = 0;

@@ -12,16 +12,16 @@ export interface Random {
  * random number for every message.
  */
 const pool: Buffer = Buffer.alloc(4096);
-let drawn = pool.length;
+let poolOffset = pool.length;
 
 export const systemRandom: Random = {
   bytes: (count) => randomBytes(count),
   uint32() {
-    if (drawn === pool.length) {
+    if (poolOffset === pool.length) {
       randomFillSync(pool);
-      drawn = 0;
+      poolOffset = 0;
     }
-    drawn += 4;
-    return pool.readUInt32LE(drawn - 4);
+    poolOffset += 4;
+    return pool.readUInt32LE(poolOffset - 4);
   },
 };

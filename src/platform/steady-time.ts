@@ -57,11 +57,11 @@ export class SteadyTime {
 
   #checkWallClock(runningMs: number): void {
     const wallMs = this.#clocks.wallMs();
-    const standsStill = wallMs === this.#wallMs && runningMs >= this.#nextCheckMs;
+    const isFrozen = wallMs === this.#wallMs && runningMs >= this.#nextCheckMs;
     const hasMoved = Math.abs(wallMs - runningMs - this.#wallAheadMs) > limits.wallClockUnsteadyMs;
     this.#wallMs = wallMs;
     this.#nextCheckMs = runningMs + checkIntervalMs;
-    if (!hasMoved && !standsStill) return;
+    if (!hasMoved && !isFrozen) return;
     const sleptMs = this.#clocks.upMs() - runningMs - this.#upAheadMs;
     if (sleptMs - this.#sleptMs > limits.sleepMsMin) this.#sleptMs = sleptMs;
     if (!hasMoved) return;

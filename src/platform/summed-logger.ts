@@ -10,13 +10,14 @@ const loggedMax = 2;
 /** Delay before the first summary of a repeated line (ten minutes), and between later ones (an hour). */
 const firstSumMs = 600_000;
 const laterSumMs = 3_600_000;
-const leftOut = "there are too many different messages: some are left out, and --loglevel debug shows all";
+const overflowNotice =
+  "there are too many different messages: some are left out, and --loglevel debug shows all";
 
 /** Matches ":PORT" after a host, but not the groups of an IPv6 address. */
 const ports = /:\d+(?![\w\]%]|:[\w:])/g;
 
 /** Repetition state of one distinct log line. */
-interface Kind {
+interface RepeatedLine {
   /** The text of the most recent occurrence. */
   text: string;
   logged: number;
@@ -33,7 +34,7 @@ interface Kind {
 export class SummedLogger implements Logger {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  readonly #kinds = new Map<string, Kind>();
+  readonly #kinds = new Map<string, RepeatedLine>();
   /**
    * Whether the notice about suppressed lines has been logged. It is reset once the table of distinct lines
    * is half empty.
@@ -89,7 +90,7 @@ export class SummedLogger implements Logger {
       this.#logOverflow(level, text);
       return;
     }
-    const timer = this.#clock.after(firstSumMs, () => this.#sumUp(name, firstSumMs));
+    const timer = this.#clock.after(firstSumMs, () => this.#logSummary(name, firstSumMs));
     this.#kinds.set(name, { text, logged: 1, suppressed: 0, timer });
     this.#logger[level](text);
   }
@@ -103,12 +104,12 @@ export class SummedLogger implements Logger {
     if (level === "error") this.#logger.error(text);
     else {
       this.#logger.debug(text);
-      if (!this.#hasLoggedOverflow) this.#logger.info(leftOut);
+      if (!this.#hasLoggedOverflow) this.#logger.info(overflowNotice);
       this.#hasLoggedOverflow = true;
     }
   }
 
-  #sumUp(name: string, coveredMs: number): void {
+  #logSummary(name: string, coveredMs: number): void {
     const kind = this.#kinds.get(name)!;
     if (kind.suppressed === 0) {
       this.#kinds.delete(name);
@@ -118,7 +119,7 @@ export class SummedLogger implements Logger {
     const covered = coveredMs === firstSumMs ? "ten minutes" : "hour";
     this.#logger[levelOf(name)](`${kind.text} (${times(kind.suppressed)} more in the last ${covered})`);
     kind.suppressed = 0;
-    kind.timer = this.#clock.after(laterSumMs, () => this.#sumUp(name, laterSumMs));
+    kind.timer = this.#clock.after(laterSumMs, () => this.#logSummary(name, laterSumMs));
   }
 }
 

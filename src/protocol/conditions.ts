@@ -8,7 +8,7 @@ import type { Arguments } from "./arguments.ts";
 export interface Condition {
   /** Position of the key among the arguments. */
   readonly key: number;
-  readonly fact: ComparedFact;
+  readonly fact: ComparedAttribute;
   /**
    * Whether the condition holds, given the result of comparing the key's attribute with the operand. A
    * negative `order` means that the attribute is smaller.
@@ -20,7 +20,7 @@ export interface Condition {
   readonly number: Int64;
 }
 
-export type ComparedFact = (typeof facts)[number];
+export type ComparedAttribute = (typeof attributes)[number];
 
 /**
  * Parses the conditions of IF, each of which takes five arguments including the preceding IF or AND:
@@ -32,27 +32,28 @@ export type ComparedFact = (typeof facts)[number];
 export function readConditions(args: Arguments): readonly Condition[] | string {
   const conditions: Condition[] = [];
   // Each condition has five arguments, counting the IF or AND before it.
-  if (args.count % wordsPerCondition !== 0) return wrongForm;
-  for (let at = 1; at < args.count; at += wordsPerCondition) {
-    if (at > 1 && !args.is(at - 1, "and")) return wrongForm;
-    const fact = facts.find((each) => args.is(at + 1, each));
+  if (args.count % argsPerCondition !== 0) return syntaxError;
+  for (let at = 1; at < args.count; at += argsPerCondition) {
+    if (at > 1 && !args.is(at - 1, "and")) return syntaxError;
+    const fact = attributes.find((each) => args.is(at + 1, each));
     if (fact === undefined)
-      return `ERR syntax error: IF compares ${factWords} of a key, not '${args.quoted(at + 1)}'`;
+      return `ERR syntax error: IF compares ${attributeList} of a key, not '${args.quoted(at + 1)}'`;
     const allows = comparisons.get(args.text(at + 2));
     if (allows === undefined)
       return `ERR syntax error: IF compares with ${[...comparisons.keys()].join(" ")}, not '${args.quoted(at + 2)}'`;
-    const isWhole = fact !== "value" && fact !== "number";
-    const number = isWhole ? parseInt64(args.bytes, args.start[at + 3]!, args.end[at + 3]!) : 0;
+    const isInteger = fact !== "value" && fact !== "number";
+    const number = isInteger ? parseInt64(args.bytes, args.start[at + 3]!, args.end[at + 3]!) : 0;
     if (number === undefined) return "ERR value is not an integer or out of range";
     conditions.push({ key: at, fact, allows, operand: at + 3, number });
   }
   return conditions;
 }
 
-const facts = ["value", "number", "version", "revision", "created", "lease"] as const;
-const factWords: string = facts.map((fact) => fact.toUpperCase()).join(", ");
-const wordsPerCondition = 5;
-const wrongForm = "ERR syntax error: a condition is KEY FACT COMPARISON OPERAND, and AND stands between two";
+const attributes = ["value", "number", "version", "revision", "created", "lease"] as const;
+const attributeList: string = attributes.map((fact) => fact.toUpperCase()).join(", ");
+const argsPerCondition = 5;
+const syntaxError =
+  "ERR syntax error: a condition is KEY FACT COMPARISON OPERAND, and AND stands between two";
 
 const comparisons: ReadonlyMap<string, Condition["allows"]> = new Map([
   ["=", (order: number) => order === 0],

@@ -12,11 +12,11 @@ const BACKSLASH = 92;
  */
 export class InlineSplitter {
   /** Scratch buffer with the unquoted arguments, concatenated. */
-  #words: Buffer = Buffer.alloc(0);
+  #unquoted: Buffer = Buffer.alloc(0);
 
   /** Fills `args` from the line bytes[at, end). Returns false if quotes are not balanced. */
   split(bytes: Buffer, at: number, end: number, args: Arguments): boolean {
-    if (this.#words.length < end - at) this.#words = Buffer.allocUnsafeSlow((end - at) * 2);
+    if (this.#unquoted.length < end - at) this.#unquoted = Buffer.allocUnsafeSlow((end - at) * 2);
     args.count = 0;
     let p = at;
     let filled = 0;
@@ -24,7 +24,7 @@ export class InlineSplitter {
       while (p < end && isSpace(bytes[p]!)) p++;
       if (p >= end) break;
       const start = filled;
-      p = this.#word(bytes, p, end, filled);
+      p = this.#readArgument(bytes, p, end, filled);
       if (p < 0) return false;
       filled = this.#filled;
       args.reserve(args.count + 1);
@@ -43,13 +43,13 @@ export class InlineSplitter {
    * Copies the argument at offset `p` into `#words` at offset `to`. Returns its end offset in the line, or -1
    * for invalid quoting.
    */
-  #word(bytes: Buffer, p: number, end: number, to: number): number {
+  #readArgument(bytes: Buffer, p: number, end: number, to: number): number {
     let at = p;
     this.#filled = to;
     while (at < end && !isSpace(bytes[at]!)) {
       const quote = bytes[at]!;
       if (quote !== QUOTE && quote !== APOSTROPHE) {
-        this.#words[this.#filled++] = quote;
+        this.#unquoted[this.#filled++] = quote;
         at++;
         continue;
       }
@@ -73,7 +73,7 @@ export class InlineSplitter {
         at = this.#escape(bytes, at, end, quote);
         continue;
       }
-      this.#words[this.#filled++] = byte;
+      this.#unquoted[this.#filled++] = byte;
       at++;
     }
     return -1;
@@ -83,21 +83,21 @@ export class InlineSplitter {
     const next = bytes[at + 1]!;
     if (quote === APOSTROPHE) {
       if (next !== APOSTROPHE) {
-        this.#words[this.#filled++] = BACKSLASH;
+        this.#unquoted[this.#filled++] = BACKSLASH;
         return at + 1;
       }
-      this.#words[this.#filled++] = APOSTROPHE;
+      this.#unquoted[this.#filled++] = APOSTROPHE;
       return at + 2;
     }
     if (next === 0x78 && at + 3 < end) {
       const high = hexDigit(bytes[at + 2]!);
       const low = hexDigit(bytes[at + 3]!);
       if (high >= 0 && low >= 0) {
-        this.#words[this.#filled++] = high * 16 + low;
+        this.#unquoted[this.#filled++] = high * 16 + low;
         return at + 4;
       }
     }
-    this.#words[this.#filled++] = escapes.get(next) ?? next;
+    this.#unquoted[this.#filled++] = escapes.get(next) ?? next;
     return at + 2;
   }
 
@@ -111,7 +111,7 @@ export class InlineSplitter {
       const start = args.start[i]!;
       const length = args.lengthOf(i);
       at += writeText(resp, at, `$${length}\r\n`);
-      this.#words.copy(resp, at, start, start + length);
+      this.#unquoted.copy(resp, at, start, start + length);
       args.start[i] = at;
       at += length;
       args.end[i] = at;

@@ -23,11 +23,11 @@ export function writeKeyState(out: ReplyWriter, state: KeyState | undefined): vo
     return;
   }
   const { type, value } = state;
-  writeKeyFacts(out, type, { bytes: value, from: 0, to: value.length }, state);
+  writeKeyStateFromRange(out, type, { bytes: value, from: 0, to: value.length }, state);
 }
 
 /** Like `writeKeyState`, for a value that is a range of a larger buffer. */
-export function writeKeyFacts(
+export function writeKeyStateFromRange(
   out: ReplyWriter,
   type: string,
   value: { readonly bytes: Buffer; readonly from: number; readonly to: number; readonly view?: DataView },

@@ -2,7 +2,7 @@ import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
 import { topLevelCommands } from "./commands/table.ts";
 import { InlineSplitter } from "./inline.ts";
-import { textWords } from "./text.ts";
+import { textCommandNames } from "./text.ts";
 
 export type Protocol = "redis" | "text";
 
@@ -45,14 +45,14 @@ export class ProtocolDetector {
     let p = at + this.#readBytes;
     for (;;) {
       const newline = bytes.indexOf(0x0a, p);
-      const isWhole = newline >= 0 && newline < end;
+      const isComplete = newline >= 0 && newline < end;
       // If the line is too long for both protocols, choose by its first word. After a text protocol command,
       // such as SET with an oversized value, that protocol reports an error and continues. Otherwise the
       // start of the next command is unknown, so choose Redis, which closes the connection.
-      const lineEnd = isWhole ? newline : end;
+      const lineEnd = isComplete ? newline : end;
       if (lineEnd - p > limits.textLineBytesMax)
-        return textWords.includes(firstWord(bytes, p, lineEnd)[0]) ? "text" : "redis";
-      if (!isWhole) break;
+        return textCommandNames.includes(firstWord(bytes, p, lineEnd)[0]) ? "text" : "redis";
+      if (!isComplete) break;
       const protocol = this.#protocolOf(bytes, p, newline);
       if (protocol !== undefined) return protocol;
       p = newline + 1;
@@ -88,7 +88,7 @@ const common: ReadonlySet<string> = new Set(["GET", "SET", "DEL", "AUTH", "PING"
  * closed immediately.
  */
 const textOnly: ReadonlySet<string> = new Set(
-  [...textWords, "POST", "HOST:"].filter((word) => !common.has(word)),
+  [...textCommandNames, "POST", "HOST:"].filter((word) => !common.has(word)),
 );
 const redisOnly: ReadonlySet<string> = new Set(
   topLevelCommands.map(({ name }) => name.toUpperCase()).filter((name) => !common.has(name)),

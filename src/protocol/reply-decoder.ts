@@ -128,10 +128,10 @@ export class ReplyDecoder {
 
   #line(): Step {
     const newline = this.#bytes.indexOf(LF, this.#at);
-    const isWhole = newline >= 0 && newline < this.#end;
-    const lineBytes = (isWhole ? newline : this.#end) - this.#at;
+    const isComplete = newline >= 0 && newline < this.#end;
+    const lineBytes = (isComplete ? newline : this.#end) - this.#at;
     if (lineBytes > limits.replyLineBytesMax) return this.#broken("a line is too long");
-    if (!isWhole) return PARTIAL;
+    if (!isComplete) return PARTIAL;
     if (lineBytes < 1 || this.#bytes[newline - 1] !== CR) return this.#broken("a line does not end in CRLF");
     const kind = String.fromCharCode(this.#bytes[this.#at]!);
     const text = this.#bytes.toString("utf8", this.#at + 1, newline - 1);
@@ -303,7 +303,7 @@ function readInteger(text: string): number | bigint | undefined {
 }
 
 const doublePattern = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
-const oddDoubles: ReadonlyMap<string, number> = new Map([
+const nonFiniteDoubles: ReadonlyMap<string, number> = new Map([
   ["inf", Number.POSITIVE_INFINITY],
   ["+inf", Number.POSITIVE_INFINITY],
   ["-inf", Number.NEGATIVE_INFINITY],
@@ -312,7 +312,7 @@ const oddDoubles: ReadonlyMap<string, number> = new Map([
 ]);
 
 function readDouble(text: string): number | undefined {
-  return doublePattern.test(text) ? Number(text) : oddDoubles.get(text.toLowerCase());
+  return doublePattern.test(text) ? Number(text) : nonFiniteDoubles.get(text.toLowerCase());
 }
 
 function readSize(text: string): number | undefined {

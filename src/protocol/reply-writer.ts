@@ -14,7 +14,7 @@ const bytesAroundBulk = 8;
  * Runs one time slice of a command that takes several event loop iterations. Returns true once the reply is
  * written, or once the command is abandoned because `isGone` says that the client has disconnected.
  */
-type Slice = (isGone?: boolean) => boolean;
+type Slice = (isDisconnected?: boolean) => boolean;
 
 /**
  * The output buffer of one connection: encodes replies in order as RESP2 or RESP3. Types that RESP2 lacks are
@@ -50,9 +50,9 @@ export class ReplyWriter {
    * moved out by `setAside`.
    */
   lentBytes = 0;
-  #lent: Lent[] = [];
+  #lent: ReferencedBytes[] = [];
   /** Finished chunks of a long reply, which are sent before `buffer`. */
-  #aside: Buffer[] = [];
+  #finishedChunks: Buffer[] = [];
   /**
    * Set when the output will be extracted with `cut`. It must then stay in one buffer, so `setAside` does
    * nothing.
@@ -73,7 +73,7 @@ export class ReplyWriter {
    * or 0.
    */
   flush(send: (bytes: Buffer) => boolean): number {
-    if (this.#lent.length + this.#aside.length > 0) return this.#flushLent(send);
+    if (this.#lent.length + this.#finishedChunks.length > 0) return this.#flushLent(send);
     const buffer = this.buffer;
     const waiting = this.length === buffer.length ? buffer : buffer.subarray(0, this.length);
     this.buffer = none;
@@ -86,9 +86,9 @@ export class ReplyWriter {
   #flushLent(send: (bytes: Buffer) => boolean): number {
     const { buffer, lentBytes } = this;
     let isDone = true;
-    for (const part of [...this.#aside, ...this.#partsFrom(0)]) if (!send(part)) isDone = false;
+    for (const part of [...this.#finishedChunks, ...this.#partsFrom(0)]) if (!send(part)) isDone = false;
     this.buffer = none;
-    this.#aside = [];
+    this.#finishedChunks = [];
     this.truncate(0);
     this.lentBytes = 0;
     if (!isDone) return buffer.length + lentBytes;
@@ -107,7 +107,7 @@ export class ReplyWriter {
       parts.push(part);
       return false;
     });
-    this.#aside = parts;
+    this.#finishedChunks = parts;
     for (const { length } of parts) this.lentBytes += length;
   }
 
@@ -408,13 +408,13 @@ export class ReplyWriter {
     return this.length + bytes <= this.buffer.length || this.#grow(bytes);
   }
 
-  #grow(bytes: number, leastBytes: number = usualBytes): boolean {
+  #grow(bytes: number, minBytes: number = defaultBufferBytes): boolean {
     const wanted = this.length + bytes;
     if (this.overflowed || wanted > limits.outputBytesMax) {
       this.overflowed = true;
       return false;
     }
-    const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2, leastBytes));
+    const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2, minBytes));
     if (this.buffer !== none) {
       this.buffer.copy(grown.buffer, 0, 0, this.length);
       this.#pool.give({ buffer: this.buffer, view: this.#view });
@@ -426,7 +426,7 @@ export class ReplyWriter {
 }
 
 /** Referenced bytes to be inserted into the output at offset `at` of the buffer. */
-interface Lent {
+interface ReferencedBytes {
   at: number;
   readonly bytes: Buffer;
 }
@@ -481,7 +481,7 @@ function sizeFor(bytes: number): number {
  */
 const copiedBytesMax = 16_384;
 /** Default buffer size, enough for the replies of most event loop iterations. */
-const usualBytes = 16_384;
+const defaultBufferBytes = 16_384;
 const smallestBits = 11;
 const smallestBytes: number = 1 << smallestBits;
 /**

@@ -43,9 +43,9 @@ export class RequestDecoder {
   wanted = 0;
 
   /** Declared argument count of the incomplete command; 0 until its header is read. */
-  #announced = 0;
+  #declaredCount = 0;
   /** Number of arguments of the unfinished command that have been fully parsed. */
-  #whole = 0;
+  #parsedCount = 0;
   /** Offset at which `next` resumes, relative to the start of the unfinished command. */
   #resume = 0;
   /** Buffer offset at which the incomplete command started when its offsets in `args` were recorded. */
@@ -69,12 +69,12 @@ export class RequestDecoder {
    * Parses the next command from bytes[at, end). After PARTIAL, `at` must point to the first retained byte.
    */
   next(bytes: Buffer, at: number, end: number): Found {
-    if (this.#announced === 0) {
+    if (this.#declaredCount === 0) {
       this.args.release();
       if (at >= end) return this.#partial(at);
       if (bytes[at] !== STAR) return this.#nextInline(bytes, at, end);
       const found = this.#header(bytes, at, end);
-      if (found !== COMMAND || this.#announced === 0) return found;
+      if (found !== COMMAND || this.#declaredCount === 0) return found;
     }
     return this.#refusal === "" ? this.#bulks(bytes, at, end) : this.#discard(bytes, at, end);
   }
@@ -92,8 +92,8 @@ export class RequestDecoder {
     this.position = numberEnd;
     this.args.count = 0;
     if (size <= 0) return COMMAND;
-    this.#announced = size;
-    this.#whole = 0;
+    this.#declaredCount = size;
+    this.#parsedCount = 0;
     this.#base = at;
     this.#resume = numberEnd - at;
     if (size > limits.argumentsMax) {
@@ -105,11 +105,11 @@ export class RequestDecoder {
 
   #bulks(bytes: Buffer, at: number, end: number): Found {
     const args = this.args;
-    const announced = this.#announced;
+    const declaredCount = this.#declaredCount;
     if (at !== this.#base) this.#rebase(at);
     let p = at + this.#resume;
-    let i = this.#whole;
-    while (i < announced) {
+    let i = this.#parsedCount;
+    while (i < declaredCount) {
       if (p >= end) return this.#pause(at, p, i);
       if (bytes[p] !== DOLLAR) return this.#expectedDollar(bytes[p]!);
       const size = readNumber(bytes, p + 1, end);
@@ -136,10 +136,10 @@ export class RequestDecoder {
       i++;
     }
     args.bytes = bytes;
-    args.count = announced;
+    args.count = declaredCount;
     args.from = at;
     args.to = p;
-    this.#announced = 0;
+    this.#declaredCount = 0;
     this.wanted = 0;
     this.position = p;
     return COMMAND;
@@ -149,7 +149,7 @@ export class RequestDecoder {
   #rebase(at: number): void {
     const { start, end } = this.args;
     const by = at - this.#base;
-    for (let i = 0; i < this.#whole; i++) {
+    for (let i = 0; i < this.#parsedCount; i++) {
       start[i] = start[i]! + by;
       end[i] = end[i]! + by;
     }
@@ -157,12 +157,12 @@ export class RequestDecoder {
   }
 
   /** Starts skipping a command that exceeds a size limit. */
-  #refuse(bytes: Buffer, start: number, end: number, size: number, whole: number): Found {
+  #refuse(bytes: Buffer, start: number, end: number, size: number, parsedCount: number): Found {
     this.#refusal =
       size > limits.valueBytesMax
         ? `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes, this one has ${size}`
         : `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
-    this.#whole = whole + 1;
+    this.#parsedCount = parsedCount + 1;
     this.#skip = size + 2;
     return this.#discard(bytes, start, end);
   }
@@ -170,11 +170,11 @@ export class RequestDecoder {
   #discard(bytes: Buffer, at: number, end: number): Found {
     let p = at;
     for (;;) {
-      const thrown = Math.min(this.#skip, end - p);
-      p += thrown;
-      this.#skip -= thrown;
+      const skipped = Math.min(this.#skip, end - p);
+      p += skipped;
+      this.#skip -= skipped;
       if (this.#skip > 0) return this.#partial(p);
-      if (this.#whole === this.#announced) break;
+      if (this.#parsedCount === this.#declaredCount) break;
       if (p >= end) return this.#partial(p);
       if (bytes[p] !== DOLLAR) return this.#expectedDollar(bytes[p]!);
       const size = readNumber(bytes, p + 1, end);
@@ -182,11 +182,11 @@ export class RequestDecoder {
       if (size < 0 || size > limits.bulkBytesMax) return this.#broken("invalid bulk length");
       p = numberEnd;
       this.#skip = size + 2;
-      this.#whole++;
+      this.#parsedCount++;
     }
     this.error = this.#refusal;
     this.#refusal = "";
-    this.#announced = 0;
+    this.#declaredCount = 0;
     this.position = p;
     return TOO_LARGE;
   }
@@ -211,9 +211,9 @@ export class RequestDecoder {
     return PARTIAL;
   }
 
-  #pause(at: number, p: number, whole: number): Found {
+  #pause(at: number, p: number, parsedCount: number): Found {
     this.#resume = p - at;
-    this.#whole = whole;
+    this.#parsedCount = parsedCount;
     return this.#partial(at);
   }
 
@@ -253,14 +253,14 @@ function readNumber(bytes: Buffer, at: number, end: number): number {
     if (digits > 1 && bytes[at] === 0x30) return invalid;
     return digits > 9 ? huge : value;
   }
-  return readOddNumber(bytes, at, p, end);
+  return readNumberSlow(bytes, at, p, end);
 }
 
 /**
  * Slow path of `readNumber`: classifies the input as negative, incomplete or invalid. `p` is the offset after
  * the digits.
  */
-function readOddNumber(bytes: Buffer, at: number, p: number, end: number): number {
+function readNumberSlow(bytes: Buffer, at: number, p: number, end: number): number {
   if (p === at && p < end && bytes[p] === MINUS) {
     const size = readNumber(bytes, at + 1, end);
     return size > 0 ? negative : size === 0 ? invalid : size;

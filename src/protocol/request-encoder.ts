@@ -23,7 +23,7 @@ const STAR = 42;
 const DOLLAR = 36;
 const ZERO = 48;
 /** Upper bound on the framing of one argument: its header and CRLFs. */
-const aroundBytes = 32;
+const framingBytes = 32;
 /** Up to this length, a loop over the characters is faster than a native call. */
 const shortText = 48;
 /** A buffer that has grown beyond this size is released by `clear`. */
@@ -77,7 +77,7 @@ export class RequestWriter {
 
   begin(count: number): void {
     if (count === 0) throw new KvorumError("ERR", "a command has at least its name");
-    this.#reserve(aroundBytes);
+    this.#reserve(framingBytes);
     this.#header(STAR, count);
   }
 
@@ -92,7 +92,7 @@ export class RequestWriter {
   /** Writes a non-negative safe integer as an argument. */
   integer(value: number): void {
     const digits = digitsOf(value);
-    this.#reserve(aroundBytes + digits);
+    this.#reserve(framingBytes + digits);
     this.#header(DOLLAR, digits);
     this.#digits(value, digits);
     this.#lineEnd();
@@ -114,7 +114,7 @@ export class RequestWriter {
    */
   #ascii(text: string): boolean {
     const { length } = text;
-    this.#reserve(aroundBytes + length);
+    this.#reserve(framingBytes + length);
     const before = this.#end;
     this.#header(DOLLAR, length);
     const bytes = this.#bytes;
@@ -134,7 +134,7 @@ export class RequestWriter {
 
   #unicode(text: string): void {
     const size = Buffer.byteLength(text);
-    this.#reserve(aroundBytes + size);
+    this.#reserve(framingBytes + size);
     this.#header(DOLLAR, size);
     this.#bytes.write(text, this.#end);
     this.#end += size;
@@ -142,7 +142,7 @@ export class RequestWriter {
   }
 
   #blob(blob: Uint8Array): void {
-    this.#reserve(aroundBytes + blob.length);
+    this.#reserve(framingBytes + blob.length);
     this.#header(DOLLAR, blob.length);
     this.#bytes.set(blob, this.#end);
     this.#end += blob.length;

@@ -54,8 +54,14 @@ function writeInTwo(buffer: Buffer, at: number, value: number): number {
  * Encodes the strings in from[at, end), each preceded by a length byte, as RESP bulk strings at offset
  * `place` of `to`. The caller must ensure capacity. Returns the offset after the last one.
  */
-export function writeBulks(from: DataView, at: number, end: number, to: DataView, place: number): number {
-  let target = place;
+export function writeBulks(
+  from: DataView,
+  at: number,
+  end: number,
+  to: DataView,
+  targetOffset: number,
+): number {
+  let target = targetOffset;
   for (let i = at; i < end; ) {
     const length = from.getUint8(i++);
     to.setUint8(target, DOLLAR);
@@ -77,7 +83,7 @@ export function writeBulks(from: DataView, at: number, end: number, to: DataView
     to.setUint16(target, lineEnd);
     target += 2;
     const stop = i + length;
-    for (const whole = stop - 3; i < whole; i += 4, target += 4)
+    for (const lastWordEnd = stop - 3; i < lastWordEnd; i += 4, target += 4)
       to.setInt32(target, from.getInt32(i, true), true);
     for (; i < stop; i++) to.setUint8(target++, from.getUint8(i));
     to.setUint16(target, lineEnd);

@@ -26,7 +26,7 @@ export type TextVerb =
   | "QUIT";
 
 /** All command names of the text protocol, including the alias DEL. */
-export const textWords: readonly string[] =
+export const textCommandNames: readonly string[] =
   "GET SET DELETE DEL AUTH PING WHO_IS_LEADER STATUS HELP QUIT".split(" ");
 
 /** Parses text protocol lines into commands. It returns the same result codes as RequestDecoder. */
@@ -52,13 +52,13 @@ export class TextDecoder {
    */
   next(bytes: Buffer, at: number, end: number): Found {
     const newline = bytes.indexOf(0x0a, at);
-    const whole = newline >= 0 && newline < end;
-    const length = (whole ? newline : end) - at;
+    const isComplete = newline >= 0 && newline < end;
+    const length = (isComplete ? newline : end) - at;
     if (this.#skippedBytes > 0 || length > limits.textLineBytesMax) {
-      this.position = whole ? newline + 1 : end;
-      return whole ? this.#endSkipping() : this.#skip(length);
+      this.position = isComplete ? newline + 1 : end;
+      return isComplete ? this.#endSkipping() : this.#skip(length);
     }
-    if (!whole) {
+    if (!isComplete) {
       this.position = at;
       return PARTIAL;
     }
@@ -69,7 +69,7 @@ export class TextDecoder {
 
   #endSkipping(): Found {
     this.#skippedBytes = 0;
-    return this.#wrong(`TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`);
+    return this.#reject(`TOO_LARGE a line may have ${limits.textLineBytesMax} bytes, RESP takes more`);
   }
 
   #skip(length: number): Found {
@@ -85,7 +85,7 @@ export class TextDecoder {
     let stop = from;
     while (stop < end && bytes[stop] !== 32) stop++;
     this.args.count = 0;
-    if (stop === from) return this.#wrong("empty line: try HELP");
+    if (stop === from) return this.#reject("empty line: try HELP");
     const word = bytes.toString("latin1", from, stop).toUpperCase();
     let rest = stop;
     while (rest < end && bytes[rest] === 32) rest++;
@@ -108,18 +108,18 @@ export class TextDecoder {
       case "SET":
         return this.#set(bytes, rest, end);
       case "AUTH":
-        if (rest === end) return this.#wrong("AUTH wants a password: AUTH password");
+        if (rest === end) return this.#reject("AUTH wants a password: AUTH password");
         return this.#fill("AUTH", "AUTH", bytes, [rest, end]);
       case "PING":
       case "WHO_IS_LEADER":
       case "STATUS":
       case "HELP":
       case "QUIT":
-        if (rest !== end) return this.#wrong(`${word} takes no argument`);
+        if (rest !== end) return this.#reject(`${word} takes no argument`);
         this.verb = word;
         return COMMAND;
       default:
-        return this.#wrong(`unknown command '${printable(word.slice(0, 64))}': try HELP`);
+        return this.#reject(`unknown command '${printable(word.slice(0, 64))}': try HELP`);
     }
   }
 
@@ -128,7 +128,7 @@ export class TextDecoder {
     while (stop > rest && bytes[stop - 1] === 32) stop--;
     const space = bytes.indexOf(32, rest);
     if (stop === rest || (space >= 0 && space < stop)) {
-      return this.#wrong(`${verb} wants one key without spaces: ${verb} key`);
+      return this.#reject(`${verb} wants one key without spaces: ${verb} key`);
     }
     return this.#fill(verb, verb === "GET" ? "GET" : "DEL", bytes, [rest, stop]);
   }
@@ -136,7 +136,7 @@ export class TextDecoder {
   #set(bytes: Buffer, rest: number, end: number): Found {
     const space = bytes.indexOf(32, rest);
     if (rest === end || space < 0 || space >= end) {
-      return this.#wrong("SET wants a key and a value: SET key value with spaces");
+      return this.#reject("SET wants a key and a value: SET key value with spaces");
     }
     return this.#fill("SET", "SET", bytes, [rest, space, space + 1, end]);
   }
@@ -170,7 +170,7 @@ export class TextDecoder {
     return COMMAND;
   }
 
-  #wrong(reason: string): Found {
+  #reject(reason: string): Found {
     this.error = reason;
     return TOO_LARGE;
   }

@@ -91,7 +91,7 @@ export class ClusterRelay implements RelayListener {
   relayed(from: NodeId, payload: Buffer, ageMs?: number): void {
     this.#reader.begin(payload, 0, payload.length);
     try {
-      readRelayRecords(this.#reader, this.#wordsOf(from, ageMs));
+      readRelayRecords(this.#reader, this.#recordHandlersFor(from, ageMs));
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;
       // The other member sent invalid data, so discard its subscriber counts too.
@@ -122,7 +122,7 @@ export class ClusterRelay implements RelayListener {
     if (rest.length > 0) this.#parts.clock.nextTurn(() => this.#sendCounts(id, writer, rest));
   }
 
-  #wordsOf(from: NodeId, ageMs: number | undefined): RelayRecords {
+  #recordHandlersFor(from: NodeId, ageMs: number | undefined): RelayRecords {
     return {
       begins: () => this.silent(from),
       counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
@@ -141,8 +141,8 @@ export class ClusterRelay implements RelayListener {
     this.#add(topic, count - before);
   }
 
-  #add(topic: Topic, more: number): void {
-    topic.elsewhere += more;
+  #add(topic: Topic, delta: number): void {
+    topic.elsewhere += delta;
     this.#parts.topics[topic.kind].release(topic);
   }
 

@@ -27,10 +27,10 @@ export class Invalidation {
     return this.#message;
   }
 
-  #encode(protocol: number, words: readonly string[]): PushMessage {
+  #encode(protocol: number, header: readonly string[]): PushMessage {
     writer.protocol = protocol;
-    writer.push(words.length + 1);
-    for (const word of words) writer.bulkText(word);
+    writer.push(header.length + 1);
+    for (const item of header) writer.bulkText(item);
     if (this.#keys === undefined) writer.null();
     else {
       writer.array(this.#keys.length);

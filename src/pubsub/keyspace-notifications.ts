@@ -36,8 +36,8 @@ export class KeyspaceNotifications {
   }
 
   /** Called when a subscription that could match keyspace notifications is added (1) or removed (-1). */
-  subscribed(more: 1 | -1): void {
-    this.#subscriptions += more;
+  subscribed(delta: 1 | -1): void {
+    this.#subscriptions += delta;
     this.#listen();
   }
 
@@ -64,13 +64,13 @@ export class KeyspaceNotifications {
       const { db, key, event } = change;
       if (key === undefined) continue;
       // For RENAME and MOVE, Redis emits "new" for the destination key before the event for the source key.
-      const maker = transferEvents.includes(event) ? changes[i + 1] : change;
+      const creation = transferEvents.includes(event) ? changes[i + 1] : change;
       if (
-        maker?.key !== undefined &&
-        (maker.isNew || recreateEvents.includes(event)) &&
+        creation?.key !== undefined &&
+        (creation.isNew || recreateEvents.includes(event)) &&
         !wasAnnouncedAsNew(event)
       )
-        this.#notify(maker.db, maker.key, "new");
+        this.#notify(creation.db, creation.key, "new");
       this.#notify(db, key, event);
     }
   }

@@ -67,11 +67,11 @@ export class Patterns extends Topics {
     }
   }
 
-  #bucketOf(beginning: string): Map<Topic, Glob> {
-    const ofLength = this.#byPrefix.get(beginning.length) ?? new Map<string, Map<Topic, Glob>>();
-    this.#byPrefix.set(beginning.length, ofLength);
-    const patterns = ofLength.get(beginning) ?? new Map<Topic, Glob>();
-    ofLength.set(beginning, patterns);
+  #bucketOf(literalPrefix: string): Map<Topic, Glob> {
+    const ofLength = this.#byPrefix.get(literalPrefix.length) ?? new Map<string, Map<Topic, Glob>>();
+    this.#byPrefix.set(literalPrefix.length, ofLength);
+    const patterns = ofLength.get(literalPrefix) ?? new Map<Topic, Glob>();
+    ofLength.set(literalPrefix, patterns);
     return patterns;
   }
 }

@@ -95,20 +95,21 @@ const settingBytesMax = 256;
  */
 export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
   while (fields.left > 0) {
-    const word = fields.u8();
-    if (word === begin) {
+    const recordType = fields.u8();
+    if (recordType === begin) {
       to.begins();
       continue;
     }
-    if (word === set) {
+    if (recordType === set) {
       const text = (): string => fields.text(settingBytesMax).toString("latin1");
       to.sets({ name: text(), value: text(), setAtMs: fields.u48() });
       continue;
     }
     const kind = kinds[fields.u8()];
-    if (kind === undefined || word > publish) throw new CorruptFrameError(`an unknown word ${word}`);
+    if (kind === undefined || recordType > publish)
+      throw new CorruptFrameError(`an unknown word ${recordType}`);
     const name = fields.text(limits.elementBytesMax);
-    if (word === count) to.counts(kind, name.toString("latin1"), fields.u32());
+    if (recordType === count) to.counts(kind, name.toString("latin1"), fields.u32());
     else to.publishes(kind === "shard" ? "shard" : "channel", name, fields.text(limits.elementBytesMax));
   }
 }

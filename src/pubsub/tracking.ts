@@ -39,7 +39,7 @@ export class Tracking {
   /** Number of tracked (key, client) pairs. */
   copies = 0;
   /** Round-robin iterator that picks the next key to evict when the table is too large. */
-  #walk: Iterator<string> = this.#readers.keys();
+  #evictionCursor: Iterator<string> = this.#readers.keys();
   readonly prefixes: Prefixes = new Prefixes();
   #isFlushScheduled = false;
   #hadLeader = true;
@@ -160,16 +160,16 @@ export class Tracking {
 
   /** Evicts one key from the table, invalidating it as if it had changed. */
   #evictOne(): void {
-    const { done, value } = this.#walk.next();
-    if (done) this.#walk = this.#readers.keys();
+    const { done, value } = this.#evictionCursor.next();
+    if (done) this.#evictionCursor = this.#readers.keys();
     else this.#invalidate(value, undefined);
   }
 
   /** Evicts keys above `tracking-table-max-keys`, in batches in case the limit was lowered. */
   #evictExcess(): void {
-    const most = this.#parts.keysMax();
-    if (most === 0) return;
-    for (let i = 0; i < evictionBatchSize && this.#readers.size > most; i++) this.#evictOne();
+    const maxKeys = this.#parts.keysMax();
+    if (maxKeys === 0) return;
+    for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();
   }
 
   #invalidateAll(): void {
@@ -182,7 +182,7 @@ export class Tracking {
     this.#readers.clear();
     this.copies = 0;
     this.#readersBytes = 0;
-    this.#walk = this.#readers.keys();
+    this.#evictionCursor = this.#readers.keys();
   }
 }
 

@@ -20,7 +20,7 @@ export class ElectionTimer {
 
   constructor(config: Config) {
     this.#config = config;
-    this.#timeout = this.#usual();
+    this.#timeout = this.#normalTimeout();
   }
 
   /** Advances the timer by `elapsed` ticks. Returns true if the timeout has expired. */
@@ -37,7 +37,7 @@ export class ElectionTimer {
    */
   restart(): void {
     this.#shortTimeoutMax = 0;
-    this.#begin(this.#usual());
+    this.#begin(this.#normalTimeout());
   }
 
   /** Restarts the timer when a campaign begins. The next campaign starts if no leader is elected in time. */
@@ -46,7 +46,7 @@ export class ElectionTimer {
       this.restart();
       return;
     }
-    this.#begin(this.#config.refusedTicksMax + this.#below(this.#shortTimeoutMax));
+    this.#begin(this.#config.refusedTicksMax + this.#randomUpTo(this.#shortTimeoutMax));
     this.#shortTimeoutMax =
       2 * this.#shortTimeoutMax < this.#config.electionTicksMin ? 2 * this.#shortTimeoutMax : 0;
   }
@@ -57,7 +57,7 @@ export class ElectionTimer {
    */
   shorten(): void {
     this.#shortTimeoutMax = 2 * this.#config.refusedTicksMax;
-    this.#begin(this.#below(this.#config.refusedTicksMax));
+    this.#begin(this.#randomUpTo(this.#config.refusedTicksMax));
   }
 
   #begin(timeout: number): void {
@@ -65,13 +65,13 @@ export class ElectionTimer {
     this.#timeout = timeout;
   }
 
-  #usual(): number {
+  #normalTimeout(): number {
     const { electionTicksMin, electionTicksMax } = this.#config;
-    return electionTicksMin - 1 + this.#below(electionTicksMax - electionTicksMin);
+    return electionTicksMin - 1 + this.#randomUpTo(electionTicksMax - electionTicksMin);
   }
 
   /** Returns a random integer from 1 to `most`, inclusive. */
-  #below(most: number): number {
-    return 1 + this.#config.random(most);
+  #randomUpTo(max: number): number {
+    return 1 + this.#config.random(max);
   }
 }

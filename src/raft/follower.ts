@@ -54,7 +54,7 @@ export class Follower implements RoleState {
 
   flush(): void {
     const request = this.#raft.leaderId === undefined ? undefined : this.#raft.forwardedReads.begin();
-    if (request !== undefined) this.#ask(request);
+    if (request !== undefined) this.#sendReadIndexRequest(request);
   }
 
   stabilized(): void {}
@@ -107,7 +107,7 @@ export class Follower implements RoleState {
     else if (commitIndex > raft.log.commitIndex) this.#requestProbe(from, commitIndex);
     raft.send({ type: "heartbeatReply", from: raft.id, to: from, term: raft.term, round });
     const request = raft.forwardedReads.unanswered;
-    if (request !== undefined) this.#ask(request);
+    if (request !== undefined) this.#sendReadIndexRequest(request);
   }
 
   /**
@@ -146,7 +146,7 @@ export class Follower implements RoleState {
     for (const token of this.#raft.forwardedReads.answered(request)) this.#raft.reads.push({ token, index });
   }
 
-  #ask(request: number): void {
+  #sendReadIndexRequest(request: number): void {
     const { id, term, leaderId, config } = this.#raft;
     this.#raft.send({ type: "readIndex", from: id, to: leaderId!, term, boot: config.boot, request });
   }

@@ -75,7 +75,7 @@ export class Leader implements RoleState {
   tick(elapsed: number): void {
     // Check the quorum before sending heartbeats: after a process pause, another leader may have been elected
     // long ago.
-    if (this.#hasLostMajority || this.#isHeldUpByDisk) {
+    if (this.#hasLostMajority || this.#isBlockedByDisk) {
       reached(this.#hasLostMajority ? "leader-without-majority" : "leader-held-up-by-disk");
       this.#raft.becomeFollower(this.#raft.term);
       return;
@@ -246,7 +246,7 @@ export class Leader implements RoleState {
   }
 
   /** Whether this leader cannot write to its disk while other voters could lead. */
-  get #isHeldUpByDisk(): boolean {
+  get #isBlockedByDisk(): boolean {
     return this.#raft.isDiskHanging && !this.#raft.log.membership.isOnlyVoter(this.#raft.id);
   }
 

@@ -124,7 +124,7 @@ export class Log {
    */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] | undefined {
     assert(from >= this.firstIndex, "compacted entries must not be requested");
-    if (from >= this.#tailStart) return upTo(bytesMax, this.#tail, from - this.#tailStart);
+    if (from >= this.#tailStart) return sliceByBytes(bytesMax, this.#tail, from - this.#tailStart);
     const kept = this.#view.entries(from, bytesMax);
     if (kept === undefined) return undefined;
     assert(kept[0]?.index === from, "LogView.entries must start at the requested index");
@@ -139,9 +139,9 @@ export class Log {
    */
   lastShared(index: LogIndex, term: Term, floor: LogIndex): EntryId {
     let at = Math.min(index, this.lastIndex);
-    let there = this.termOf(at);
-    while (there !== undefined && there > term && at > floor) there = this.termOf(--at);
-    return { index: at, term: there ?? 0 };
+    let localTerm = this.termOf(at);
+    while (localTerm !== undefined && localTerm > term && at > floor) localTerm = this.termOf(--at);
+    return { index: at, term: localTerm ?? 0 };
   }
 
   /** Appends one entry, either proposed locally or received from the leader. */
@@ -171,8 +171,8 @@ export class Log {
   /** Whether the leader's entry conflicts with the entry committed at the same index. */
   #contradictsCommitted({ index, term }: EntryId): boolean {
     if (index > this.commitIndex) return false;
-    const there = this.termOf(index);
-    return there === undefined ? term > this.snapshot.term : there !== term;
+    const localTerm = this.termOf(index);
+    return localTerm === undefined ? term > this.snapshot.term : localTerm !== term;
   }
 
   /**
@@ -286,7 +286,7 @@ export class Log {
   }
 }
 
-function upTo(bytesMax: number, entries: readonly Entry[], start: number): readonly Entry[] {
+function sliceByBytes(bytesMax: number, entries: readonly Entry[], start: number): readonly Entry[] {
   let end = start;
   let bytes = 0;
   while (end < entries.length) {

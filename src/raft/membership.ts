@@ -18,9 +18,9 @@ export class Membership {
   #voters: readonly NodeId[] = [];
   #isVoterOfAny: ReadonlySet<NodeId> = new Set();
 
-  constructor(snapshot: Snapshot, behind: readonly PlacedConfiguration[]) {
+  constructor(snapshot: Snapshot, laterConfigurations: readonly PlacedConfiguration[]) {
     this.#history = [{ index: snapshot.index, configuration: snapshot.configuration }];
-    for (const { index, configuration } of behind) this.append(index, configuration);
+    for (const { index, configuration } of laterConfigurations) this.append(index, configuration);
     this.#refresh();
   }
 

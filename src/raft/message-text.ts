@@ -6,14 +6,14 @@ import type { EntryId } from "./types.ts";
  * index/term.
  */
 export function messageText(message: Message): string {
-  return [wordOf(message), `term=${message.term}`, ...detailsOf(message)].join(" ");
+  return [labelOf(message), `term=${message.term}`, ...detailsOf(message)].join(" ");
 }
 
-function wordOf(message: Message): string {
-  return message.type === "appendReply" && message.conflict !== undefined ? "NACK" : words[message.type];
+function labelOf(message: Message): string {
+  return message.type === "appendReply" && message.conflict !== undefined ? "NACK" : labels[message.type];
 }
 
-const words: Readonly<Record<Message["type"], string>> = {
+const labels: Readonly<Record<Message["type"], string>> = {
   preVote: "PRE_VOTE_REQUEST",
   preVoteReply: "PRE_VOTE_RESPONSE",
   requestVote: "VOTE_REQUEST",

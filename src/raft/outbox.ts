@@ -21,14 +21,14 @@ interface HeldMessage {
  * write.
  */
 export class Outbox {
-  #leaving: Message[] = [];
+  #outgoing: Message[] = [];
   #held: HeldMessage[] = [];
   /** Sequence number of the last write passed to the host application. `#written` is the last durable one. */
   #given = 0;
   #written = 0;
 
   get isEmpty(): boolean {
-    return this.#leaving.length === 0;
+    return this.#outgoing.length === 0;
   }
 
   /** Whether a write has been passed to the host but is not yet durable. */
@@ -37,12 +37,12 @@ export class Outbox {
   }
 
   send(message: Message): void {
-    this.#leaving.push(message);
+    this.#outgoing.push(message);
   }
 
   /** Drops unsent messages to a member that was removed or demoted. */
   forget(to: NodeId): void {
-    this.#leaving = this.#leaving.filter((message) => message.to !== to);
+    this.#outgoing = this.#outgoing.filter((message) => message.to !== to);
   }
 
   /**
@@ -75,9 +75,9 @@ export class Outbox {
   }
 
   take(): readonly Message[] {
-    if (this.#leaving.length === 0) return none;
-    const messages = this.#leaving;
-    this.#leaving = [];
+    if (this.#outgoing.length === 0) return none;
+    const messages = this.#outgoing;
+    this.#outgoing = [];
     return messages;
   }
 }

@@ -125,37 +125,37 @@ export class Progress {
    * snapshot.
    */
   acknowledged(index: LogIndex, firstIndex: LogIndex): boolean {
-    const isNews = index > this.match;
-    if (isNews) {
+    const hasAdvanced = index > this.match;
+    if (hasAdvanced) {
       this.match = index;
       this.next = Math.max(this.next, index + 1);
     }
     if (this.state === "replicate") this.inflights.freeTo(index);
     else if (this.state === "probe" && index >= this.match) this.becomeReplicate();
-    else if (isNews && (index >= this.pendingSnapshot || index >= firstIndex)) {
+    else if (hasAdvanced && (index >= this.pendingSnapshot || index >= firstIndex)) {
       if (index < this.pendingSnapshot) reached("caught-up-without-snapshot");
       this.becomeReplicate();
     }
-    return isNews;
+    return hasAdvanced;
   }
 
   /**
-   * Records that the follower rejected an append whose previous index was `index`. `mayAgree` is the last
+   * Records that the follower rejected an append whose previous index was `index`. `lastPossibleMatch` is the last
    * index at which the logs could match. Returns false if the rejection is stale.
    */
-  refused(index: LogIndex, mayAgree: LogIndex): boolean {
+  refused(index: LogIndex, lastPossibleMatch: LogIndex): boolean {
     if (this.state === "replicate") {
       if (index <= this.match) return false;
       reached("refused-behind-acknowledged");
       this.becomeProbe();
-      this.next = Math.max(Math.min(index, mayAgree + 1), this.match + 1);
+      this.next = Math.max(Math.min(index, lastPossibleMatch + 1), this.match + 1);
       return true;
     }
     if (this.state !== "probe" || index !== this.next - 1) {
       reached("old-refusal");
       return false;
     }
-    this.next = Math.max(Math.min(index, mayAgree + 1), this.match + 1);
+    this.next = Math.max(Math.min(index, lastPossibleMatch + 1), this.match + 1);
     this.isProbeSent = false;
     return true;
   }

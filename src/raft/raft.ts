@@ -304,14 +304,14 @@ export class Raft {
 
   becomeFollower(term: Term): void {
     assert(term >= this.#term, "the term must not decrease");
-    const hasLed = this.leader !== undefined;
-    if (hasLed && term > this.#term) reached("leader-deposed");
+    const wasLeader = this.leader !== undefined;
+    if (wasLeader && term > this.#term) reached("leader-deposed");
     if (term > this.#term) this.#enterTerm(term, undefined);
     this.#setLeader(undefined);
     this.#enter(new Follower(this));
     // The timer was not running while this member led. In other roles it keeps running, even if another
     // member campaigns (Raft paper 5.2).
-    if (hasLed) this.timer.restart();
+    if (wasLeader) this.timer.restart();
   }
 
   becomePreCandidate(): void {
@@ -389,7 +389,7 @@ export class Raft {
   #answerPreVote(message: PreVote): void {
     const { from, last, term } = message;
     const isGranted =
-      term >= this.#term && !this.#isSticky && this.#mayTrust(last) && this.#coversLostEntries(message);
+      term >= this.#term && !this.#isSticky && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
     if (!isGranted) reached("pre-vote-refused");
     const forTerm = term + 1;
     this.send({ type: "preVoteReply", from: this.id, to: from, term: this.#term, forTerm, isGranted });
@@ -411,7 +411,7 @@ export class Raft {
     if (isTransfer) this.handOverTerm = this.#term;
     const isFree = this.#vote === undefined && this.#leaderId === undefined;
     const isGranted =
-      (isFree || this.#vote === from) && this.#mayTrust(last) && this.#coversLostEntries(message);
+      (isFree || this.#vote === from) && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
     if (!isFree) reached(this.#vote === from ? "vote-told-again" : "one-vote-a-term");
     if (isGranted && isTransfer) reached("vote-for-successor");
     if (isGranted) this.#voteFor(from);
@@ -431,7 +431,7 @@ export class Raft {
    * Whether a candidate whose log ends with `last` is up to date enough to get a vote (Raft paper 5.4.1). A
    * member without a configuration has lost its log and cannot compare, so it never votes.
    */
-  #mayTrust(last: EntryId): boolean {
+  #isLogUpToDate(last: EntryId): boolean {
     if (!this.log.isCoveredBy(last)) reached("vote-refused-to-shorter-log");
     return !this.log.membership.isEmpty && this.log.isCoveredBy(last);
   }

@@ -49,11 +49,11 @@ export interface NodeStatus {
  */
 export class RawNode {
   readonly #raft: Raft;
-  readonly #bundler: ReadyBuilder;
+  readonly #readyBuilder: ReadyBuilder;
 
   constructor(config: Config, restored: Restored) {
     this.#raft = new Raft(config, restored);
-    this.#bundler = new ReadyBuilder(this.#raft);
+    this.#readyBuilder = new ReadyBuilder(this.#raft);
   }
 
   /** Advances the clock by the number of ticks elapsed since the last call. */
@@ -133,7 +133,7 @@ export class RawNode {
 
   /** Returns the next batch of work for the host, or undefined if there is nothing to do. */
   ready(): Ready | undefined {
-    return this.#bundler.take();
+    return this.#readyBuilder.take();
   }
 
   get role(): Role {

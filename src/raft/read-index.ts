@@ -100,7 +100,7 @@ export class LeaderReads {
  */
 export class ForwardedReads {
   #waiting: ReadToken[] = [];
-  #asked: ReadToken[] = [];
+  #inFlight: ReadToken[] = [];
   /** Sequence number of the latest request. */
   #request = 0;
 
@@ -113,15 +113,15 @@ export class ForwardedReads {
    * or a request is already in flight.
    */
   begin(): number | undefined {
-    if (this.#asked.length > 0 || this.#waiting.length === 0) return undefined;
-    this.#asked = this.#waiting;
+    if (this.#inFlight.length > 0 || this.#waiting.length === 0) return undefined;
+    this.#inFlight = this.#waiting;
     this.#waiting = [];
     return ++this.#request;
   }
 
   /** Sequence number of the request in flight; undefined if there is none. */
   get unanswered(): number | undefined {
-    return this.#asked.length > 0 ? this.#request : undefined;
+    return this.#inFlight.length > 0 ? this.#request : undefined;
   }
 
   answered(request: number): readonly ReadToken[] {
@@ -129,14 +129,14 @@ export class ForwardedReads {
       reached("late-read-answer");
       return [];
     }
-    const tokens = this.#asked;
-    this.#asked = [];
+    const tokens = this.#inFlight;
+    this.#inFlight = [];
     return tokens;
   }
 
   abandon(): readonly ReadToken[] {
-    const tokens = [...this.#asked, ...this.#waiting];
-    this.#asked = [];
+    const tokens = [...this.#inFlight, ...this.#waiting];
+    this.#inFlight = [];
     this.#waiting = [];
     return tokens;
   }

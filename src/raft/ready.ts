@@ -82,9 +82,10 @@ export class ReadyBuilder {
     const write = this.#takeWrite();
     const { applyIndex } = raft.log;
     const status = this.#takeStatus();
-    const hasNews =
+    const hasUpdates =
       write !== undefined || !raft.outbox.isEmpty || applyIndex > this.#applyIndex || status !== undefined;
-    if (!hasNews && raft.reads.length + raft.failedReads.length + raft.loads.length === 0) return undefined;
+    if (!hasUpdates && raft.reads.length + raft.failedReads.length + raft.loads.length === 0)
+      return undefined;
     this.#applyIndex = applyIndex;
     return { write, messages: raft.outbox.take(), applyIndex, status, ...this.#takeLists() };
   }

@@ -12,7 +12,7 @@ export class Crc64 {
     const view = viewOf(bytes);
     let { low, high } = this;
     let at = from;
-    for (const whole = to - 7; at < whole; at += 8) {
+    for (const lastWordEnd = to - 7; at < lastWordEnd; at += 8) {
       low ^= view.getInt32(at, true);
       high ^= view.getInt32(at + 4, true);
       const a = 0x700 | (low & 255);

@@ -40,7 +40,7 @@ export interface FileSink extends ValueSink {
    * Receives a key, in bytes[from, to), and its metadata (`facts`). The metadata object is reused for the
    * next key.
    */
-  key(facts: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;
+  key(metadata: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;
   /** Receives the source code of a function library, in bytes[from, to). */
   library(bytes: Buffer, from: number, to: number): void;
   /** Reports non-key data that kvorum does not import, such as "data of the module search". */

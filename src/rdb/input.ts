@@ -104,14 +104,14 @@ export class RdbInput {
     return length;
   }
 
-  /** Whether the next `count` strings, plus `bytesBehind` bytes after them, are completely buffered. */
-  hasTexts(count: number, bytesBehind = 0): boolean {
+  /** Whether the next `count` strings, plus `trailingBytes` bytes after them, are completely buffered. */
+  hasTexts(count: number, trailingBytes = 0): boolean {
     let at = this.at;
     for (let i = 0; i < count; i++) {
       if (at >= this.end) return false;
       at = this.#textEnd(at);
     }
-    return at + bytesBehind <= this.end;
+    return at + trailingBytes <= this.end;
   }
 
   text(into: Text): void {

@@ -160,8 +160,8 @@ function slotOf(three: number): number {
  * end of the input.
  */
 function matchLength(bytes: Uint8Array, before: number, at: number, to: number): number {
-  const most = Math.min(to - at - 2, repeatedMax);
-  const stop = Math.max(most > 16 ? 19 : 3, most);
+  const maxLength = Math.min(to - at - 2, repeatedMax);
+  const stop = Math.max(maxLength > 16 ? 19 : 3, maxLength);
   let count = 3;
   while (count < stop && bytes[before + count] === bytes[at + count]) count++;
   return count;

@@ -85,21 +85,21 @@ export class RdbReader {
   *#read(sink: FileSink): Steps {
     const input = this.#input;
     const version = yield* readHead(input);
-    const facts: KeyMetadata = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
+    const metadata: KeyMetadata = { db: 0, deadline: 0, idleSeconds: -1, frequency: -1 };
     for (;;) {
       while (!input.hasBytes(1)) yield;
       const type = input.byte();
       if (type === codes.end) break;
       if (type >= codes.slot) {
-        yield* readCode(input, type, facts, sink);
+        yield* readCode(input, type, metadata, sink);
         continue;
       }
       yield* readText(input, input.first);
-      sink.key(facts, input.first.bytes, input.first.from, input.first.to);
+      sink.key(metadata, input.first.bytes, input.first.from, input.first.to);
       yield* readValue(input, type, sink);
-      facts.deadline = 0;
-      facts.idleSeconds = -1;
-      facts.frequency = -1;
+      metadata.deadline = 0;
+      metadata.idleSeconds = -1;
+      metadata.frequency = -1;
     }
     if (version >= checksumSince) yield* this.#check();
   }
@@ -112,8 +112,8 @@ export class RdbReader {
     this.#sum();
     const input = this.#input;
     while (!input.hasBytes(8)) yield;
-    const isRight = this.#checksum.isAt(input.bytes, input.at);
-    if (input.int64() !== 0 && !isRight) input.refuse("the checksum of the file is wrong");
+    const isChecksumValid = this.#checksum.isAt(input.bytes, input.at);
+    if (input.int64() !== 0 && !isChecksumValid) input.refuse("the checksum of the file is wrong");
   }
 }
 

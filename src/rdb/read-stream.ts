@@ -8,7 +8,7 @@ import { Text } from "./text.ts";
 import { type ConsumerValue, type GroupValue, type StreamSink, valueTypes } from "./value.ts";
 
 /** Size limits for reading a stream. */
-interface StreamBounds {
+interface StreamLimits {
   /**
    * Called with the size of each entry, consumer and pending entry before more are read. It throws if the
    * total is too large.
@@ -18,7 +18,7 @@ interface StreamBounds {
   readonly fieldsMax: number;
 }
 
-const unbounded: StreamBounds = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
+const unbounded: StreamLimits = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
 
 /**
  * Reads a stream in any of its three RDB encodings, skipping deleted entries. Throws KvorumError if it is
@@ -28,18 +28,18 @@ export function* readStream(
   input: RdbInput,
   type: number,
   sink: StreamSink,
-  { count, fieldsMax }: StreamBounds = unbounded,
+  { count, fieldsMax }: StreamLimits = unbounded,
 ): Steps {
   let length = 0;
   let before = new StreamId();
-  const take = (id: StreamId, texts: readonly Buffer[]): void => {
+  const onEntry = (id: StreamId, texts: readonly Buffer[]): void => {
     if (texts.length === 0 || before.compare(id) >= 0) input.refuse("an entry in the wrong order");
     count(texts.reduce((sum, text) => sum + text.length, 0));
     length++;
     before = id;
     sink.entry({ id, texts });
   };
-  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, fieldsMax, take);
+  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, fieldsMax, onEntry);
   if ((yield* readLength(input)) !== length) input.refuse("a wrong number of entries");
   const [lastId, deletedId] = [new StreamId(), new StreamId()];
   yield* readId(input, lastId);
@@ -83,10 +83,10 @@ function* readNode(
     return parseInt64(digits, 0, digits.length) ?? pack.refuse("has a text in the place of a number");
   };
   // Reject a field count larger than the node's size in bytes before allocating memory for it.
-  const most = Math.min(fieldsMax, input.packed.to - input.packed.from);
+  const maxFields = Math.min(fieldsMax, input.packed.to - input.packed.from);
   const fieldCount = (): number => {
     const fields = Number(number());
-    return fields >= 0 && fields <= most ? fields : input.refuse("a wrong number of fields");
+    return fields >= 0 && fields <= maxFields ? fields : input.refuse("a wrong number of fields");
   };
   const count = Number(number()) + Number(number());
   const fields = Array.from({ length: fieldCount() }, next);

@@ -44,7 +44,7 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
     case types.stream:
     case types.stream2:
     case types.stream3:
-      return yield* giveStream(input, type, sink);
+      return yield* emitStream(input, type, sink);
     case types.module:
       sink.unknown(`a value of the module ${yield* skipModule(input)}`);
       return 1;
@@ -53,7 +53,7 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
   }
 }
 
-function* giveStream(input: RdbInput, type: number, sink: ValueSink): Steps<1> {
+function* emitStream(input: RdbInput, type: number, sink: ValueSink): Steps<1> {
   yield* readStream(input, type, sink.stream?.() ?? noStreamSink);
   if (sink.stream === undefined) sink.unknown("a stream");
   return 1;
@@ -79,7 +79,7 @@ function* readFields(input: RdbInput, sink: ValueSink): Steps<number> {
     while (!input.hasTexts(2)) yield;
     input.text(input.first);
     input.text(input.second);
-    giveField(input, 0, sink);
+    emitField(input, 0, sink);
   }
   sink.end();
   return count;
@@ -100,7 +100,7 @@ function* readExpiringFields(input: RdbInput, hasEarliest: boolean, sink: ValueS
     while (!input.hasTexts(2)) yield;
     input.text(input.first);
     input.text(input.second);
-    giveField(input, after === 0 ? 0 : earliest + after - 1, sink);
+    emitField(input, after === 0 ? 0 : earliest + after - 1, sink);
   }
   sink.end();
   return count;
@@ -112,7 +112,7 @@ function* readMembers(input: RdbInput, sink: ValueSink): Steps<number> {
   for (let i = 0; i < count; i++) {
     while (!input.hasTexts(1, 8)) yield;
     input.text(input.first);
-    giveMember(input, input.double(), sink);
+    emitMember(input, input.double(), sink);
   }
   sink.end();
   return count;
@@ -133,7 +133,7 @@ function* readOldMembers(input: RdbInput, sink: ValueSink): Steps<number> {
     const isText = size < 253;
     while (isText && !input.hasBytes(size)) yield;
     if (isText) input.take(input.second, size);
-    giveMember(input, isText ? input.second.score() : [NaN, Infinity, -Infinity][size - 253]!, sink);
+    emitMember(input, isText ? input.second.score() : [NaN, Infinity, -Infinity][size - 253]!, sink);
   }
   sink.end();
   return count;
@@ -160,7 +160,7 @@ function* readNodes(input: RdbInput, type: number, sink: ValueSink): Steps<numbe
       continue;
     }
     const entries = type === types.listNodes ? new Listpack(packed, offset) : new Ziplist(packed, offset);
-    count += giveItems(input, entries, sink);
+    count += emitItems(input, entries, sink);
   }
   sink.end();
   return count;
@@ -185,15 +185,15 @@ function* readPacked(input: RdbInput, type: number, sink: ValueSink): Steps<numb
   sink.begin(kind, -1, hasDeadlines);
   const count =
     kind === "hash"
-      ? giveFields(input, entries, hasDeadlines, sink)
+      ? emitFields(input, entries, hasDeadlines, sink)
       : kind === "zset"
-        ? giveMembers(input, entries, sink)
-        : giveItems(input, entries, sink);
+        ? emitMembers(input, entries, sink)
+        : emitItems(input, entries, sink);
   sink.end();
   return count;
 }
 
-type PackedForm = readonly [ValueKind, new (packed: Text, place: number) => Entries, boolean];
+type PackedForm = readonly [ValueKind, new (packed: Text, fileOffset: number) => Entries, boolean];
 
 const packedForms: ReadonlyMap<number, PackedForm> = new Map<number, PackedForm>([
   [types.hashZipmap, ["hash", Zipmap, false]],
@@ -208,34 +208,34 @@ const packedForms: ReadonlyMap<number, PackedForm> = new Map<number, PackedForm>
   [types.expiringListpack, ["hash", Listpack, true]],
 ]);
 
-function giveItems({ first }: RdbInput, entries: Entries, sink: ValueSink): number {
+function emitItems({ first }: RdbInput, entries: Entries, sink: ValueSink): number {
   let count = 0;
   for (; entries.next(first); count++) sink.item(first.bytes, first.from, first.to);
   return count;
 }
 
-function giveFields(input: RdbInput, entries: Entries, hasDeadlines: boolean, sink: ValueSink): number {
+function emitFields(input: RdbInput, entries: Entries, hasDeadlines: boolean, sink: ValueSink): number {
   const deadline = new Text();
   deadline.roundsLargeIntegers = input.first.roundsLargeIntegers;
   let count = 0;
   for (; entries.next(input.first); count++) {
-    const isWhole = entries.next(input.second) && (!hasDeadlines || entries.next(deadline));
-    if (!isWhole) entries.refuse("ends within a field");
-    giveField(input, hasDeadlines ? deadline.score() : 0, sink);
+    const isComplete = entries.next(input.second) && (!hasDeadlines || entries.next(deadline));
+    if (!isComplete) entries.refuse("ends within a field");
+    emitField(input, hasDeadlines ? deadline.score() : 0, sink);
   }
   return count;
 }
 
-function giveMembers(input: RdbInput, entries: Entries, sink: ValueSink): number {
+function emitMembers(input: RdbInput, entries: Entries, sink: ValueSink): number {
   let count = 0;
   for (; entries.next(input.first); count++) {
     if (!entries.next(input.second)) entries.refuse("ends within a member");
-    giveMember(input, input.second.score(), sink);
+    emitMember(input, input.second.score(), sink);
   }
   return count;
 }
 
-function giveField(input: RdbInput, deadline: number, sink: ValueSink): void {
+function emitField(input: RdbInput, deadline: number, sink: ValueSink): void {
   const { first, second } = input;
   if (!(deadline >= 0 && deadline <= fieldDeadlineMax))
     input.refuse(`a field with a deadline at ${deadline}`);
@@ -246,7 +246,7 @@ function giveField(input: RdbInput, deadline: number, sink: ValueSink): void {
 /** Maximum expiry time of a hash field in ms, since Redis stores it in 48 bits. */
 const fieldDeadlineMax: number = 2 ** 48 - 1;
 
-function giveMember(input: RdbInput, score: number, sink: ValueSink): void {
+function emitMember(input: RdbInput, score: number, sink: ValueSink): void {
   const { first } = input;
   if (Number.isNaN(score)) input.refuse("a score that is no number");
   sink.member(first.bytes, first.from, first.to, score);

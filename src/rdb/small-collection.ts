@@ -50,8 +50,9 @@ export class SmallCollection {
   }
 
   addScore(score: number): void {
-    const isWhole = Number.isInteger(score) && Math.abs(score) <= wholeMax && !Object.is(score, -0);
-    if (isWhole) {
+    const storesAsInteger =
+      Number.isInteger(score) && Math.abs(score) <= integerScoreMax && !Object.is(score, -0);
+    if (storesAsInteger) {
       this.#listpack.number(Number.isSafeInteger(score) ? score : BigInt(score));
       return;
     }
@@ -121,7 +122,7 @@ export class SmallCollection {
 }
 
 /** Largest absolute score that is stored as an integer. Larger ones are stored as strings. */
-const wholeMax: number = 2 ** 62;
+const integerScoreMax: number = 2 ** 62;
 
 const packedTypes: Readonly<Record<ValueKind, number>> = {
   string: valueTypes.string,

@@ -26,14 +26,14 @@ export class Text {
   /** Copies the string to its own buffer, so that it stays valid when more input is added. */
   keep(): void {
     const size = this.to - this.from;
-    const own = this.#memory(size);
+    const own = this.#ownBuffer(size);
     this.bytes.copy(own, 0, this.from, this.to);
     this.set(own, 0, size);
   }
 
   /** Sets the string to the decimal digits of a safe integer. */
   setInteger(value: number): void {
-    const bytes = this.#memory(digitsMax);
+    const bytes = this.#ownBuffer(digitsMax);
     let at = digitsMax;
     let rest = Math.abs(value);
     do {
@@ -52,21 +52,21 @@ export class Text {
       this.setInteger(high * 2 ** 32 + view.getUint32(at, true));
       return;
     }
-    const bytes = this.#memory(digitsMax);
+    const bytes = this.#ownBuffer(digitsMax);
     this.set(bytes, 0, bytes.write(String(view.getBigInt64(at, true)), 0, "latin1"));
   }
 
   /** Sets the string by decompressing LZF data to `size` bytes. Returns false if the data is corrupt. */
   unpack(bytes: Buffer, from: number, to: number, size: number): boolean {
-    const own = this.#memory(size);
+    const own = this.#ownBuffer(size);
     this.set(own, 0, size);
     return unpackLzf(bytes, from, to, own, size);
   }
 
   /** Parses the string as a sorted set score; NaN if it is not a number. */
   score(): number {
-    const whole = parseInt64(this.bytes, this.from, this.to);
-    if (whole !== undefined) return Number(whole);
+    const integer = parseInt64(this.bytes, this.from, this.to);
+    if (integer !== undefined) return Number(integer);
     const text = this.bytes.toString("latin1", this.from, this.to);
     if (text === "inf") return Infinity;
     return text === "-inf" ? -Infinity : Number(text);
@@ -76,7 +76,7 @@ export class Text {
     return this.bytes.toString("utf8", this.from, this.to);
   }
 
-  #memory(size: number): Buffer {
+  #ownBuffer(size: number): Buffer {
     if (this.#own.length < size) this.#own = Buffer.allocUnsafeSlow(Math.max(size, digitsMax));
     return this.#own;
   }

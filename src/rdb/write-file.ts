@@ -29,11 +29,11 @@ export class RdbWriter {
    * `facts` are auxiliary fields for the whole file, such as its creation time ("ctime"). Redis ignores
    * unknown ones.
    */
-  constructor(version: RdbVersion, facts: Readonly<Record<string, string>> = {}) {
+  constructor(version: RdbVersion, auxFields: Readonly<Record<string, string>> = {}) {
     const out = this.#out;
     const head = Buffer.from(`REDIS${String(version).padStart(4, "0")}`);
     out.raw(head, 0, head.length);
-    for (const [name, value] of Object.entries(facts)) {
+    for (const [name, value] of Object.entries(auxFields)) {
       out.byte(codes.fact);
       for (const text of [name, value]) out.text(Buffer.from(text), 0, Buffer.byteLength(text));
     }

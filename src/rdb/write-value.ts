@@ -25,7 +25,7 @@ export class ValueWriter implements ValueSink {
   #isSmall = false;
   #hasDeadlines = false;
   /** The element count declared in `begin`, or -1 if unknown. */
-  #announced = 0;
+  #declaredCount = 0;
   #count = 0;
 
   /**
@@ -47,7 +47,7 @@ export class ValueWriter implements ValueSink {
     if (hasDeadlines && this.#version < 12)
       throw new KvorumError("ERR", "only Redis 7.4 and later can read a hash with fields that expire");
     this.#kind = kind;
-    this.#announced = kind === "string" ? 1 : count;
+    this.#declaredCount = kind === "string" ? 1 : count;
     this.#hasDeadlines = hasDeadlines;
     this.#count = 0;
     this.#isSmall = kind !== "string" && !hasDeadlines;
@@ -84,11 +84,11 @@ export class ValueWriter implements ValueSink {
 
   end(): void {
     assert(
-      this.#announced < 0 || this.#announced === this.#count,
+      this.#declaredCount < 0 || this.#declaredCount === this.#count,
       "the element count must match the one declared in begin()",
     );
     if (this.#isSmall) this.#small.write(this.#out, this.#writeType);
-    else if (this.#announced < 0) this.#out.closeLength(this.#count);
+    else if (this.#declaredCount < 0) this.#out.closeLength(this.#count);
   }
 
   /** Streams are always written in the encoding of Redis 7.0 or later, regardless of the RDB version. */
@@ -134,8 +134,8 @@ export class ValueWriter implements ValueSink {
     this.#writeType(this.#hasDeadlines ? valueTypes.expiringHash : valueTypes[this.#kind]);
     if (this.#kind === "string") return;
     if (this.#hasDeadlines) out.int64(1);
-    if (this.#announced < 0) out.openLength();
-    else out.length(this.#announced);
+    if (this.#declaredCount < 0) out.openLength();
+    else out.length(this.#declaredCount);
   }
 
   /** Switches from the compact encoding to the general one, and writes the elements buffered so far. */

@@ -55,9 +55,9 @@ export class Condition {
    * Records that recovery has finished. A sole voter (`isAlone`) stays in "starting" until it has applied the
    * rest of its log.
    */
-  loaded(isAlone: boolean): void {
+  loaded(isSoleVoter: boolean): void {
     assert(this.#stage === "loading", "a member starts once");
-    this.#stage = isAlone && !this.hasFailed ? "starting" : "serving";
+    this.#stage = isSoleVoter && !this.hasFailed ? "starting" : "serving";
   }
 
   serves(): void {

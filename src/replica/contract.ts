@@ -64,7 +64,7 @@ export interface Replica {
    * Counts, for WAIT, the other members that durably store every entry applied here so far. Calls `heard`
    * with the current count immediately, and again whenever it grows, until `end` is called on the result.
    */
-  countHolders(heard: (others: number) => void): Count;
+  countHolders(onCount: (others: number) => void): Count;
 
   /** Answers all accepted commands, then rejects new ones. */
   close(): Promise<void>;
@@ -74,7 +74,7 @@ export interface Replica {
 export interface WriteTracer {
   /** Whether to trace a batch that is sealed (closed to new commands) at the monotonic time `nowMs`. */
   wants(nowMs: number): boolean;
-  trace(way: WriteTimings): void;
+  trace(timings: WriteTimings): void;
 }
 
 /** The timings of a batch of writes at the node that accepted it, in monotonic ms. */
@@ -208,7 +208,7 @@ export interface Persistence {
    * Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. Rejects
    * with KvorumError.
    */
-  save(hurries: boolean): Promise<void>;
+  save(isUnthrottled: boolean): Promise<void>;
   /** Resolves when every write that was acknowledged before this call is on the disk. */
   sync(): Promise<void>;
   /**
@@ -335,7 +335,7 @@ export interface Store {
   /** Returns the digest of one value; zeros if the key does not exist. */
   digestOf(db: number, key: Buffer): string;
   /** Describes a value for DEBUG OBJECT; undefined if the key does not exist. */
-  describe(db: number, key: Buffer): ValueFacts | undefined;
+  describe(db: number, key: Buffer): ValueInfo | undefined;
   /**
    * Serializes the state as a snapshot and loads it into a second engine. Returns a description of any
    * difference, or "" if there is none.
@@ -343,7 +343,7 @@ export interface Store {
   reloadFault(): string;
 }
 
-export interface ValueFacts {
+export interface ValueInfo {
   /** An opaque number for the value's address in memory. */
   readonly place: number;
   readonly encoding: string;

@@ -120,13 +120,13 @@ export class DurableMember implements Persistence, FailureHandler {
   }
 
   /** Answers all accepted commands, then stops. With `saves`, takes a final snapshot if that speeds up the next start. */
-  async close(saves: boolean): Promise<void> {
+  async close(takesSnapshot: boolean): Promise<void> {
     const { directory } = this.#parts;
     this.#loader.isAborted = true;
     this.#abortStart();
     directory.limitRetries();
     await this.#started.catch(() => {});
-    await this.#supervisor?.close(saves);
+    await this.#supervisor?.close(takesSnapshot);
     await this.#loader.log?.close();
     await directory.close();
   }
@@ -170,8 +170,8 @@ export class DurableMember implements Persistence, FailureHandler {
     return this.#loader.log?.writeTimes;
   }
 
-  save(hurries: boolean): Promise<void> {
-    return this.#supervisor?.snapshotter.save(hurries) ?? rejectWhileLoading();
+  save(isUnthrottled: boolean): Promise<void> {
+    return this.#supervisor?.snapshotter.save(isUnthrottled) ?? rejectWhileLoading();
   }
 
   sync(): Promise<void> {

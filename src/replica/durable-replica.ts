@@ -76,9 +76,9 @@ export class DurableReplica implements Replica {
     return this.member?.leads ?? false;
   }
 
-  countHolders(heard: (others: number) => void): Count {
-    if (this.member !== undefined) return this.member.countHolders(heard);
-    heard(0);
+  countHolders(onCount: (others: number) => void): Count {
+    if (this.member !== undefined) return this.member.countHolders(onCount);
+    onCount(0);
     return { end() {} };
   }
 

@@ -162,11 +162,11 @@ export class Loader {
    * Returns the progress callback for the phase that spans the fractions `from` to `to` of the whole load.
    * The callback throws once loading is aborted.
    */
-  #phase(what: string, from: number, to: number): (part: number) => void {
-    const report = progressLogger(this.#logger, this.#clock, what);
-    return (part) => {
-      this.progress = from + (to - from) * part;
-      report(part);
+  #phase(phaseName: string, from: number, to: number): (fraction: number) => void {
+    const report = progressLogger(this.#logger, this.#clock, phaseName);
+    return (fraction) => {
+      this.progress = from + (to - from) * fraction;
+      report(fraction);
       if (this.isAborted) throw new KvorumError("LOADING", "the start was given up");
     };
   }

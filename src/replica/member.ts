@@ -57,7 +57,7 @@ export class Member implements Replica, Administration {
   readonly #pipeline: Pipeline;
   readonly #reads: Reads;
   readonly #writes: Writes;
-  readonly #growth = new LagHistory();
+  readonly #lagHistory = new LagHistory();
   readonly #ticks: Timer;
 
   constructor(parts: MemberParts) {
@@ -91,7 +91,7 @@ export class Member implements Replica, Administration {
   #tick(): void {
     this.store.tick();
     this.consensus.tick();
-    this.#growth.sample(this.#clock.monotonicMs(), this.#log.lastIndex, this.#log.appendedBytes);
+    this.#lagHistory.sample(this.#clock.monotonicMs(), this.#log.lastIndex, this.#log.appendedBytes);
     this.#pipeline.tick();
   }
 
@@ -149,7 +149,7 @@ export class Member implements Replica, Administration {
     const { peers, lastIndex } = this.status;
     const nowMs = this.#clock.monotonicMs();
     const heard = peers.filter(({ match }) => match > 0);
-    return new Map(heard.map(({ id, match }) => [id, this.#growth.behind(match, lastIndex, nowMs)]));
+    return new Map(heard.map(({ id, match }) => [id, this.#lagHistory.behind(match, lastIndex, nowMs)]));
   }
 
   get writeQuorum(): number {

@@ -134,8 +134,8 @@ export class MemoryReplica implements Replica {
   }
 
   /** Reports 0 replicas for WAIT, because there are no other members. */
-  countHolders(heard: (others: number) => void): Count {
-    heard(0);
+  countHolders(onCount: (others: number) => void): Count {
+    onCount(0);
     return { end() {} };
   }
 

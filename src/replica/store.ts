@@ -14,7 +14,7 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { KeyspaceView, Store, ValueFacts } from "./contract.ts";
+import type { KeyspaceView, Store, ValueInfo } from "./contract.ts";
 
 /** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
@@ -124,14 +124,14 @@ export class EngineStore implements Store {
     return valueDigest(keyspace, keyspace.find(key, 0, key.length));
   }
 
-  describe(db: number, key: Buffer): ValueFacts | undefined {
+  describe(db: number, key: Buffer): ValueInfo | undefined {
     this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
     const place = keyspace.find(key, 0, key.length);
     if (place === 0) return undefined;
     const encoding = encodingOf(keyspace, place, this.#engine.forms);
-    const idleSeconds = Number(this.#ask(db, "OBJECT", "IDLETIME", key).slice(1)) || 0;
-    const dumpedBytes = Number(this.#ask(db, "DUMP", key).slice(1)) - dumpFrameBytes;
+    const idleSeconds = Number(this.#firstReplyLine(db, "OBJECT", "IDLETIME", key).slice(1)) || 0;
+    const dumpedBytes = Number(this.#firstReplyLine(db, "DUMP", key).slice(1)) - dumpFrameBytes;
     return { place, encoding, dumpedBytes: Math.max(0, dumpedBytes || 0), idleSeconds };
   }
 
@@ -140,7 +140,7 @@ export class EngineStore implements Store {
   }
 
   /** Executes a read command and returns the first line of its RESP reply. */
-  #ask(db: number, ...words: readonly (string | Buffer)[]): string {
+  #firstReplyLine(db: number, ...words: readonly (string | Buffer)[]): string {
     const args = encodeArguments(words.map((word) => Buffer.from(word)));
     const out = new ReplyWriter();
     this.#engine.executor.execute(commandOf(args), args, db, out);

@@ -144,7 +144,7 @@ export class Supervisor implements SnapshotKeeper {
   }
 
   /** Answers all accepted commands and ends the background tasks. With `saves`, takes a final snapshot if the log has newer entries. */
-  async close(saves: boolean): Promise<void> {
+  async close(takesSnapshot: boolean): Promise<void> {
     const { snapshotter, guard } = this;
     const { persistence } = this.#parts;
     this.#timer.cancel();
@@ -157,7 +157,7 @@ export class Supervisor implements SnapshotKeeper {
       persistence.diskState === "ok" &&
       snapshotter.refusal === undefined &&
       !this.#parts.condition.isDiscarded;
-    if (!saves || !maySave || persistence.entriesSinceSave <= 0) return;
+    if (!takesSnapshot || !maySave || persistence.entriesSinceSave <= 0) return;
     reached("saved-at-end");
     await snapshotter.save(true).catch(() => {});
   }

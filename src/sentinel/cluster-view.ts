@@ -35,15 +35,15 @@ export class ClusterView {
 
   /** The followers whose client address is known. */
   get replicas(): Instance[] {
-    const standing = topologyOf(this.#server);
-    const followers = standing?.members.filter((member) => member !== standing.leader) ?? [];
+    const topology = topologyOf(this.#server);
+    const followers = topology?.members.filter((member) => member !== topology.leader) ?? [];
     return followers.flatMap((member) => this.#instance(member, member.client));
   }
 
   /** The Sentinel ports of the other members. */
   get sentinels(): Instance[] {
-    const standing = topologyOf(this.#server);
-    const others = standing?.members.filter((member) => member !== standing.self) ?? [];
+    const topology = topologyOf(this.#server);
+    const others = topology?.members.filter((member) => member !== topology.self) ?? [];
     return others.flatMap((member) => this.#instance(member, member.sentinel));
   }
 

@@ -92,7 +92,7 @@ function info(
   { name, view, server, clients }: SentinelHost,
 ): void {
   const address = leader === undefined ? ":0" : `${leader.client.host}:${leader.client.port}`;
-  const facts = [
+  const masterInfo = [
     `name=${name}`,
     `status=${leader === undefined ? "odown" : "ok"}`,
     `address=${address}`,
@@ -113,7 +113,7 @@ function info(
       ["sentinel_running_scripts", 0],
       ["sentinel_scripts_queue_length", 0],
       ["sentinel_simulate_failure_flags", 0],
-      ["master0", facts.join(",")],
+      ["master0", masterInfo.join(",")],
     ],
   };
   const texts = Object.entries(sections).map(

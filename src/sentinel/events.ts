@@ -55,12 +55,12 @@ function changesOf(
   type: "slave" | "sentinel",
   before: readonly Instance[],
   now: readonly Instance[],
-  behind: string,
+  masterSuffix: string,
   nameOf: (one: Instance) => string,
 ): SentinelEvent[] {
   return now.flatMap((one) => {
     const known = before.find((other) => isSame(one, other));
-    const text = `${type} ${nameOf(one)} ${formatHostPort(one)} ${behind}`;
+    const text = `${type} ${nameOf(one)} ${formatHostPort(one)} ${masterSuffix}`;
     const events: SentinelEvent[] = known === undefined ? [[`+${type}`, text]] : [];
     if (one.isUp !== (known?.isUp ?? true)) events.push([one.isUp ? "-sdown" : "+sdown", text]);
     return events;

@@ -15,7 +15,7 @@ export class Leadership {
   readonly #server: ServerContext;
   readonly #waiting = new Set<(leader: Leader | undefined) => void>();
   /** Whether a linearizable read is in flight. */
-  #isAsking = false;
+  #isReadInFlight = false;
   /** The monotonic time of the last successful read, in ms. */
   #confirmedMs = Number.NEGATIVE_INFINITY;
 
@@ -36,7 +36,7 @@ export class Leadership {
         resolve(leader);
       };
       this.#waiting.add(settle);
-      void this.#ask();
+      void this.#confirmLeader();
     });
   }
 
@@ -46,17 +46,17 @@ export class Leadership {
   }
 
   /** Issues a linearizable read unless one is in flight, and repeats it until it succeeds or no request is waiting. */
-  async #ask(): Promise<void> {
-    if (this.#isAsking || this.#waiting.size === 0) return;
+  async #confirmLeader(): Promise<void> {
+    if (this.#isReadInFlight || this.#waiting.size === 0) return;
     const { replica, clock } = this.#server;
-    this.#isAsking = true;
+    this.#isReadInFlight = true;
     const error = await catchUp(replica);
-    this.#isAsking = false;
+    this.#isReadInFlight = false;
     const leader = this.#known;
     if (error === "" && leader !== undefined) {
       this.#confirmedMs = clock.monotonicMs();
       for (const settle of [...this.#waiting]) settle(leader);
-    } else clock.after(retryMs, () => void this.#ask());
+    } else clock.after(retryMs, () => void this.#confirmLeader());
   }
 }
 

@@ -52,8 +52,8 @@ export class SentinelServer implements SentinelHost {
    * When a leader change was first seen, in monotonic ms. Undefined if no change is waiting to be published.
    */
   #newLeaderMs: number | undefined;
-  #seen: ClusterSample | undefined;
-  #led = false;
+  #lastSample: ClusterSample | undefined;
+  #wasLeader = false;
   #enforcedUsers: unknown;
 
   constructor(server: Server, { name, electionTimeoutMs, isUp }: SentinelOptions) {
@@ -154,12 +154,12 @@ export class SentinelServer implements SentinelHost {
   #poll(): void {
     this.#enforce();
     const { leads } = this.server.replica;
-    if (this.#led && !leads) this.#disconnectClients();
-    this.#led = leads;
-    const before = this.#seen;
+    if (this.#wasLeader && !leads) this.#disconnectClients();
+    this.#wasLeader = leads;
+    const before = this.#lastSample;
     const now = this.view.sample(before);
     if (this.#isTooNew(before, now)) return;
-    this.#seen = now;
+    this.#lastSample = now;
     if (before !== undefined)
       for (const [channel, message] of eventsBetween(this.name, before, now))
         this.hub.publish("channel", Buffer.from(channel), Buffer.from(message));

@@ -55,7 +55,7 @@ export class Admission {
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
     const { evictor } = this.#server;
     const transaction = client?.state.transaction;
-    if (evictor.isBehind && mayTakeMemory(command, transaction)) {
+    if (evictor.isBehind && mayAllocateMemory(command, transaction)) {
       evictor.hold(waiter);
       return HOLD;
     }
@@ -146,7 +146,7 @@ export class Admission {
       this.#awaitsUsers(client, command);
     if (refusal !== "") return refusal;
     if (command.wrappedCommandAt !== undefined)
-      return this.#refusalOfCarried(client, args, command.wrappedCommandAt);
+      return this.#refusalOfWrapped(client, args, command.wrappedCommandAt);
     const { transaction } = client.state;
     return (
       redirection(client, command, args) ||
@@ -160,15 +160,15 @@ export class Admission {
    * Checks the write that SESSION ID wraps for exactly-once execution. It starts at argument `at`. A rejected
    * write does not consume its sequence number in the session.
    */
-  #refusalOfCarried(client: ClientContext, args: Arguments, at: number): string {
-    carried.takeRest(args, at);
-    const top = findCommand(carried);
-    const command = subcommandOf(top, carried);
+  #refusalOfWrapped(client: ClientContext, args: Arguments, at: number): string {
+    wrappedArgs.takeRest(args, at);
+    const top = findCommand(wrappedArgs);
+    const command = subcommandOf(top, wrappedArgs);
     const refusal =
       command === undefined || mayBeNumbered(command)
-        ? malformedRequest(top, command, carried) || this.#refusalOf(command!, carried, client)
+        ? malformedRequest(top, command, wrappedArgs) || this.#refusalOf(command!, wrappedArgs, client)
         : `ERR '${command.fullName}' is no write of keys: only those can be numbered`;
-    carried.clear();
+    wrappedArgs.clear();
     if (refusal !== "" || command !== execCommand) return refusal;
     return client.state.transaction?.hasLocalCommands ? notOfKeys : "";
   }
@@ -200,7 +200,7 @@ export class Admission {
   }
 
   #outOfMemory(command: Command, args: Arguments, transaction: Transaction | undefined): string {
-    const mayGrow = transaction === undefined ? command.denyOom : !mayAlwaysEnd(transaction, command);
+    const mayGrow = transaction === undefined ? command.denyOom : !isAllowedOverMemory(transaction, command);
     return mayGrow && this.isOverMemory(command, args) ? overMaxmemory : "";
   }
 
@@ -227,7 +227,7 @@ function ignoresPause(command: Command, args: Arguments): boolean {
 }
 
 /** Whether a command may allocate memory, or executes others that may. */
-function mayTakeMemory(command: Command, transaction: Transaction | undefined): boolean {
+function mayAllocateMemory(command: Command, transaction: Transaction | undefined): boolean {
   if (command === execCommand) return transaction?.mayWrite === true;
   return command.denyOom || command.wrappedCommandAt !== undefined || isScript(command);
 }
@@ -246,7 +246,7 @@ export function isQueued({ insideMulti }: Command): boolean {
  * because it uses memory too. Commands that discard the transaction are allowed, and so is EXEC if each
  * queued command would be allowed on its own.
  */
-function mayAlwaysEnd(transaction: Transaction, { insideMulti }: Command): boolean {
+function isAllowedOverMemory(transaction: Transaction, { insideMulti }: Command): boolean {
   return insideMulti === "commit" ? !transaction.denyOom : insideMulti === "end";
 }
 
@@ -260,6 +260,6 @@ function refusalOfSubscriber({ out, state }: ClientContext, { fullName, whileSub
 }
 
 /** The arguments of the command wrapped in SESSION ID. The object is reused for each check. */
-const carried = new Arguments();
+const wrappedArgs = new Arguments();
 export const noAuth = "NOAUTH Authentication required.";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

@@ -3,7 +3,7 @@ import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { Net, Stream, StreamHandler } from "../platform/net/net.ts";
-import type { TlsFacts } from "../platform/net/tls-port.ts";
+import type { TlsInfo } from "../platform/net/tls-port.ts";
 import type { HostProcess, LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -163,7 +163,7 @@ export interface ServerParts {
    */
   readonly health?: HealthView | undefined;
   /** The certificates and TLS rejection counters; undefined if TLS is not configured. */
-  readonly tls?: TlsFacts | undefined;
+  readonly tls?: TlsInfo | undefined;
   /**
    * Validates the TLS settings in `values`, and returns the problem, if any. Undefined if TLS is not
    * configured.

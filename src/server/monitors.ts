@@ -39,30 +39,30 @@ export class Monitors {
 
 /** Formats the arguments in quotes. A long command is truncated, with a note on how much is missing. */
 function formatArguments(args: Arguments, secret: Command["secret"]): string {
-  const words: string[] = [];
-  let room = limits.monitorLineBytes;
+  const formatted: string[] = [];
+  let remainingBytes = limits.monitorLineBytes;
   for (let i = 0; i < args.count; i++) {
-    if (room <= 0) {
-      words.push(`"... (${args.count - i} more arguments)"`);
+    if (remainingBytes <= 0) {
+      formatted.push(`"... (${args.count - i} more arguments)"`);
       break;
     }
     const length = args.lengthOf(i);
     const start = args.start[i]!;
-    const shown = args.bytes.toString("latin1", start, start + Math.min(length, room));
-    const more = length > room ? `... (${length - room} more bytes)` : "";
-    words.push(isSecret(args, i, secret) ? '"(redacted)"' : quoted(shown + more));
-    room -= length;
+    const shown = args.bytes.toString("latin1", start, start + Math.min(length, remainingBytes));
+    const more = length > remainingBytes ? `... (${length - remainingBytes} more bytes)` : "";
+    formatted.push(isSecret(args, i, secret) ? '"(redacted)"' : quoted(shown + more));
+    remainingBytes -= length;
   }
-  return words.join(" ");
+  return formatted.join(" ");
 }
 
 /** Quotes latin1 text as Redis does, with escapes such as \n and \x00. */
 function quoted(text: string): string {
-  return `"${text.replace(/["\\]|[^ -~]/g, (sign) => escapes[sign] ?? hex(sign))}"`;
+  return `"${text.replace(/["\\]|[^ -~]/g, (character) => escapes[character] ?? hex(character))}"`;
 }
 
-function hex(sign: string): string {
-  return `\\x${sign.charCodeAt(0).toString(16).padStart(2, "0")}`;
+function hex(character: string): string {
+  return `\\x${character.charCodeAt(0).toString(16).padStart(2, "0")}`;
 }
 
 const escapes: Readonly<Record<string, string>> = {

@@ -209,8 +209,8 @@ export class Server implements ServerContext {
   }
 
   #acceptFromAnywhere(stream: Stream): Connection {
-    const hasRoom = this.#connectionLimits.allows(stream.remoteAddress);
-    const connection = this.accept(stream, hasRoom ? "" : " from your address");
+    const isWithinLimit = this.#connectionLimits.allows(stream.remoteAddress);
+    const connection = this.accept(stream, isWithinLimit ? "" : " from your address");
     if (this.clients.has(connection.state.id)) this.#connectionLimits.add(connection);
     return connection;
   }

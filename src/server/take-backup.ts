@@ -58,8 +58,8 @@ function notCurrent(error: string): KvorumError {
  * file). Rejects if the file was truncated.
  */
 export async function readBackup(snapshot: HeldSnapshot, offset: number, into: Buffer): Promise<Buffer> {
-  const piece = await snapshot.read(offset, into.length, into);
-  if (piece.length > 0 || offset >= snapshot.bytes) return piece;
+  const chunk = await snapshot.read(offset, into.length, into);
+  if (chunk.length > 0 || offset >= snapshot.bytes) return chunk;
   throw new KvorumError("ERR", `the snapshot is truncated after ${offset} bytes: check the node's disk`);
 }
 

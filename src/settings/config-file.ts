@@ -52,12 +52,12 @@ export function readConfigFile({ path, text }: ConfigFile): FileReading {
       value: plainValue(pair, document),
       source: at(key.range?.[0] ?? 0),
     };
-    const doubt = isSecretName(entry.name) ? secretWarning(pair.value, document) : undefined;
-    if (doubt === undefined) return entry;
+    const warningText = isSecretName(entry.name) ? secretWarning(pair.value, document) : undefined;
+    if (warningText === undefined) return entry;
     // An empty secret would disable authentication. Replace it with null, which every setting rejects.
     if (entry.value === "" || entry.value === null) return { ...entry, value: null };
     warnings.push(
-      `${entry.name} (${entry.source}): ${doubt}; if that is not intended, put the value in single quotes`,
+      `${entry.name} (${entry.source}): ${warningText}; if that is not intended, put the value in single quotes`,
     );
     return entry;
   });

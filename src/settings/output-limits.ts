@@ -21,18 +21,18 @@ export const outputLimits: SettingType<OutputLimits> = {
   expected: 'groups of CLASS HARD SOFT SECONDS, such as "pubsub 32mb 8mb 60"',
   placeholder: "LIMITS",
   parse(text, syntax, current) {
-    const words = text.split(/\s+/).filter((word) => word !== "");
-    if (words.length % 4 !== 0)
+    const tokens = text.split(/\s+/).filter((word) => word !== "");
+    if (tokens.length % 4 !== 0)
       return new Invalid("Wrong number of arguments in buffer limit configuration.");
     const result = { ...current };
-    for (let i = 0; i < words.length; i += 4) {
-      const word = words[i]!.toLowerCase();
+    for (let i = 0; i < tokens.length; i += 4) {
+      const word = tokens[i]!.toLowerCase();
       const name = clientClasses.find((known) => known === (word === "replica" ? "slave" : word));
       if (name === undefined)
         return new Invalid("Invalid client class specified in buffer limit configuration.");
-      const hardBytes = bytes.parse(words[i + 1]!, syntax);
-      const softBytes = bytes.parse(words[i + 2]!, syntax);
-      const softMs = softTime.parse(words[i + 3]!, syntax);
+      const hardBytes = bytes.parse(tokens[i + 1]!, syntax);
+      const softBytes = bytes.parse(tokens[i + 2]!, syntax);
+      const softMs = softTime.parse(tokens[i + 3]!, syntax);
       if (hardBytes instanceof Invalid || softBytes instanceof Invalid || softMs instanceof Invalid)
         return new Invalid("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
       result[name] = { hardBytes, softBytes, softMs };

@@ -88,23 +88,23 @@ export const bytesOrPercent: SettingType<number> = {
 };
 
 /**
- * A case-insensitive enum of `words`. `redisWords` maps Redis' values to their closest equivalents; CONFIG
+ * A case-insensitive enum of `words`. `redisAliases` maps Redis' values to their closest equivalents; CONFIG
  * GET reports the first Redis value that maps to the current one.
  */
 export function oneOf<const T extends string>(
-  words: readonly T[],
-  redisWords: Readonly<Record<string, NoInfer<T>>> = {},
+  choices: readonly T[],
+  redisAliases: Readonly<Record<string, NoInfer<T>>> = {},
 ): SettingType<T> {
-  const synonyms = Object.entries(redisWords);
-  const values = new Map([...words.map((word) => [word, word] as const), ...synonyms]);
+  const synonyms = Object.entries(redisAliases);
+  const values = new Map([...choices.map((word) => [word, word] as const), ...synonyms]);
   const format = (value: T, syntax: Syntax): string =>
     (syntax === "config" && synonyms.find(([, meaning]) => meaning === value)?.[0]) || value;
   const reason =
     values.size === 2
-      ? `argument must be '${words[0]}' or '${words[1]}'`
+      ? `argument must be '${choices[0]}' or '${choices[1]}'`
       : `argument(s) must be one of the following: ${[...values.keys()].join(", ")}`;
   return {
-    expected: `one of ${words.join(", ")}`,
+    expected: `one of ${choices.join(", ")}`,
     placeholder: "MODE",
     parse: (text) => values.get(text.toLowerCase()) ?? new Invalid(reason),
     format,

@@ -35,8 +35,8 @@ export interface HubParts {
 export class WatchHub implements Watches {
   readonly #parts: HubParts;
   readonly #feeds = new Map<number, Feed>();
-  #runsSoon = false;
-  #aloneSinceMs: number | undefined;
+  #isRunScheduled = false;
+  #leaderlessSinceMs: number | undefined;
 
   constructor(parts: HubParts) {
     this.#parts = parts;
@@ -56,11 +56,11 @@ export class WatchHub implements Watches {
       feed = new Feed(range.db, this.#parts);
       this.#feeds.set(range.db, feed);
     }
-    const watching = new ActiveWatch(feed, range, fromRevision, watcher, () => this.#runSoon());
-    feed.watches.add(watching);
-    feed.starting.add(watching);
+    const activeWatch = new ActiveWatch(feed, range, fromRevision, watcher, () => this.#runSoon());
+    feed.watches.add(activeWatch);
+    feed.starting.add(activeWatch);
     this.#runSoon();
-    return watching;
+    return activeWatch;
   }
 
   /**
@@ -70,9 +70,10 @@ export class WatchHub implements Watches {
   tick(): void {
     if (this.#feeds.size === 0) return;
     const now = this.#parts.clock.monotonicMs();
-    if (this.#parts.hasLeader()) this.#aloneSinceMs = undefined;
-    else this.#aloneSinceMs ??= now;
-    if (this.#aloneSinceMs !== undefined && now - this.#aloneSinceMs >= limits.watchAloneMsMax) this.close();
+    if (this.#parts.hasLeader()) this.#leaderlessSinceMs = undefined;
+    else this.#leaderlessSinceMs ??= now;
+    if (this.#leaderlessSinceMs !== undefined && now - this.#leaderlessSinceMs >= limits.watchAloneMsMax)
+      this.close();
     // Run a delivery pass even if no change was reported, because other databases also advance the revision
     // and a requested history may have been enabled.
     this.#runSoon();
@@ -81,21 +82,22 @@ export class WatchHub implements Watches {
   /** Ends all watches, so that their clients resume on another member. */
   close(): void {
     for (const feed of this.#feeds.values())
-      for (const watching of [...feed.watches]) watching.end({ reason: "cut-off", next: watching.next });
+      for (const activeWatch of [...feed.watches])
+        activeWatch.end({ reason: "cut-off", next: activeWatch.next });
   }
 
   #runSoon(): void {
-    if (this.#runsSoon || this.#feeds.size === 0) return;
-    this.#runsSoon = true;
+    if (this.#isRunScheduled || this.#feeds.size === 0) return;
+    this.#isRunScheduled = true;
     this.#parts.clock.nextTurn(() => {
-      this.#runsSoon = false;
+      this.#isRunScheduled = false;
       if (this.#parts.isLoading()) return;
-      let isBehind = false;
+      let hasBacklog = false;
       for (const [db, feed] of this.#feeds) {
         if (feed.watches.size === 0) this.#feeds.delete(db);
-        else if (feed.deliverNext()) isBehind = true;
+        else if (feed.deliverNext()) hasBacklog = true;
       }
-      if (isBehind) this.#runSoon();
+      if (hasBacklog) this.#runSoon();
     });
   }
 }
@@ -118,7 +120,8 @@ class WatchGroup {
     this.next = next;
     if (changes.length === 0) return;
     const batch = batchOf(changes);
-    for (const watching of this.watches) if (!watching.take(batch, next)) this.watches.delete(watching);
+    for (const activeWatch of this.watches)
+      if (!activeWatch.take(batch, next)) this.watches.delete(activeWatch);
   }
 }
 
@@ -132,7 +135,7 @@ class Feed {
   /** Up-to-date groups, which have received all changes before `#next`. */
   readonly #live = new RangeIndex<WatchGroup>();
   /** Lagging and future groups, keyed by the string "NEXT_REVISION RANGE". */
-  readonly #behind = new Map<string, WatchGroup>();
+  readonly #lagging = new Map<string, WatchGroup>();
   #next: number;
 
   constructor(db: number, parts: HubParts) {
@@ -147,19 +150,19 @@ class Feed {
     if (reader.firstKnown(this.#db) === 0) {
       const refusal = this.#parts.enableHistory(this.#db);
       if (refusal === "") return false;
-      for (const watching of [...this.watches])
-        watching.end({ reason: "refused", next: watching.next, message: refusal });
+      for (const activeWatch of [...this.watches])
+        activeWatch.end({ reason: "refused", next: activeWatch.next, message: refusal });
       return false;
     }
     this.#endCompacted(this.#live.all());
     this.#readLive();
-    for (const watching of this.starting) watching.begin(this.#next);
+    for (const activeWatch of this.starting) activeWatch.begin(this.#next);
     this.starting = emptied(this.starting);
-    this.#endCompacted(this.#behind.values());
+    this.#endCompacted(this.#lagging.values());
     let left = changesPerTurn;
     // A group that was just served moves to the end of the map, which gives round-robin order.
-    for (const [name, group] of [...this.#behind]) if (left > 0) left -= this.#catchUp(name, group);
-    return this.#next <= reader.revision || this.#isAnyBehind();
+    for (const [name, group] of [...this.#lagging]) if (left > 0) left -= this.#catchUp(name, group);
+    return this.#next <= reader.revision || this.#isAnyLagging();
   }
 
   /** Adds a watch to the group with the same range and next revision, creating the group if needed. */
@@ -167,11 +170,11 @@ class Feed {
     const { range, next } = watching;
     const isLive = mayBeLive && next === this.#next;
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
-    let group = isLive ? this.#live.get(range) : this.#behind.get(name);
+    let group = isLive ? this.#live.get(range) : this.#lagging.get(name);
     if (group === undefined) {
       group = new WatchGroup(range, next);
       if (isLive) this.#live.add(group);
-      else this.#behind.set(name, group);
+      else this.#lagging.set(name, group);
     }
     group.watches.add(watching);
     watching.group = group;
@@ -212,16 +215,16 @@ class Feed {
       touched.delete(group);
       this.#live.delete(group);
       group.pending = [];
-      for (const watching of group.watches) this.join(watching, false);
+      for (const activeWatch of group.watches) this.join(activeWatch, false);
     }
   }
 
   /** Delivers the next batch to a lagging group. Returns the number of changes scanned. */
   #catchUp(name: string, group: WatchGroup): number {
-    if (group.watches.size === 0) this.#behind.delete(name);
+    if (group.watches.size === 0) this.#lagging.delete(name);
     // The watch starts at a future revision, so there is nothing to deliver yet.
     if (group.next > this.#next) return 0;
-    this.#behind.delete(name);
+    this.#lagging.delete(name);
     let scanned = 0;
     if (group.next < this.#next) {
       const isWanted = (key: Buffer): boolean => isWithin(key, group.range);
@@ -233,12 +236,12 @@ class Feed {
         Math.min(next, this.#next),
       );
     }
-    for (const watching of group.watches) this.join(watching);
+    for (const activeWatch of group.watches) this.join(activeWatch);
     return scanned;
   }
 
-  #isAnyBehind(): boolean {
-    for (const { next } of this.#behind.values()) if (next <= this.#next) return true;
+  #isAnyLagging(): boolean {
+    for (const { next } of this.#lagging.values()) if (next <= this.#next) return true;
     return false;
   }
 
@@ -254,8 +257,8 @@ class Feed {
     const latest = isRestored ? reader.revision + limits.watchAheadRevisionsMax : Number.POSITIVE_INFINITY;
     for (const group of groups)
       if (group.next < oldest || group.next > latest)
-        for (const watching of [...group.watches])
-          watching.end({ reason: "compacted", next: group.next, oldest });
+        for (const activeWatch of [...group.watches])
+          activeWatch.end({ reason: "compacted", next: group.next, oldest });
   }
 }
 
@@ -267,7 +270,7 @@ class ActiveWatch implements Watch {
   readonly #wake: () => void;
   /** The next revision to deliver while the watch is not in a group; 0 means from the current revision on. */
   #next: number;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(feed: Feed, range: KeyRange, next: number, watcher: Watcher, wake: () => void) {
     this.#feed = feed;
@@ -289,7 +292,7 @@ class ActiveWatch implements Watch {
   begin(now: number): void {
     if (this.#next === 0) this.#next = now;
     this.#watcher.begun(now - 1);
-    if (!this.#isOver) this.#feed.join(this);
+    if (!this.#isClosed) this.#feed.join(this);
   }
 
   /**
@@ -309,13 +312,13 @@ class ActiveWatch implements Watch {
   }
 
   resume(): void {
-    if (this.#isOver || this.group !== undefined) return;
+    if (this.#isClosed || this.group !== undefined) return;
     this.#feed.join(this);
     this.#wake();
   }
 
   close(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#next = this.next;
     this.group?.watches.delete(this);
     this.group = undefined;

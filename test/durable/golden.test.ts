@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
-import { Image } from "../../src/engine/snapshot/image.ts";
+import { SnapshotImage } from "../../src/engine/snapshot/image.ts";
 import { Rows, tables as tableNumbers } from "../../src/engine/state/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
@@ -220,7 +220,7 @@ test("the layout of records in a snapshot is unchanged", async () => {
   const engine = new Engine(meta.hashKey);
   engine.beginLoading(meta.revision, meta.timeMs, meta.keys);
   for (const chunk of chunks) loadChunk(engine, chunk);
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   image.next(Number.POSITIVE_INFINITY);
   const again: Buffer[] = [];
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) again.push(Buffer.concat(chunk));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { until } from "../support/until.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../support/chance.ts";
 import { startKvorum } from "../support/command-line.ts";
@@ -39,6 +40,8 @@ export async function killAgainAndAgain(seed: number, loop: readonly KillRounds[
     const loads = await Promise.all(
       Array.from({ length: clients }, (_, c) => Load.begin(node.port, `${round}:${c}`)),
     );
+    // On a busy machine, the random delay alone ends most rounds before any write is acknowledged.
+    if (round % 2 === 0) await until(() => loads.some((load) => load.sets > 0), 1);
     await new Promise((resolve) => setTimeout(resolve, chance.below(lifeMsMax)));
     await node.kill();
     for (const load of loads) acknowledged.push(await load.ended());
@@ -83,6 +86,11 @@ class Load {
     this.#work = this.#go();
     // Notified when the node has exited.
     this.#work.catch(() => {});
+  }
+
+  /** The number of SETs acknowledged so far. */
+  get sets(): number {
+    return this.#sets;
   }
 
   static async begin(port: number, name: string): Promise<Load> {

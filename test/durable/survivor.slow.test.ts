@@ -6,7 +6,7 @@ import { Prng } from "../../sim/prng.ts";
 import { checkDirectory } from "../../src/log/check/check.ts";
 import { readIdentity } from "../../src/log/directory/identity.ts";
 import type { SnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
-import { Survivor, type SurvivorFacts } from "../../src/replica/snapshots/survivor.ts";
+import { Survivor, type SurvivorInfo } from "../../src/replica/snapshots/survivor.ts";
 import { dump } from "../support/engine/dump.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
@@ -14,7 +14,7 @@ import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 const oldCluster = "0123456789abcdef0123456789abcdef";
 
 interface Found {
-  readonly facts: SurvivorFacts;
+  readonly facts: SurvivorInfo;
   readonly meta: SnapshotMeta;
 }
 

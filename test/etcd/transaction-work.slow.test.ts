@@ -8,7 +8,7 @@ import { evaluateRanges } from "../../src/engine/etcd/range-compares.ts";
 import { readTransaction } from "../../src/engine/etcd/requests.ts";
 import { etcdRefusalWhileUpgrading } from "../../src/engine/etcd/upgrade-check.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { Chance } from "../support/chance.ts";
@@ -18,7 +18,7 @@ import { encoded, etcdEngine, etcdPut, etcdTxn } from "../support/etcd/engine-ca
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;
 
-const [old, current] = [broughtBy.applications, broughtBy.containment];
+const [old, current] = [introducedIn.applications, introducedIn.containment];
 const bytes = (text: string): Buffer => Buffer.from(text);
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));

@@ -5,7 +5,7 @@ import { applyTransaction } from "../../src/engine/executor/apply-transaction.ts
 import type { Handler, Slice } from "../../src/engine/executor/execution.ts";
 import { routedScript } from "../../src/engine/scripts/route.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
-import { Image } from "../../src/engine/snapshot/image.ts";
+import { SnapshotImage } from "../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
@@ -130,7 +130,7 @@ function newEngine(): Engine {
 
 /** Returns a new engine that is loaded from a snapshot of this one. */
 export function restored(engine: Engine): Engine {
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   for (let hasMore = true; hasMore; ) {

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { broughtBy, engineVersionMax } from "../../src/engine/version.ts";
+import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
 import { snapshotFormat } from "../../src/log/snapshots/snapshot-file.ts";
 import { ClusterRun } from "../support/replica/cluster-run.ts";
 import type { MortalClock } from "../support/replica/durable-run.ts";
@@ -77,7 +77,7 @@ test("snapshots have the format that members of the old release read until all k
 test("all members correct wall time at the same entry when the leader's clock was set, and keys expire by it", async () => {
   const cluster = await ClusterRun.start(["n1", "n2", "n3"]);
   const nodes = [...cluster.nodes.values()];
-  await until(() => nodes.every(({ engine }) => engine.version >= broughtBy.calendarDeadlines));
+  await until(() => nodes.every(({ engine }) => engine.version >= introducedIn.calendarDeadlines));
   const client = nodes[0]!.client();
   const inAMinute = String(nodes[0]!.clock.wallMs() + 60_000);
   assert.equal(await client.call("SET", "point", "v", "PXAT", inAMinute), "+OK\r\n");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { broughtBy } from "../../src/engine/version.ts";
-import { ImageHash } from "../../src/replica/state-check/image-hash.ts";
+import { introducedIn } from "../../src/engine/version.ts";
+import { SnapshotImageHash } from "../../src/replica/state-check/image-hash.ts";
 import { ClusterRun, flipBit, patientRaft } from "../support/replica/cluster-run.ts";
 import type { DurableRun } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
@@ -103,8 +103,8 @@ test("a copy of a disputed leader's state does not outvote the healthy member", 
 test("a member whose hash keeps failing reports that until a hash succeeds", async (t) => {
   const { cluster, others } = await started(t, "n1", "n2", "n3");
   const { durable, engine } = cluster.nodes.get(others[0]!)!;
-  const { step } = ImageHash.prototype;
-  const fault = t.mock.method(ImageHash.prototype, "step", function (this: ImageHash) {
+  const { step } = SnapshotImageHash.prototype;
+  const fault = t.mock.method(SnapshotImageHash.prototype, "step", function (this: SnapshotImageHash) {
     if (this.image === engine.image) throw new RangeError("bad record");
     return step.call(this);
   });
@@ -117,7 +117,7 @@ test("a member whose hash keeps failing reports that until a hash succeeds", asy
 test("checks wait until all members run this release, and write nothing to the log", async (t) => {
   const cluster = new ClusterRun(["n1", "n2", "n3"], options);
   t.after(() => cluster.close());
-  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, broughtBy.containment - 1);
+  for (const id of ["n1", "n2", "n3"]) cluster.engineVersions.set(id, introducedIn.containment - 1);
   let heartbeats = 0;
   const types = new Set<string>();
   cluster.loses = (message) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Engine } from "../../src/engine/engine.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
@@ -112,7 +112,7 @@ test("loading libraries and compiling wrong scripts counts as work of a transact
 
 test("old log entries keep the limits of their release", () => {
   const engine = new Engine([1, 2]);
-  engine.raiseVersion(broughtBy.applications);
+  engine.raiseVersion(introducedIn.applications);
   const client = new EngineClient(engine);
   const depth = "local most local function f(n) most = n f(n + 1) end pcall(f, 1) return most";
   const chain = `local a return ${list(250, () => "a", " or ")} or 1`;
@@ -122,7 +122,7 @@ test("old log entries keep the limits of their release", () => {
   const described =
     "redis.register_function{function_name = 'f', callback = function() end, description = ('a'):rep(4.5e6)}";
   assert.equal(client.run("FUNCTION", "LOAD", library("described", described)), '"described"');
-  engine.raiseVersion(broughtBy.containment);
+  engine.raiseVersion(introducedIn.containment);
   assert.equal(client.run("EVAL", chain, 0), "1");
   assert.ok(Number(client.run("EVAL", depth, 0)) > 16_384);
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient, newestClient } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { ReplyClient } from "./reply-client.ts";
@@ -51,7 +51,7 @@ test("FUNCTION RESTORE adds all libraries of a payload or none", () => {
 
 test("from engine version 8, FUNCTION RESTORE does not count replaced libraries towards the size limit", () => {
   const client = new EngineClient();
-  client.engine.raiseVersion(broughtBy.containment - 1);
+  client.engine.raiseVersion(introducedIn.containment - 1);
   const load = (name: string): void => {
     const code = `#!lua name=${name}\nredis.register_function('${name}', function() end) --`;
     assert.equal(client.run("FUNCTION", "LOAD", code.padEnd(limits.scriptBytesMax, "x")), `"${name}"`);
@@ -60,7 +60,7 @@ test("from engine version 8, FUNCTION RESTORE does not count replaced libraries 
   const payload = client.reply("FUNCTION", "DUMP") as Buffer;
   for (let i = 1; i < limits.scriptsBytesMax / limits.scriptBytesMax; i++) load(`other${i}`);
   assert.match(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), /^-TOO_LARGE all libraries/);
-  client.engine.raiseVersion(broughtBy.containment);
+  client.engine.raiseVersion(introducedIn.containment);
   assert.equal(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), "OK");
 });
 

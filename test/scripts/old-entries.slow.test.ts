@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Engine } from "../../src/engine/engine.ts";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient, show } from "../support/engine/harness.ts";
 import { oldRelease, secondRelease as release, requireRelease } from "../support/old-release.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -46,7 +46,7 @@ test(
     ];
     const different = variants.flatMap((each) => {
       const engine = new Engine([1, 2]);
-      engine.raiseVersion(broughtBy.applications);
+      engine.raiseVersion(introducedIn.applications);
       const [now, then] = [new EngineClient(engine), old.newestClient()].map((client) =>
         client.run(...wordsOf(each)),
       );

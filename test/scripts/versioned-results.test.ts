@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { broughtBy } from "../../src/engine/version.ts";
+import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient } from "../support/engine/harness.ts";
 
 const inherits = "setmetatable({7}, {__index = {1, 2, 3}})";
@@ -24,8 +24,8 @@ const scripts: readonly (readonly [script: string, before: string, inRedis: stri
 for (const [script, before, inRedis] of scripts)
   test(`only engine version 8 corrects the result of: ${script}`, () => {
     const client = new EngineClient();
-    client.engine.raiseVersion(broughtBy.containment - 1);
+    client.engine.raiseVersion(introducedIn.containment - 1);
     assert.equal(client.run("EVAL", script, 0), before);
-    client.engine.raiseVersion(broughtBy.containment);
+    client.engine.raiseVersion(introducedIn.containment);
     assert.equal(client.run("EVAL", script, 0), inRedis);
   });

@@ -58,7 +58,7 @@ function multiply(number: Int32Array): void {
   const lower = low & 0xffff;
   const first = upper * factorLower + ((lower * factorLower) >>> 16);
   const second = lower * factorUpper + (first & 0xffff);
-  const carried = upper * factorUpper + (first >>> 16) + (second >>> 16);
-  number[1] = carried + Math.imul(low, factorHigh) + Math.imul(number[1]!, factorLow);
+  const carry = upper * factorUpper + (first >>> 16) + (second >>> 16);
+  number[1] = carry + Math.imul(low, factorHigh) + Math.imul(number[1]!, factorLow);
   number[0] = Math.imul(low, factorLow);
 }

@@ -8,8 +8,8 @@ export function formatDouble(value: number): string {
   if (!(size <= wholeMax)) return formatLarge(value);
   if (Number.isInteger(value)) return BigInt(value).toString();
   const text = String(value);
-  const places = text.length - 1 - text.indexOf(".");
-  return places < 7 || (size >= 1e-3 && size < 1e4) ? text : value.toExponential();
+  const decimalPlaces = text.length - 1 - text.indexOf(".");
+  return decimalPlaces < 7 || (size >= 1e-3 && size < 1e4) ? text : value.toExponential();
 }
 
 function formatLarge(value: number): string {

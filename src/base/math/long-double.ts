@@ -113,20 +113,20 @@ function timesPowerOfTen(digits: bigint, tens: number): LongDouble | undefined {
  * exceeds `mantissa` by less than one unit in the last place. If it is set, `mantissa` must have more than 64
  * bits.
  */
-function round(mantissa: bigint, exponent: number, more: boolean): LongDouble | undefined {
+function round(mantissa: bigint, exponent: number, isInexact: boolean): LongDouble | undefined {
   const negative = mantissa < 0n;
   const size = negative ? -mantissa : mantissa;
   const drop = Math.max(bitLength(size) - mantissaBits, exponentMin - exponent);
-  if (drop <= 0) return fitting(mantissa, exponent);
+  if (drop <= 0) return unlessOverflow(mantissa, exponent);
   const kept = size >> BigInt(drop);
   const rest = size - (kept << BigInt(drop));
   const half = 1n << BigInt(drop - 1);
-  const up = rest > half || (rest === half && (more || (kept & 1n) === 1n));
+  const up = rest > half || (rest === half && (isInexact || (kept & 1n) === 1n));
   const rounded = up ? kept + 1n : kept;
-  return fitting(negative ? -rounded : rounded, exponent + drop);
+  return unlessOverflow(negative ? -rounded : rounded, exponent + drop);
 }
 
-function fitting(mantissa: bigint, exponent: number): LongDouble | undefined {
+function unlessOverflow(mantissa: bigint, exponent: number): LongDouble | undefined {
   const bits = bitLength(mantissa < 0n ? -mantissa : mantissa);
   return bits + exponent > mantissaBits + exponentMax ? undefined : { mantissa, exponent };
 }

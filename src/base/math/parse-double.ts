@@ -26,7 +26,7 @@ export function parseDouble(bytes: Buffer, start: number, end: number): number |
       value = value * 10 + digit;
       digits++;
     } else if (bytes[i] === POINT && point === end - 1) point = i;
-    else return parseRare(bytes, start, end);
+    else return parseSlowPath(bytes, start, end);
   }
   if (digits === 0) return undefined;
   // Without fractional digits, as in "5" or "5.", the divisor is 1.
@@ -51,7 +51,7 @@ function isSpace(byte: number): boolean {
   return byte === 32 || (byte >= 9 && byte <= 13);
 }
 
-function parseRare(bytes: Buffer, start: number, end: number): number | undefined {
+function parseSlowPath(bytes: Buffer, start: number, end: number): number | undefined {
   const text = bytes.toString("latin1", start, end);
   const value = readDouble(text);
   if (value === undefined) return undefined;

@@ -109,15 +109,15 @@ export function cos(angle: number): number {
 
 /** The arc sine of a number from 0 to 1; NaN for larger numbers. */
 export function asin(sine: number): number {
-  if (sine <= 0.5) return improved(sine, seriesOfArc(sine));
+  if (sine <= 0.5) return refineArcSine(sine, arcSineSeries(sine));
   const half = Math.sqrt((1 - sine) / 2);
-  const angle = halfPi - (2 * improved(half, seriesOfArc(half)) - piRest / 2);
+  const angle = halfPi - (2 * refineArcSine(half, arcSineSeries(half)) - piRest / 2);
   // Near 1 the sine barely changes with the angle, so a refinement step would not improve the result.
-  return sine > 0.998 ? angle : improved(sine, angle);
+  return sine > 0.998 ? angle : refineArcSine(sine, angle);
 }
 
 /** Refines an estimate `angle` of asin(`sine`) with one Newton step plus its second-order term. */
-function improved(sine: number, angle: number): number {
+function refineArcSine(sine: number, angle: number): number {
   const missing = sine - sineOf(angle, 0) - rest;
   const cosine = cosineOf(angle);
   const more = missing / cosine;
@@ -128,7 +128,7 @@ function improved(sine: number, angle: number): number {
  * Approximates asin(`sine`) with the first terms of its Taylor series. The error is below 10^-7 for inputs up
  * to 1/2.
  */
-function seriesOfArc(sine: number): number {
+function arcSineSeries(sine: number): number {
   const x = sine * sine;
   const tail = 35 / 1152 + x * (63 / 2816 + x * (231 / 13312 + x * (143 / 10240)));
   return sine + sine * x * (1 / 6 + x * (3 / 40 + x * (5 / 112 + x * tail)));

@@ -6,7 +6,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
-import { Survivor, type SurvivorFacts } from "../../replica/snapshots/survivor.ts";
+import { Survivor, type SurvivorInfo } from "../../replica/snapshots/survivor.ts";
 import { assertDirectoryExists } from "../data-directory.ts";
 import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
@@ -75,7 +75,7 @@ async function open(directory: string): Promise<Survivor> {
   }).finally(bar.stop);
 }
 
-async function ask(facts: SurvivorFacts): Promise<void> {
+async function ask(facts: SurvivorInfo): Promise<void> {
   await write(process.stderr, lossText(facts));
   if (!process.stdin.isTTY)
     throw new UsageError(
@@ -88,7 +88,7 @@ async function ask(facts: SurvivorFacts): Promise<void> {
   if (answer.trim() !== facts.nodeId) throw new KvorumError("ERR", "nothing was changed");
 }
 
-function warningText({ nodeId, knownLoss }: SurvivorFacts): string {
+function warningText({ nodeId, knownLoss }: SurvivorInfo): string {
   const cause =
     knownLoss === "outdatedCopy"
       ? `this directory is an outdated copy of ${nodeId}`
@@ -97,7 +97,7 @@ function warningText({ nodeId, knownLoss }: SurvivorFacts): string {
 }
 
 /** Describes the survivor's data and what may be lost. */
-function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: SurvivorFacts): string {
+function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: SurvivorInfo): string {
   const voters = members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const isVoter = voters.includes(nodeId);
   const learners = members.filter((member) => !member.isVoter).map(({ id }) => id);
@@ -119,7 +119,7 @@ function othersText(members: number): string {
   return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never connect to it again.`;
 }
 
-function textOf(directory: string, { nodeId }: SurvivorFacts, { clusterId, revision }: SnapshotMeta): string {
+function textOf(directory: string, { nodeId }: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
   const own = `${ownCommand()} start`;
   return `${[
     `${nodeId} is the only voter of the new cluster ${clusterId}; revisions continue after ${revision}`,
@@ -128,7 +128,7 @@ function textOf(directory: string, { nodeId }: SurvivorFacts, { clusterId, revis
   ].join("\n")}\n`;
 }
 
-function jsonOf(directory: string, facts: SurvivorFacts, { clusterId, revision }: SnapshotMeta): string {
+function jsonOf(directory: string, facts: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
   const { members, clusterId: formerClusterId, ...rest } = facts;
   const former = members.map(({ id, isVoter }) => ({ id, isVoter }));
   return `${JSON.stringify({ directory, ...rest, clusterId, revision, formerClusterId, formerMembers: former })}\n`;

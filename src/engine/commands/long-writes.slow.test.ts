@@ -7,7 +7,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Engine } from "../engine.ts";
 import { encodeArguments } from "../executor/transaction.ts";
 import { loadChunk } from "../snapshot/chunk.ts";
-import { Image } from "../snapshot/image.ts";
+import { SnapshotImage } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
 
 /** Small slices, so that a few thousand elements take many of them. */
@@ -94,7 +94,7 @@ test("an image in progress has the state from before a long write", () => {
   const client = filled();
   const { engine } = client;
   const expected = stateHash(engine);
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   const writing = new Writing(client, ["SUNIONSTORE", "a", "a", "b"]);
   const copy = new Engine([1, 2]);
   copy.beginLoading(image.revision, image.now, [], engine.version);

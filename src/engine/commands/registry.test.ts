@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { commands } from "../../protocol/commands/table.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import { commandEvents, commandsById } from "./index.ts";
 import { sinceOf } from "./versions.ts";
 
@@ -32,7 +32,7 @@ const first = new Set(
 );
 
 test("each command missing from the first release declares the engine version that introduces it", () => {
-  const versions: readonly number[] = Object.values(broughtBy);
+  const versions: readonly number[] = Object.values(introducedIn);
   for (const command of commands) {
     const isLogged = command.isLogged || !command.flags.includes("no_multi");
     if (first.has(command.fullName)) assert.equal(sinceOf(command), 1, command.fullName);

@@ -35,7 +35,7 @@ export function holds(state: State, compare: Compare, spend: Spend): boolean {
 export function isTrue(compare: Compare, version: KeyVersion): boolean {
   const { result, target } = compare;
   if (target === targets.value && !version.exists) return false;
-  const order = orderOf(actualOf(target, version), wantedOf(compare));
+  const order = orderOf(actualOf(target, version), expectedOf(compare));
   if (result === 0) return order === 0;
   if (result === 1) return order > 0;
   if (result === 2) return order < 0;
@@ -58,7 +58,7 @@ export function actualOf(target: number, version: KeyVersion): Operand {
 }
 
 /** Returns the operand that the key's field is compared with. */
-export function wantedOf({ target, number, bytes }: Compare): Operand {
+export function expectedOf({ target, number, bytes }: Compare): Operand {
   if (target === targets.value) return bytes;
   if (target === targets.lease) return bytes.length === 0 ? noLease : bytes;
   return number;

@@ -3,7 +3,7 @@ import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerCompa
 import { etcdDatabase } from "../state/databases.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
-import { absent, actualOf, isTrue, type Operand, orderOf, targetOf, wantedOf } from "./compare.ts";
+import { absent, actualOf, expectedOf, isTrue, type Operand, orderOf, targetOf } from "./compare.ts";
 import { keyRangeOf } from "./range.ts";
 import type { Compare, TransactionRequest } from "./requests.ts";
 
@@ -29,7 +29,7 @@ export function evaluateRanges(
     if (to !== undefined && from.compare(to) >= 0) continue;
     const target = targetOf(compare);
     if (!columns.has(target)) columns.set(target, new Column());
-    if (!isOrdering(compare)) columns.get(target)!.lookFor(wantedOf(compare));
+    if (!isOrdering(compare)) columns.get(target)!.lookFor(expectedOf(compare));
     bounds.push({ key: from, compare }, { key: to, compare });
   }
   spend(bounds.length * stepsPerCompareBound);
@@ -114,7 +114,7 @@ class Column {
   evaluate(compare: Compare, first: number): boolean | undefined {
     const minimum = this.#minimum.since(first);
     if (minimum === undefined) return undefined;
-    const wanted = wantedOf(compare);
+    const wanted = expectedOf(compare);
     if (!isOrdering(compare)) return this.#lastSeen.get(nameOf(wanted))! < first;
     const [low, high] = [orderOf(minimum, wanted), orderOf(this.#maximum.since(first)!, wanted)];
     return compare.result === 1 ? low > 0 : compare.result === 2 ? high < 0 : low === 0 && high === 0;

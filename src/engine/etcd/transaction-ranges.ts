@@ -57,7 +57,7 @@ export class TransactionRanges {
     } else if (!this.#skip(request, revision)) {
       const start = writer.length;
       writeRange(this.#state, request, revision, writer, { spend });
-      if (writer.length - start <= rememberedBytesMax)
+      if (writer.length - start <= cachedBytesMax)
         this.#replies.set(name, Buffer.from(writer.buffer.subarray(start, writer.length)));
     }
   }
@@ -93,4 +93,4 @@ export class TransactionRanges {
 }
 
 /** Maximum bytes of a cached range reply. Few larger ones fit within `limits.listingBytesMax` anyway. */
-const rememberedBytesMax = 1_048_576;
+const cachedBytesMax = 1_048_576;

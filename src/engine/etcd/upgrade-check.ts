@@ -4,7 +4,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
 import { forEachWithin } from "../executor/within.ts";
 import type { State } from "../state/state.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import { holds } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
 import { writeRange } from "./range.ts";
@@ -18,7 +18,7 @@ import { WorkFault, WorkMeter } from "./work-meter.ts";
  * limits, and measures a transaction's reads against its local data.
  */
 export function etcdRefusalWhileUpgrading(state: State, command: Command, args: Arguments): string {
-  if (state.version >= broughtBy.containment) return "";
+  if (state.version >= introducedIn.containment) return "";
   try {
     forEachWithin(command, args, ({ fullName }, { bytes, start, end }) => {
       if (fullName !== "etcd|put" && fullName !== "etcd|txn" && fullName !== "etcd|txndelete") return;

@@ -7,7 +7,7 @@ import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { markEtcdKey } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { checkLength, keyRangeOf } from "./range.ts";
@@ -32,7 +32,7 @@ export class EtcdWrites {
   constructor(state: State, writer: ProtobufWriter) {
     this.#state = state;
     this.#writer = writer;
-    this.meter = new WorkMeter(state.version >= broughtBy.containment);
+    this.meter = new WorkMeter(state.version >= introducedIn.containment);
   }
 
   /** The store's revision as a reader inside the request sees it. */
@@ -78,7 +78,7 @@ export class EtcdWrites {
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
-    if (this.#state.version >= broughtBy.containment) markEtcdKey(keyspace.arena, record);
+    if (this.#state.version >= introducedIn.containment) markEtcdKey(keyspace.arena, record);
     if (owner !== undefined) leases.attach(etcdDatabase, named, owner);
     this.changed = true;
     return key.length + bytes.length;

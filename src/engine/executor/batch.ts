@@ -101,12 +101,15 @@ export class BatchReader {
 }
 
 /** The first bytes of every numbered batch. Only encodeBatchNumber writes them, so comparing bytes is enough. */
-const numberHead: Buffer = Buffer.from("*4\r\n$7\r\nSESSION\r\n$5\r\nBATCH\r\n", "latin1");
+const sessionBatchPrefix: Buffer = Buffer.from("*4\r\n$7\r\nSESSION\r\n$5\r\nBATCH\r\n", "latin1");
 const numberAt: number = batchHeaderBytes + 1;
 
 function isNumbered(payload: Buffer): boolean {
-  const end = numberAt + numberHead.length;
-  return payload.length >= end && payload.compare(numberHead, 0, numberHead.length, numberAt, end) === 0;
+  const end = numberAt + sessionBatchPrefix.length;
+  return (
+    payload.length >= end &&
+    payload.compare(sessionBatchPrefix, 0, sessionBatchPrefix.length, numberAt, end) === 0
+  );
 }
 
 const none: Buffer = Buffer.alloc(0);

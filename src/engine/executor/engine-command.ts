@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
-import type { broughtBy } from "../version.ts";
+import type { introducedIn } from "../version.ts";
 import type { Execution, Handler } from "./execution.ts";
 
 /**
@@ -16,7 +16,7 @@ interface Registration {
    * because a member halts on an unknown command. Reads need one too, since transactions contain them. Use
    * the unreleased version for a new command.
    */
-  readonly since: 1 | (typeof broughtBy)[keyof typeof broughtBy];
+  readonly since: 1 | (typeof introducedIn)[keyof typeof introducedIn];
   readonly allocates: Allocation;
   /** The keyspace event for the keys that the command sets, or "none" if it changes no key. */
   readonly event: KeyspaceEvent | "none";

@@ -11,7 +11,7 @@ import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { Demand, pagesAmple, pagesReserved } from "../storage/memory/demand.ts";
 import { createdOf } from "../storage/memory/record.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
@@ -107,11 +107,11 @@ export class Executor implements NestedExecutor {
     const context = this.#context;
     const { state } = this;
     const { scriptTime, changes } = state;
-    const isBounded = this.#isDryRun || state.version >= broughtBy.boundedTransactions;
+    const isBounded = this.#isDryRun || state.version >= introducedIn.boundedTransactions;
     context.revision = state.revision + 1;
     context.isUndoable = true;
     x.maySlice = false;
-    const drawn = x.draws;
+    const savedDraws = x.draws;
     // Hash the revision, or consecutive transactions would pick nearly the same random keys.
     x.draws = Math.imul(state.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
@@ -130,7 +130,7 @@ export class Executor implements NestedExecutor {
       else workLeft -= x.work + requestWork(command, args);
       return workLeft >= 0 && scriptWorkLeft >= 0;
     });
-    x.draws = drawn;
+    x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
     const isDone = workLeft >= 0 && scriptWorkLeft >= 0;
     const isCommitted = isDone && !this.#isDryRun;
@@ -222,12 +222,12 @@ export class Executor implements NestedExecutor {
     const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work, workLeft } = x;
     x.workLeft = steps;
     this.#run(command, args, db, out);
-    const taken = x.work + requestWork(command, args);
+    const stepsUsed = x.work + requestWork(command, args);
     x.bind(outerCommand, outerArgs, outerDb, outerOut);
     x.changed ||= changed;
     x.work = work;
     x.workLeft = workLeft;
-    return taken;
+    return stepsUsed;
   }
 
   has({ id }: Command): boolean {
@@ -240,7 +240,7 @@ export class Executor implements NestedExecutor {
    * transaction however long it takes. Under those, the member that received the transaction checks it with a dry run.
    */
   staysInBounds(command: Command, args: Arguments): boolean {
-    if (this.state.version >= broughtBy.boundedTransactions) return true;
+    if (this.state.version >= introducedIn.boundedTransactions) return true;
     if (command.wrappedCommandAt !== undefined) {
       const inner = new Arguments();
       inner.takeRest(args, command.wrappedCommandAt);
@@ -272,9 +272,9 @@ export class Executor implements NestedExecutor {
     if (pages.leastLeft - promised >= pagesAmple(pages)) return true;
     const demand = this.#demand;
     demand.clear();
-    forEachWithin(command, args, (each, its) => {
+    forEachWithin(command, args, (each, innerArgs) => {
       const allocates = this.table.commandsById[each.id]?.allocates;
-      if (allocates !== undefined) demand.add(allocates, each, its);
+      if (allocates !== undefined) demand.add(allocates, each, innerArgs);
     });
     const reserved = demand.grows ? pagesReserved(pages) : 0;
     return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;

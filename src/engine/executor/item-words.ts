@@ -10,7 +10,7 @@ import { sessionPrefixLength } from "../../protocol/commands/families/session.ts
  * Clients send the same keywords. Those in the log must never change, even if the client commands do, since
  * each release reads the logs of all earlier releases.
  */
-export const transactionWord: Buffer = Buffer.from("EXEC");
+export const transactionKeyword: Buffer = Buffer.from("EXEC");
 
 /** Whether a transaction begins at this argument. */
 export function isTransactionAt(args: Arguments, index: number): boolean {

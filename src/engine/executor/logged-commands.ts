@@ -2,7 +2,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
 import { batchHeaderBytes } from "./batch.ts";
-import { isNumbered, isTransactionAt, transactionWord } from "./item-words.ts";
+import { isNumbered, isTransactionAt, transactionKeyword } from "./item-words.ts";
 import type { Watched } from "./transaction.ts";
 
 /** A command in a log entry, as it was sent. `words` holds its arguments as views of the entry's payload. */
@@ -25,7 +25,7 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
     if (isTransactionAt(args, 0)) yield* transaction(db, args);
     else if (isNumbered(args) && isTransactionAt(args, sessionPrefixLength))
       yield* numberedTransaction(db, args);
-    else yield { db, words: wordsOf(args), watched: [] };
+    else yield { db, words: argumentsOf(args), watched: [] };
   }
 }
 
@@ -33,7 +33,7 @@ export function* loggedCommands(payload: Buffer): Generator<LoggedCommand> {
 function* numberedTransaction(db: number, args: Arguments): Generator<LoggedCommand> {
   const item = new Arguments();
   item.takeRest(args, sessionPrefixLength);
-  const number = wordsOf(args).slice(0, sessionPrefixLength);
+  const number = argumentsOf(args).slice(0, sessionPrefixLength);
   for (const command of transaction(db, item)) {
     const isFirst = command.words[0] === multi;
     yield isFirst ? { ...command, words: [...number, multi] } : command;
@@ -53,12 +53,12 @@ function* transaction(db: number, item: Arguments): Generator<LoggedCommand> {
   const args = new Arguments();
   for (let i = first; i < item.count; i += 2) {
     readWholeCommand(item.bytes, item.start[i + 1]!, args);
-    yield { db: Number(item.text(i)), words: wordsOf(args), watched: [] };
+    yield { db: Number(item.text(i)), words: argumentsOf(args), watched: [] };
   }
-  yield { db, words: [transactionWord], watched: [] };
+  yield { db, words: [transactionKeyword], watched: [] };
 }
 
-function wordsOf(args: Arguments): Buffer[] {
+function argumentsOf(args: Arguments): Buffer[] {
   return Array.from({ length: args.count }, (_, i) => args.bytes.subarray(args.start[i]!, args.end[i]!));
 }
 

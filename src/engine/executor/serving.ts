@@ -15,7 +15,7 @@ export function serveWaiters(executor: Executor): void {
 
 /** Serves the commands blocked on a key in FIFO order, until the key has no more data. */
 function serveKey(executor: Executor, ready: ReadyKey): void {
-  serveTakers(executor, ready);
+  serveByType(executor, ready);
   for (const group of executor.state.waiters.groupsOf(ready)) serveGroup(executor, ready, group);
 }
 
@@ -30,7 +30,7 @@ function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer): void {
 }
 
 /** Serves the blocked commands that wait for the key's current data type. */
-function serveTakers(executor: Executor, ready: ReadyKey): void {
+function serveByType(executor: Executor, ready: ReadyKey): void {
   const { state } = executor;
   const { db, key } = ready;
   for (let after = 0; ; ) {

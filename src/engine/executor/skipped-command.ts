@@ -39,10 +39,10 @@ export function loggedName(args: Arguments): string {
  * member adds these prefixes to client commands.
  */
 function afterMemberPrefix(args: Arguments): number {
-  const prefixWords = 4;
+  const prefixLength = 4;
   const hasPrefix =
-    args.count > prefixWords && args.is(0, "kvorum") && (args.is(1, "wait") || args.is(1, "join"));
-  return hasPrefix ? prefixWords : 0;
+    args.count > prefixLength && args.is(0, "kvorum") && (args.is(1, "wait") || args.is(1, "join"));
+  return hasPrefix ? prefixLength : 0;
 }
 
 function isNumberedAt(args: Arguments, at: number): boolean {

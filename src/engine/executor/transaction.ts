@@ -4,7 +4,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
-import { transactionWord } from "./item-words.ts";
+import { transactionKeyword } from "./item-words.ts";
 
 /** A watched key and its revision at the time of WATCH (0 if it did not exist). */
 export interface Watched {
@@ -33,7 +33,7 @@ export function encodeTransaction(
   queued: readonly Queued[],
   number: readonly Buffer[] = [],
 ): Arguments {
-  const parts: Buffer[] = [...number, transactionWord, decimal(watched.length)];
+  const parts: Buffer[] = [...number, transactionKeyword, decimal(watched.length)];
   for (const { db, key, revision } of watched) parts.push(decimal(db), key, decimal(revision));
   for (const { db, bytes } of queued) parts.push(decimal(db), bytes);
   return encodeArguments(parts);

@@ -13,8 +13,8 @@ export function forEachWithin(
   visit: (command: Command, args: Arguments) => void,
 ): void {
   if (command.route === "transaction") {
-    forEachQueued(args, (queued, its) => {
-      visit(queued, its);
+    forEachQueued(args, (queued, queuedArgs) => {
+      visit(queued, queuedArgs);
       return true;
     });
   } else if (command.wrappedCommandAt !== undefined) {

@@ -21,9 +21,9 @@ import { limits } from "../../base/limits.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
 import { loadChunk } from "../snapshot/chunk.ts";
-import { Image } from "../snapshot/image.ts";
+import { SnapshotImage } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 
 /**
  * Finds commands that do not count their work at all (a walk over keys, a copy of values): their transaction takes many
@@ -67,7 +67,7 @@ test("typical transactions with the maximum number of commands are executed", ()
 
 test("until all members support the work limit, a transaction is executed however long it takes", () => {
   const engine = new Engine([1, 2]);
-  assert.ok(engine.version < broughtBy.boundedTransactions);
+  assert.ok(engine.version < introducedIn.boundedTransactions);
   engine.advance(1_700_000_000_000, 0);
   const large = Buffer.alloc(limits.elementBytesMax, "v");
   carryOut(engine, itemOf([["SET", "large", large]]));
@@ -101,7 +101,7 @@ const long: string = "ab".repeat(1_000);
 
 function member(): EngineClient {
   const client = new EngineClient();
-  client.engine.raiseVersion(broughtBy.boundedTransactions);
+  client.engine.raiseVersion(introducedIn.boundedTransactions);
   client.run("SET", "long", long);
   return client;
 }
@@ -114,7 +114,7 @@ test("a rolled-back transaction changes nothing, including in an image in progre
     const { engine } = client;
     for (let i = 0; i < 40; i++) client.run(...anyWrite(chance));
     const expected = dump(engine);
-    const image = new Image(engine);
+    const image = new SnapshotImage(engine);
     image.next(chance.below(10));
     for (let i = 0; i < 6; i++) {
       const before = [dump(engine), stateHash(engine)] as const;

@@ -34,7 +34,7 @@ export function isOutOfWork(x: Execution): boolean {
 }
 
 /** If `isOutOfWork`, replaces the reply from offset `start` with an error and returns true. */
-export function givesUp(x: Execution, start: number = x.out.length): boolean {
+export function abortIfOutOfWork(x: Execution, start: number = x.out.length): boolean {
   if (!isOutOfWork(x)) return false;
   x.out.truncate(start);
   x.out.error(`TOO_LARGE ${takesTooLong(x)}`);

@@ -1,7 +1,7 @@
 import { namesAllowed, namesRule } from "./register.ts";
 
 /** Matches one token of a library's shebang line. A token that contains spaces is quoted. */
-const words = /"([^"]*)"(?=\s|$)|((?:[^\s"]|"[^"]*")+)/g;
+const tokenPattern = /"([^"]*)"(?=\s|$)|((?:[^\s"]|"[^"]*")+)/g;
 
 /**
  * Parses the name of a library from the first line of its code: `#!lua name=mylib`. For an invalid line,
@@ -14,7 +14,7 @@ export function readLibraryName(code: string): { readonly name: string } | { rea
   if (end < 0 || (line.match(/"/g)?.length ?? 0) % 2 === 1) return { error: "Invalid library metadata" };
   const engine = /^\S*/.exec(line)![0];
   let name: string | undefined;
-  for (const [, quoted, plain] of line.slice(engine.length).matchAll(words)) {
+  for (const [, quoted, plain] of line.slice(engine.length).matchAll(tokenPattern)) {
     const word = quoted ?? plain!.replaceAll('"', "");
     if (!word.toLowerCase().startsWith("name=")) return { error: `Invalid metadata value given: ${word}` };
     if (name !== undefined)

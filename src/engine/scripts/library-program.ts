@@ -32,7 +32,7 @@ export function programOfLibrary(functions: Functions, library: Library, rules: 
 export class LibraryProgram implements CompiledLibrary {
   readonly rules: Rules;
   readonly #load: LuaFunction;
-  readonly #keepsNothing: boolean;
+  readonly #isStateless: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
 
   /** Compiles a library. Throws a LuaError if the code is invalid. */
@@ -41,13 +41,13 @@ export class LibraryProgram implements CompiledLibrary {
     // Strip the shebang line but keep its newline, so that line numbers stay correct.
     const text = code.slice(code.indexOf("\n"));
     this.#load = outsideBudget(() => compile({ text, source, globals, rules }));
-    this.#keepsNothing = outsideBudget(() => isStateless(text, source, rules));
+    this.#isStateless = outsideBudget(() => isStateless(text, source, rules));
   }
 
   /** Runs the code and returns its functions by lowercase name. May throw a LuaError. */
   load(): ReadonlyMap<string, RegisteredFunction> {
     const functions = registeredBy(this.#load);
-    if (this.#keepsNothing) this.#functions = functions;
+    if (this.#isStateless) this.#functions = functions;
     return functions;
   }
 
@@ -65,6 +65,6 @@ export class LibraryProgram implements CompiledLibrary {
    * the script's work limit, since other members may have loaded it earlier and all must count the same work.
    */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
-    return this.#keepsNothing ? outsideBudget(() => this.load()) : this.load();
+    return this.#isStateless ? outsideBudget(() => this.load()) : this.load();
   }
 }

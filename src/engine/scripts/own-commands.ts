@@ -11,7 +11,7 @@ import type { ScriptClient } from "./script-client.ts";
  * Handlers by full command name for connection-level commands, which the engine executes when a script calls
  * them. Their replies depend only on the script's log entry, so they are the same on every member.
  */
-const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
+const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["ping", ping],
   ["echo", ({ out, args }) => out.bulk(args.bytes, args.start[1]!, args.end[1]!)],
   ["select", select],
@@ -20,12 +20,12 @@ const answers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
 ]);
 
 export function isOwn({ fullName, publishes }: Command): boolean {
-  return publishes !== undefined || answers.has(fullName);
+  return publishes !== undefined || handlers.has(fullName);
 }
 
 export function answerOwn(client: ScriptClient, command: Command): void {
   spend(requestWork(command, client.args));
-  if (command.publishes === undefined) answers.get(command.fullName)!(client);
+  if (command.publishes === undefined) handlers.get(command.fullName)!(client);
   else publish(client, command.publishes);
 }
 

@@ -30,8 +30,8 @@ export interface Program {
  * Maximum number of cached scripts and their total bytes, including generated code. Both exceed what an
  * application needs.
  */
-const keptMax = 2_000;
-const keptBytesMax = 67_108_864;
+const cachedMax = 2_000;
+const cachedBytesMax = 67_108_864;
 
 /**
  * A local cache of compiled scripts by the hash of their text. On a miss, a member compiles the replicated
@@ -40,7 +40,7 @@ const keptBytesMax = 67_108_864;
 export class Programs {
   readonly #globals: Globals;
   readonly #source: string;
-  readonly #kept = new TextCache<Program>(keptMax, keptBytesMax);
+  readonly #cache = new TextCache<Program>(cachedMax, cachedBytesMax);
 
   constructor(globals: Globals, source: string) {
     this.#globals = globals;
@@ -52,7 +52,7 @@ export class Programs {
    * recompiles with `make`.
    */
   find(name: string, rules: Rules): Program | undefined {
-    const program = this.#kept.get(name);
+    const program = this.#cache.get(name);
     return program?.rules === rules ? program : undefined;
   }
 
@@ -73,7 +73,7 @@ export class Programs {
       flags: flags ?? noFlags,
       hasFlags: flags !== undefined,
     };
-    this.#kept.set(name, program, keptBytes);
+    this.#cache.set(name, program, keptBytes);
     return program;
   }
 }

@@ -1,10 +1,10 @@
 import { currentRules, legacyRules, type Rules } from "../../lua/rules.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 
 /**
  * Returns the Lua rules (limits and CPU costs) for compiling and running scripts. They depend on the engine
  * version, the cluster-wide number that selects the state machine's behaviour.
  */
 export function rulesOf({ version }: { readonly version: number }): Rules {
-  return version >= broughtBy.containment ? currentRules : legacyRules;
+  return version >= introducedIn.containment ? currentRules : legacyRules;
 }

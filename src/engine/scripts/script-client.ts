@@ -40,7 +40,7 @@ export class ScriptClient {
   callerOut: ReplyWriter = this.out;
   readonly args: Arguments = new Arguments();
   readonly #reader = new ReplyReader();
-  #bytes: Buffer = Buffer.allocUnsafeSlow(bytesKept);
+  #bytes: Buffer = Buffer.allocUnsafeSlow(retainedBytesMax);
 
   /** Prepares the client for the next script. */
   begin({ state, executor, db }: Execution, mayWrite: boolean): void {
@@ -60,13 +60,13 @@ export class ScriptClient {
   }
 
   /** Executes one command. An error is returned as a table with the field `err`. */
-  call(words: readonly Value[]): Value {
-    const refusal = this.#encode(words);
-    if (refusal !== "") return this.#refuse(refusal, words);
+  call(values: readonly Value[]): Value {
+    const refusal = this.#encode(values);
+    if (refusal !== "") return this.#refuse(refusal, values);
     const { out } = this;
     const command = this.#find();
     const error = this.#refusalOf(command);
-    if (error !== "") return this.#refuse(error, words);
+    if (error !== "") return this.#refuse(error, values);
     const { errors } = out;
     if (isOwn(command!)) answerOwn(this, command!);
     else this.#execute(command!);
@@ -75,20 +75,20 @@ export class ScriptClient {
     spend(out.length);
     allocateString(out.length);
     const value = this.#reader.read(out);
-    if (out.buffer.length > bytesKept) out.flush(() => true);
+    if (out.buffer.length > retainedBytesMax) out.flush(() => true);
     else out.truncate(0);
     return value;
   }
 
-  #refuse(message: string, words: readonly Value[]): Table {
-    spend(stepsOfWords(words));
+  #refuse(message: string, values: readonly Value[]): Table {
+    spend(stepsOfArguments(values));
     return errorOf(message);
   }
 
   /** Whether the script's user may execute a command. Returns an error message if the command is invalid. */
-  mayCall(words: readonly Value[]): boolean | string {
-    spend(stepsOfWords(words));
-    const refusal = this.#encode(words);
+  mayCall(values: readonly Value[]): boolean | string {
+    spend(stepsOfArguments(values));
+    const refusal = this.#encode(values);
     if (refusal !== "") return refusal;
     const command = this.#find();
     if (command === undefined) return "ERR Invalid command passed to redis.acl_check_cmd()";
@@ -112,14 +112,14 @@ export class ScriptClient {
   }
 
   /** Puts the arguments of a command into `args`. Returns an error message, or "" if they are valid. */
-  #encode(words: readonly Value[]): string {
+  #encode(values: readonly Value[]): string {
     const { args } = this;
     if (this.isLoading) return "ERR redis.call/pcall can only be called inside a script invocation";
-    if (words.length === 0) return "ERR Please specify at least one argument for this redis lib call";
-    args.reserve(words.length);
+    if (values.length === 0) return "ERR Please specify at least one argument for this redis lib call";
+    args.reserve(values.length);
     let at = 0;
-    for (let i = 0; i < words.length; i++) {
-      const word = words[i];
+    for (let i = 0; i < values.length; i++) {
+      const word = values[i];
       let text: string;
       if (typeof word === "string") text = word;
       else if (typeof word === "number") text = exactTextOfNumber(word);
@@ -130,7 +130,7 @@ export class ScriptClient {
       args.end[i] = at;
     }
     args.bytes = this.#bytes;
-    args.count = words.length;
+    args.count = values.length;
     args.from = 0;
     args.to = at;
     return "";
@@ -148,7 +148,7 @@ export class ScriptClient {
 
   /** Resets the client after a script, and releases buffers that grew for a large command. */
   end(): void {
-    if (this.#bytes.length > bytesKept) this.#bytes = Buffer.allocUnsafeSlow(bytesKept);
+    if (this.#bytes.length > retainedBytesMax) this.#bytes = Buffer.allocUnsafeSlow(retainedBytesMax);
     this.callerOut = this.out;
     this.args.clear();
     this.args.release();
@@ -195,9 +195,9 @@ export class ScriptClient {
 }
 
 /** Returns the steps to charge for a command that is encoded but not executed. */
-function stepsOfWords(words: readonly Value[]): number {
+function stepsOfArguments(values: readonly Value[]): number {
   let steps = stepsPerCommand;
-  for (const word of words) steps += stepsPerArgument + (typeof word === "string" ? word.length : 0);
+  for (const word of values) steps += stepsPerArgument + (typeof word === "string" ? word.length : 0);
   return steps;
 }
 
@@ -219,4 +219,4 @@ export function errorOf(message: string): Table {
 }
 
 /** Maximum size in bytes of a command or reply buffer that is retained for reuse. */
-const bytesKept = 65_536;
+const retainedBytesMax = 65_536;

@@ -7,7 +7,7 @@ import type { Session } from "../state/sessions/session.ts";
 import { readSession, sessionLength, writeSession } from "../state/sessions/session-chunk.ts";
 import type { State } from "../state/state.ts";
 import { areRows } from "../state/tables/tables.ts";
-import type { RecordFacts } from "../storage/keys/record-store.ts";
+import type { RecordMetadata } from "../storage/keys/record-store.ts";
 import type { Arena } from "../storage/memory/arena.ts";
 import {
   bytesOf,
@@ -105,7 +105,7 @@ export class ChunkQueue {
   readonly #spares: Buffer[] = [];
   #taken: Buffer | undefined;
   /** Maps each chunk that references a large record, instead of copying it, to that record's buffer. */
-  readonly #lent = new Map<Chunk, Buffer>();
+  readonly #borrowedBuffers = new Map<Chunk, Buffer>();
   /** The collection whose elements go into the open chunk. */
   #owner: ElementsOwner | undefined;
   /** The chunk that `take` returned last, which the caller may still be reading. */
@@ -135,7 +135,7 @@ export class ChunkQueue {
     const bytes = bytesOf(arena, handle);
     const chunk = [head.subarray(0, headEnd), bytes.subarray(start, end)];
     this.#ready.push(chunk);
-    this.#lent.set(chunk, bytes);
+    this.#borrowedBuffers.set(chunk, bytes);
     this.bytes += headEnd + end - start;
   }
 
@@ -182,20 +182,20 @@ export class ChunkQueue {
 
   /** Whether a chunk still references this buffer of a large record. */
   hasLent(bytes: Buffer): boolean {
-    if (this.#lent.size === 0) return false;
-    for (const lent of this.#lent.values()) if (lent === bytes) return true;
+    if (this.#borrowedBuffers.size === 0) return false;
+    for (const lent of this.#borrowedBuffers.values()) if (lent === bytes) return true;
     return false;
   }
 
   get hasLentAny(): boolean {
-    return this.#lent.size > 0;
+    return this.#borrowedBuffers.size > 0;
   }
 
   /** Dequeues the next finished chunk. It stays valid until the next call. */
   take(): Chunk | undefined {
     if (this.#taken !== undefined && this.#spares.length < sparesMax) this.#spares.push(this.#taken);
     this.#taken = undefined;
-    if (this.#takenChunk !== undefined) this.#lent.delete(this.#takenChunk);
+    if (this.#takenChunk !== undefined) this.#borrowedBuffers.delete(this.#takenChunk);
     const chunk = this.#ready.shift();
     this.#takenChunk = chunk;
     if (chunk === undefined) return undefined;
@@ -323,13 +323,13 @@ function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<v
     readRecord(chunk, at, revision);
     const { db, keyFrom, keyTo, valueTo } = location;
     const keyspace = keyspaces[db]!;
-    if (facts.flags === collectionFlag && (chunk[keyTo]! & treeBit) !== 0) {
-      if (!restoreTree(keyspace, facts, chunk.subarray(keyFrom, keyTo), chunk.subarray(keyTo, valueTo)))
+    if (metadata.flags === collectionFlag && (chunk[keyTo]! & treeBit) !== 0) {
+      if (!restoreTree(keyspace, metadata, chunk.subarray(keyFrom, keyTo), chunk.subarray(keyTo, valueTo)))
         refuse(at, "a second record of the same key");
       at = valueTo;
       continue;
     }
-    const handle = keyspace.restore(facts, chunk, keyFrom, keyTo, valueTo);
+    const handle = keyspace.restore(metadata, chunk, keyFrom, keyTo, valueTo);
     if (handle === 0) refuse(at, "a second record of the same key");
     for (let from = keyFrom + limits.copyBytesPerStep; from < valueTo; from += limits.copyBytesPerStep) {
       yield;
@@ -366,7 +366,7 @@ export function elementsStart(chunk: Buffer): number {
   return elementsHeadBytes + readElementsHead(chunk);
 }
 
-/** Returns the end offset of the record that starts at `at` in a chunk from an `Image`. Validates nothing. */
+/** Returns the end offset of the record that starts at `at` in a chunk from an `SnapshotImage`. Validates nothing. */
 export function recordEnd(chunk: Buffer, at: number): number {
   const flags = chunk[at]!;
   const optionalBytes = (flags & deadlineBit ? deadlineBytes : 0) + (flags & historyBit ? historyBytes : 0);
@@ -423,7 +423,7 @@ function forEachIn(
  * The metadata of the record that `readRecord` read last. One object is reused for all records, to avoid
  * allocations.
  */
-const facts: RecordFacts = {
+const metadata: RecordMetadata = {
   deadline: 0,
   created: 0,
   modified: 0,
@@ -458,22 +458,22 @@ function readRecord(chunk: Buffer, at: number, revision: number): void {
   const valueTo = keyTo + view.getUint32(at + 3, true);
   if (valueTo > chunk.length) refuse(at, "the chunk ends within a record");
   const history = keyFrom - historyBytes;
-  facts.flags = (flags & rawBit ? rawFlag : 0) | (flags & collectionBit ? collectionFlag : 0);
-  if (facts.flags === collectionFlag && !isCollectionHead(chunk, keyTo, valueTo))
+  metadata.flags = (flags & rawBit ? rawFlag : 0) | (flags & collectionBit ? collectionFlag : 0);
+  if (metadata.flags === collectionFlag && !isCollectionHead(chunk, keyTo, valueTo))
     refuse(at, "a collection of no known kind");
-  facts.modified = getU48(view, at + 7);
-  facts.created = hasHistory ? getU48(view, history) : facts.modified;
-  facts.version = hasHistory ? getU48(view, history + 6) : 1;
-  facts.deadline = hasDeadline ? getI64(view, at + fixedBytes) : 0;
+  metadata.modified = getU48(view, at + 7);
+  metadata.created = hasHistory ? getU48(view, history) : metadata.modified;
+  metadata.version = hasHistory ? getU48(view, history + 6) : 1;
+  metadata.deadline = hasDeadline ? getI64(view, at + fixedBytes) : 0;
   location.db = flags & databaseMask;
   location.keyFrom = keyFrom;
   location.keyTo = keyTo;
   location.valueTo = valueTo;
-  checkFacts(revision, at, hasDeadline, valueTo - keyTo);
+  checkMetadata(revision, at, hasDeadline, valueTo - keyTo);
 }
 
-function checkFacts(revision: number, at: number, hasDeadline: boolean, valueBytes: number): void {
-  const { created, modified, version, deadline } = facts;
+function checkMetadata(revision: number, at: number, hasDeadline: boolean, valueBytes: number): void {
+  const { created, modified, version, deadline } = metadata;
   if (created < 1 || created > modified || modified > revision) {
     refuse(at, `a record of revisions ${created} to ${modified} in a state of revision ${revision}`);
   }

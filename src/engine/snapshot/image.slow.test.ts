@@ -7,12 +7,12 @@ import { Pair, type Step, steps } from "../../../test/support/engine/steps.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../engine.ts";
 import { loadChunk } from "./chunk.ts";
-import { Image } from "./image.ts";
+import { SnapshotImage } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
 
 /** An image in progress, with a plain copy of the state at its start. */
 class Shot {
-  readonly image: Image;
+  readonly image: SnapshotImage;
   readonly #hash: string;
   readonly #lines: string[];
   readonly #keys: number[];
@@ -27,7 +27,7 @@ class Shot {
     this.#keys = engine.keyspaces.map((keyspace) => keyspace.records);
     this.#version = engine.version;
     this.#wallAheadMs = engine.wallAheadMs;
-    this.image = new Image(engine);
+    this.image = new SnapshotImage(engine);
   }
 
   next(records: number): void {
@@ -252,7 +252,7 @@ test("an image that is closed too early leaves no trace, and another one may beg
   const client = new EngineClient();
   for (let i = 0; i < 1000; i++) client.run("SET", `key:${i}`, i);
   const first = new Shot(client.engine);
-  assert.throws(() => new Image(client.engine), /one image is taken at a time/);
+  assert.throws(() => new SnapshotImage(client.engine), /one image is taken at a time/);
   first.next(100);
   first.image.close();
   client.run("SET", "key:1", "other");

@@ -34,7 +34,7 @@ import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
  * that is flushed meanwhile is detached from the engine (Databases.clear), and the image frees it once the
  * cursor has passed through it.
  */
-export class Image {
+export class SnapshotImage {
   /** The store revision that this snapshot represents. */
   readonly revision: number;
   /** Cluster time at the start of the snapshot, as Unix time in ms, or 0 if no entry had been applied. */
@@ -59,7 +59,7 @@ export class Image {
    * Finished keyspaces that cannot be released yet, because a chunk may still reference one of their large
    * records.
    */
-  readonly #lingering: Part[] = [];
+  readonly #pendingRelease: Part[] = [];
 
   /** Starts a snapshot. Must be called between commands. An engine has at most one image at a time. */
   constructor(state: State, { isBackground = false }: { readonly isBackground?: boolean } = {}) {
@@ -92,7 +92,7 @@ export class Image {
       const part = this.#parts[this.#done]!;
       left -= part.advance(left);
       if (!part.isDone) continue;
-      if (this.#chunks.hasLentAny) this.#lingering.push(part);
+      if (this.#chunks.hasLentAny) this.#pendingRelease.push(part);
       else this.#release(part);
       this.#done++;
     }
@@ -113,7 +113,7 @@ export class Image {
    */
   take(): Chunk | undefined {
     const chunk = this.#chunks.take();
-    if (this.#lingering.length > 0 && !this.#chunks.hasLentAny) this.#releaseLingering();
+    if (this.#pendingRelease.length > 0 && !this.#chunks.hasLentAny) this.#releasePending();
     return chunk;
   }
 
@@ -140,15 +140,15 @@ export class Image {
   /** Ends the image, also an unfinished one, and frees its memory. */
   close(): void {
     for (const part of this.#parts.slice(this.#done)) this.#release(part);
-    this.#releaseLingering();
+    this.#releasePending();
     this.#done = this.#parts.length;
     this.#sessions.end();
     this.#rows.end();
     if (this.#state.image === this) this.#state.image = undefined;
   }
 
-  #releaseLingering(): void {
-    for (const part of this.#lingering.splice(0)) this.#release(part);
+  #releasePending(): void {
+    for (const part of this.#pendingRelease.splice(0)) this.#release(part);
   }
 
   #release(part: Part): void {

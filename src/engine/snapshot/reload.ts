@@ -1,6 +1,6 @@
 import { State } from "../state/state.ts";
 import { loadChunk } from "./chunk.ts";
-import { Image } from "./image.ts";
+import { SnapshotImage } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
 
 /**
@@ -9,7 +9,7 @@ import { stateHash } from "./state-hash.ts";
  */
 export function reloadFault(state: State): string {
   if (state.image?.isBackground === false) return "a snapshot is being taken: try again when it is finished";
-  const image = new Image(state);
+  const image = new SnapshotImage(state);
   const copy = new State(state.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], state.version, state.wallAheadMs);
   for (let hasMore = true; hasMore; ) {

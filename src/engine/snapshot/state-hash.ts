@@ -31,15 +31,15 @@ import { TreeWalk } from "../structures/collections/load.ts";
  * source.
  */
 export function stateHash(state: State): string {
-  const sums = new Uint32Array(lanes.length);
+  const sums = new Uint32Array(hashKeys.length);
   for (const [db, keyspace] of state.keyspaces.entries())
     if (keyspace.records > 0) addKeyspace(sums, db, keyspace);
-  facts.fill(0);
-  facts[0] = state.revision;
-  facts[1] = Math.max(0, state.now);
-  facts[2] = state.version;
-  facts[3] = state.wallAheadMs;
-  addFacts(sums);
+  fields.fill(0);
+  fields[0] = state.revision;
+  fields[1] = Math.max(0, state.now);
+  fields[2] = state.version;
+  fields[3] = state.wallAheadMs;
+  addFields(sums);
   for (const session of state.sessions.all()) addSession(sums, session);
   addRows(sums, state.tables);
   for (const argument of state.longArguments.all()) addLongArgument(sums, argument);
@@ -67,7 +67,8 @@ function addItems(sums: Uint32Array, pack: Pack, first: number): number {
   for (pack.toSlot(0); pack.slot < pack.count; rank++) {
     const { at } = pack;
     pack.forward();
-    for (const [i, key] of lanes.entries()) sums[i]! += halfSipHash(key ^ rank, ~key, pack.view, at, pack.at);
+    for (const [i, key] of hashKeys.entries())
+      sums[i]! += halfSipHash(key ^ rank, ~key, pack.view, at, pack.at);
   }
   return rank;
 }
@@ -88,66 +89,67 @@ function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number):
     ? savedTreeBytes(kindOf(arena, handle))
     : valueLength(arena, handle);
   const view = viewOfPage(arena, handle);
-  facts[0] = 1 + db;
-  facts[1] = flagsOf(arena, handle);
-  facts[2] = keyBytes;
-  facts[3] = valueBytes;
-  facts[4] = deadlineOf(arena, handle);
-  facts[5] = createdOf(arena, handle);
-  facts[6] = modifiedOf(arena, handle);
-  facts[7] = versionOf(arena, handle);
-  for (const [i, key] of lanes.entries()) {
-    facts[8 + i] = halfSipHash(key, ~key, view, start, start + keyBytes + valueBytes);
+  fields[0] = 1 + db;
+  fields[1] = flagsOf(arena, handle);
+  fields[2] = keyBytes;
+  fields[3] = valueBytes;
+  fields[4] = deadlineOf(arena, handle);
+  fields[5] = createdOf(arena, handle);
+  fields[6] = modifiedOf(arena, handle);
+  fields[7] = versionOf(arena, handle);
+  for (const [i, key] of hashKeys.entries()) {
+    fields[8 + i] = halfSipHash(key, ~key, view, start, start + keyBytes + valueBytes);
   }
-  addFacts(sums);
+  addFields(sums);
 }
 
 /** Hashes a session. Each reply is hashed separately, since their order may differ between members. */
 function addSession(sums: Uint32Array, session: Session): void {
-  facts.fill(0);
-  facts[0] = -1;
-  facts[1] = session.id;
-  facts[2] = session.ttlMs;
-  facts[3] = session.deadline;
-  facts[4] = session.low;
-  addFacts(sums);
+  fields.fill(0);
+  fields[0] = -1;
+  fields[1] = session.id;
+  fields[2] = session.ttlMs;
+  fields[3] = session.deadline;
+  fields[4] = session.low;
+  addFields(sums);
   for (const [sequence, reply] of session.replies) addReply(sums, session.id, sequence, reply);
 }
 
 function addReply(sums: Uint32Array, id: number, sequence: number, reply: string | undefined): void {
-  facts.fill(0);
-  facts[0] = -2;
-  facts[1] = id;
-  facts[2] = sequence;
-  facts[3] = reply?.length ?? -1;
+  fields.fill(0);
+  fields[0] = -2;
+  fields[1] = id;
+  fields[2] = sequence;
+  fields[3] = reply?.length ?? -1;
   const bytes = viewOf(Buffer.from(reply ?? "", "latin1"));
-  for (const [i, key] of lanes.entries()) facts[8 + i] = halfSipHash(key, ~key, bytes, 0, bytes.byteLength);
-  addFacts(sums);
+  for (const [i, key] of hashKeys.entries())
+    fields[8 + i] = halfSipHash(key, ~key, bytes, 0, bytes.byteLength);
+  addFields(sums);
 }
 
 function addLongArgument(sums: Uint32Array, argument: LongArgument): void {
   const { id, bytes, from, length, total, deadline } = argument;
   const name = viewOf(Buffer.from(id, "latin1"));
-  facts.fill(0);
-  facts[0] = -3;
-  facts[1] = halfSipHash(0, 0, name, 0, name.byteLength);
-  facts[2] = from;
-  facts[3] = length;
-  facts[4] = total;
-  facts[5] = deadline;
-  for (const [i, key] of lanes.entries())
-    facts[8 + i] = halfSipHash(key, ~key, viewOf(bytes), from, from + length);
-  addFacts(sums);
+  fields.fill(0);
+  fields[0] = -3;
+  fields[1] = halfSipHash(0, 0, name, 0, name.byteLength);
+  fields[2] = from;
+  fields[3] = length;
+  fields[4] = total;
+  fields[5] = deadline;
+  for (const [i, key] of hashKeys.entries())
+    fields[8 + i] = halfSipHash(key, ~key, viewOf(bytes), from, from + length);
+  addFields(sums);
 }
 
-function addFacts(sums: Uint32Array): void {
-  for (const [i, key] of lanes.entries()) {
-    sums[i]! += halfSipHash(~key, key, factsView, 0, facts.byteLength);
+function addFields(sums: Uint32Array): void {
+  for (const [i, key] of hashKeys.entries()) {
+    sums[i]! += halfSipHash(~key, key, fieldsView, 0, fields.byteLength);
   }
 }
 
 /** HalfSipHash keys of the two 32-bit hashes that form the 64-bit result. */
-const lanes: readonly number[] = [0x243f6a88, 0x13198a2e];
+const hashKeys: readonly number[] = [0x243f6a88, 0x13198a2e];
 /** Scratch array: the numeric fields of the record or session being hashed, then the hashes of its bytes. */
-const facts = new Float64Array(8 + lanes.length);
-const factsView: DataView = new DataView(facts.buffer);
+const fields = new Float64Array(8 + hashKeys.length);
+const fieldsView: DataView = new DataView(fields.buffer);

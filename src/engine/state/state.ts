@@ -8,11 +8,11 @@ import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { PagePool } from "../storage/memory/pages.ts";
 import { modifiedOf } from "../storage/memory/record.ts";
 import { defaultEncodingLimits, type FormLimits } from "../structures/collections/encodings.ts";
-import { broughtBy, engineVersionMax } from "../version.ts";
+import { engineVersionMax, introducedIn } from "../version.ts";
 import { Changes } from "./changes.ts";
 import { Databases } from "./databases.ts";
 import { Eviction } from "./eviction/eviction.ts";
-import { noteMarksBegin } from "./eviction/unmarked-keys.ts";
+import { recordEtcdFlagStart } from "./eviction/unmarked-keys.ts";
 import { Expiry } from "./expiry.ts";
 import { History } from "./history/history.ts";
 import { RangeCountCache } from "./history/range-count-cache.ts";
@@ -33,7 +33,7 @@ import { WriteTimes } from "./write-times.ts";
  * A snapshot in progress: a point-in-time view of the state that is being saved, sent, or hashed for a
  * consistency check.
  */
-export interface ActiveImage {
+export interface ActiveSnapshot {
   /** Whether this snapshot is closed when another one begins. */
   readonly isBackground: boolean;
   readonly residentBytes: number;
@@ -110,7 +110,7 @@ export class State {
   /** Local: the size thresholds that determine which encoding OBJECT ENCODING reports. */
   forms: Readonly<FormLimits> = defaultEncodingLimits;
   /** Local: the snapshot in progress, if any. The snapshot itself sets and clears this field. */
-  image: ActiveImage | undefined = undefined;
+  image: ActiveSnapshot | undefined = undefined;
   /** Local: receives the lines that scripts log, with a level from 0 (debug) to 3 (warning). */
   onScriptLog: (level: number, message: string) => void = () => {};
 
@@ -189,7 +189,7 @@ export class State {
    * log entries.
    */
   get valueBytesMax(): number {
-    return this.version < broughtBy.longArguments ? limits.elementBytesMax : limits.valueBytesMax;
+    return this.version < introducedIn.longArguments ? limits.elementBytesMax : limits.valueBytesMax;
   }
 
   /**
@@ -332,7 +332,8 @@ export class State {
       const versions = `engine version ${version}, and this one knows ${engineVersionMax}`;
       throw new KvorumError("ERR", `a newer kvorum wrote this state (${versions}): start that one`);
     }
-    if (this.version < broughtBy.containment && version >= broughtBy.containment) noteMarksBegin(this);
+    if (this.version < introducedIn.containment && version >= introducedIn.containment)
+      recordEtcdFlagStart(this);
     this.version = Math.max(this.version, version);
     this.settings.onChange();
   }

@@ -1,5 +1,5 @@
 import { Span } from "../storage/trees/item.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import { RowKey } from "./tables/row-key.ts";
 import { Rows, type Tables, tables } from "./tables/tables.ts";
 
@@ -34,7 +34,7 @@ export class StoredSettings {
 
   /** Whether all members can store settings. */
   get isSupported(): boolean {
-    return this.#state.version >= broughtBy.containment;
+    return this.#state.version >= introducedIn.containment;
   }
 
   get(name: string): StoredSetting | undefined {

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { broughtBy } from "../version.ts";
+import { introducedIn } from "../version.ts";
 import type { CommandContext } from "./command-context.ts";
 
 /**
@@ -7,7 +7,7 @@ import type { CommandContext } from "./command-context.ts";
  * which added limits and CPU cost accounting.
  */
 export function isContained({ state }: Pick<CommandContext, "state">): boolean {
-  return state.version >= broughtBy.containment;
+  return state.version >= introducedIn.containment;
 }
 
 /**

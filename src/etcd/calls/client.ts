@@ -76,14 +76,14 @@ export class Client {
    * local state.
    */
   submit(
-    word: Subcommand,
+    subcommand: Subcommand,
     bytes: Buffer,
     from: number,
     to: number,
     asker: ReplyReceiver,
     isStale: boolean = false,
   ): void {
-    const command = commandOf(word);
+    const command = commandOf(subcommand);
     const writes = command.ignoresPause ? this.#keepAlives : this.#writes;
     const lane = command.isWrite ? writes : isStale ? this.#staleReads : this.#reads;
     lane.submit(command, bytes, from, to, asker);
@@ -91,20 +91,20 @@ export class Client {
 
   /** Encodes a request, submits it and decodes the response. Rejects with EtcdError. */
   request<W extends Subcommand>(
-    word: W,
+    subcommand: W,
     request: RequestOf<W>,
     isStale: boolean = false,
   ): Promise<Replied<W>> {
-    const [requestName, responseName] = commandsOfEtcd[word];
+    const [requestName, responseName] = commandsOfEtcd[subcommand];
     encode(requestName, request as Draft<typeof requestName>, drafts);
     const bytes = drafts.take();
     return new Promise((resolve, reject) => {
-      const asker: ReplyReceiver = {
+      const receiver: ReplyReceiver = {
         replied: (revision, reply, from, to) =>
           resolve({ revision, response: decode(responseName, reply, from, to) as ResponseOf<W> }),
         refused: (error: EtcdError) => reject(error),
       };
-      this.submit(word, bytes, 0, bytes.length, asker, isStale);
+      this.submit(subcommand, bytes, 0, bytes.length, receiver, isStale);
     });
   }
 
@@ -118,11 +118,11 @@ const drafts = new ProtobufWriter();
 
 const found = new Map<Subcommand, Command>();
 
-function commandOf(word: Subcommand): Command {
-  let command = found.get(word);
+function commandOf(subcommand: Subcommand): Command {
+  let command = found.get(subcommand);
   if (command === undefined) {
-    command = commandNamed(`etcd|${word}`)!;
-    found.set(word, command);
+    command = commandNamed(`etcd|${subcommand}`)!;
+    found.set(subcommand, command);
   }
   return command;
 }

@@ -29,7 +29,7 @@ export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
  * A queued request that admission control has delayed, or for which the replication layer (`replica`) had no
  * capacity.
  */
-interface Held {
+interface QueuedRequest {
   readonly command: Command;
   readonly body: Buffer;
   readonly receiver: ReplyReceiver;
@@ -47,8 +47,8 @@ export class RequestLane implements Origin {
   isGone = false;
   readonly #store: Store;
   readonly #request: Request;
-  readonly #taken = new Fifo<ReplyReceiver>();
-  readonly #held = new Fifo<Held>();
+  readonly #inFlight = new Fifo<ReplyReceiver>();
+  readonly #held = new Fifo<QueuedRequest>();
   #heldBytes = 0;
   #isOffering = false;
 
@@ -80,11 +80,11 @@ export class RequestLane implements Origin {
   }
 
   get isWaiting(): boolean {
-    return this.#taken.size > 0;
+    return this.#inFlight.size > 0;
   }
 
   answered(): void {
-    const receiver = this.#taken.shift();
+    const receiver = this.#inFlight.shift();
     assert(receiver !== undefined || this.isGone, "the replica answers only requests that it has taken");
     if (receiver !== undefined) this.#deliver(receiver);
   }
@@ -94,8 +94,8 @@ export class RequestLane implements Origin {
     // wait, it registers for another `drain`.
     if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
-      const { command, body, receiver: asker } = held;
-      if (asker.isOver !== true && !this.#offer(command, body, 0, body.length, asker)) return;
+      const { command, body, receiver: replyReceiver } = held;
+      if (replyReceiver.isOver !== true && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
     }
@@ -108,7 +108,7 @@ export class RequestLane implements Origin {
   close(): void {
     this.isGone = true;
     this.#store.pause.forget(this);
-    for (let receiver = this.#taken.shift(); receiver !== undefined; receiver = this.#taken.shift())
+    for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
       receiver.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
       held.receiver.refused(stopped);
@@ -146,7 +146,7 @@ export class RequestLane implements Origin {
     this.#request.args = args;
     const verdict = this.#store.replica.submit(this.#request);
     if (verdict === FULL) return false;
-    if (verdict === LATER) this.#taken.push(asker);
+    if (verdict === LATER) this.#inFlight.push(asker);
     else this.#deliver(asker);
     return true;
   }
@@ -200,8 +200,8 @@ const heads = new Map<Command, Buffer>();
 function headOf(command: Command): Buffer {
   let head = heads.get(command);
   if (head === undefined) {
-    const words = command.fullName.toUpperCase().split("|");
-    head = Buffer.from(`*3\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}$`);
+    const nameParts = command.fullName.toUpperCase().split("|");
+    head = Buffer.from(`*3\r\n${nameParts.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}$`);
     heads.set(command, head);
   }
   return head;

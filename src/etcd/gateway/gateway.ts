@@ -59,27 +59,27 @@ export class Gateway {
     const method = methodPaths.get(path.replace(/^\/v3(?:alpha|beta)?\//, ""));
     // Reject cross-site browser requests (CSRF). Otherwise any website open in a local browser could write
     // here.
-    if (request.headers["sec-fetch-site"] === "cross-site") plain(response, 403, "Forbidden");
+    if (request.headers["sec-fetch-site"] === "cross-site") sendPlainText(response, 403, "Forbidden");
     else if (page !== undefined)
       Promise.resolve(page(request, this.#clients.get(request.socket)!)).then(
-        (found) => show(response, found),
+        (found) => sendPage(response, found),
         (error: unknown) => JsonCall.refuse(response, errorOf(error)),
       );
-    else if (method === undefined || !path.startsWith("/v3")) plain(response, 404, "Not Found");
-    else if (request.method !== "POST") plain(response, 405, "Method Not Allowed");
+    else if (method === undefined || !path.startsWith("/v3")) sendPlainText(response, 404, "Not Found");
+    else if (request.method !== "POST") sendPlainText(response, 405, "Method Not Allowed");
     else this.#call(request, response, method);
   }
 
   #call(request: IncomingMessage, response: ServerResponse, path: string): void {
     const client = this.#clients.get(request.socket)!;
-    const pass = new CallCredentials();
-    pass.path = path;
-    pass.token = request.headers.authorization ?? "";
+    const credentials = new CallCredentials();
+    credentials.path = path;
+    credentials.token = request.headers.authorization ?? "";
     let method: Method;
     try {
-      method = this.#host.admit(client, pass, false);
+      method = this.#host.admit(client, credentials, false);
     } catch (error) {
-      this.#host.answered(pass, undefined, 0, true);
+      this.#host.answered(credentials, undefined, 0, true);
       JsonCall.refuse(response, errorOf(error));
       return;
     }
@@ -93,23 +93,23 @@ export class Gateway {
       if (bytes <= bytesMax) body.add(part);
       else if (!response.headersSent) {
         response.setHeader("connection", "close");
-        plain(response, 413, "Request Entity Too Large");
+        sendPlainText(response, 413, "Request Entity Too Large");
       }
     });
     request.on("end", () => {
       if (response.headersSent) return;
-      const call = new JsonCall(client, pass, response, method, this.#host);
+      const call = new JsonCall(client, credentials, response, method, this.#host);
       this.#host.review(call);
       if (!call.isOver) call.take(body.take().toString());
     });
   }
 }
 
-function show(response: ServerResponse, { status = 200, type, text, headers }: Page): void {
+function sendPage(response: ServerResponse, { status = 200, type, text, headers }: Page): void {
   response.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(text), ...headers });
   response.end(text);
 }
 
-function plain(response: ServerResponse, status: number, text: string): void {
-  show(response, { status, type: "text/plain; charset=utf-8", text: `${text}\n` });
+function sendPlainText(response: ServerResponse, status: number, text: string): void {
+  sendPage(response, { status, type: "text/plain; charset=utf-8", text: `${text}\n` });
 }

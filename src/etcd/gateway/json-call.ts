@@ -17,7 +17,7 @@ export class JsonCall implements Call {
   readonly needsLeader = false;
   isOver = false;
   /** The response body of a unary method. */
-  #only = "";
+  #unaryBody = "";
   readonly pass: CallCredentials;
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
@@ -85,7 +85,7 @@ export class JsonCall implements Call {
     }
     if (!this.#response.headersSent) this.#response.setHeader("content-type", "application/json");
     if (this.#method.streamsResponses) return this.#response.write(text);
-    this.#only = text;
+    this.#unaryBody = text;
     return true;
   }
 
@@ -102,7 +102,7 @@ export class JsonCall implements Call {
   }
 
   end(): void {
-    this.#response.end(this.#only);
+    this.#response.end(this.#unaryBody);
     if (!this.isOver) this.#host.answered(this.pass, this.#method, this.#startMs, false);
     this.#close();
   }

@@ -1,5 +1,5 @@
 /** Maps each gRPC service name to a table from gateway path (under /v3/) to method name. */
-const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const pathsByService: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "etcdserverpb.KV": {
     "kv/range": "Range",
     "kv/put": "Put",
@@ -67,7 +67,7 @@ const rows: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 /** Maps each gateway path under /v3/ to the full gRPC path of its method. */
 export const methodPaths: ReadonlyMap<string, string> = new Map(
-  Object.entries(rows).flatMap(([service, methods]) =>
+  Object.entries(pathsByService).flatMap(([service, methods]) =>
     Object.entries(methods).map(([path, method]) => [path, `/${service}/${method}`] as const),
   ),
 );

@@ -25,13 +25,13 @@ export class GrpcCall implements StreamHandler, Call {
   readonly #host: CallHost;
   readonly #stream: Http2Stream;
   #method: Method | undefined;
-  #inbox: RequestStream | undefined;
+  #requestStream: RequestStream | undefined;
   /** The buffered bytes of an incomplete message or request. */
   readonly #parts: Parts;
   /**
    * The number of bytes needed to complete the next message, or its prefix if the length is not known yet.
    */
-  #wantedBytes = headBytes;
+  #wantedBytes = prefixBytes;
   #hasBegun = false;
   readonly #startMs: number;
 
@@ -53,7 +53,7 @@ export class GrpcCall implements StreamHandler, Call {
     try {
       this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
       if (this.#method.streamsResponses || this.#method.isLong) this.#host.longCalls.add(this);
-      this.#inbox = this.#method.open?.(this);
+      this.#requestStream = this.#method.open?.(this);
     } catch (error) {
       this.refused(errorOf(error));
     }
@@ -62,16 +62,17 @@ export class GrpcCall implements StreamHandler, Call {
   received(bytes: Buffer, from: number, to: number, isLast: boolean): void {
     this.#host.review(this);
     if (this.isOver) return;
-    const isWanted = this.#inbox === undefined ? isLast : this.#parts.bytes + to - from >= this.#wantedBytes;
+    const isWanted =
+      this.#requestStream === undefined ? isLast : this.#parts.bytes + to - from >= this.#wantedBytes;
     if (this.#parts.bytes > 0 || !isWanted) {
       if (!this.#parts.add(bytes, from, to)) this.refused(tooManyBytes);
       else if (isWanted) {
         const whole = this.#parts.take();
         this.#read(whole, 0, whole.length);
-      } else if (this.#parts.bytes > limits.etcdMessageBytesMax + headBytes)
+      } else if (this.#parts.bytes > limits.etcdMessageBytesMax + prefixBytes)
         this.refused(tooLarge(this.#parts.bytes));
     } else this.#read(bytes, from, to);
-    if (isLast && !this.isOver) this.#inbox?.ended();
+    if (isLast && !this.isOver) this.#requestStream?.ended();
   }
 
   drained(): void {
@@ -89,14 +90,14 @@ export class GrpcCall implements StreamHandler, Call {
     this.end();
   }
 
-  send(frames: Buffer, from: number, to: number, isLasting: boolean): boolean {
+  send(frames: Buffer, from: number, to: number, isImmutable: boolean): boolean {
     if (this.#method?.streamsResponses) this.#host.review(this);
     if (this.isOver) return true;
     if (!this.#hasBegun) {
       this.#hasBegun = true;
       this.#stream.respond(firstHeader);
     }
-    return this.#stream.write(frames, from, to, isLasting);
+    return this.#stream.write(frames, from, to, isImmutable);
   }
 
   end(): void {
@@ -124,9 +125,9 @@ export class GrpcCall implements StreamHandler, Call {
   /** Processes a complete unary request, or the messages of a client stream. */
   #read(bytes: Buffer, from: number, to: number): void {
     try {
-      if (this.#inbox !== undefined) this.#readMany(this.#inbox, bytes, from, to);
-      else if (sizeAt(bytes, from, to) !== to - from - headBytes) throw notOneMessage;
-      else this.#method!.answer!(this, bytes, from + headBytes, to);
+      if (this.#requestStream !== undefined) this.#readMany(this.#requestStream, bytes, from, to);
+      else if (sizeAt(bytes, from, to) !== to - from - prefixBytes) throw notOneMessage;
+      else this.#method!.answer!(this, bytes, from + prefixBytes, to);
     } catch (error) {
       this.refused(errorOf(error));
     }
@@ -134,22 +135,22 @@ export class GrpcCall implements StreamHandler, Call {
 
   #readMany(inbox: RequestStream, bytes: Buffer, from: number, to: number): void {
     let at = from;
-    for (let size = 0; at < to && !this.isOver; at += headBytes + size) {
-      size = to - at < headBytes ? 0 : sizeAt(bytes, at, to);
-      if (to - at < headBytes + size) {
-        this.#wantedBytes = headBytes + size;
+    for (let size = 0; at < to && !this.isOver; at += prefixBytes + size) {
+      size = to - at < prefixBytes ? 0 : sizeAt(bytes, at, to);
+      if (to - at < prefixBytes + size) {
+        this.#wantedBytes = prefixBytes + size;
         if (!this.#parts.add(bytes, at, to)) throw tooManyBytes;
         return;
       }
-      inbox.message(bytes, at + headBytes, at + headBytes + size);
+      inbox.message(bytes, at + prefixBytes, at + prefixBytes + size);
     }
-    this.#wantedBytes = headBytes;
+    this.#wantedBytes = prefixBytes;
   }
 }
 
 /** Returns the size of the message whose prefix starts at bytes[at]. */
 function sizeAt(bytes: Buffer, at: number, to: number): number {
-  if (to - at < headBytes) throw notOneMessage;
+  if (to - at < prefixBytes) throw notOneMessage;
   if (bytes[at] !== 0) throw compressed;
   const size = bytes.readUInt32BE(at + 1);
   if (size > limits.etcdMessageBytesMax) throw tooLarge(size);
@@ -162,7 +163,7 @@ function tooLarge(size: number): EtcdError {
 }
 
 /** The length of the message prefix: a compression flag and a four-byte length. */
-const headBytes = 5;
+const prefixBytes = 5;
 const notOneMessage = new EtcdError(codes.internal, "grpc: expected one whole message");
 const compressed = new EtcdError(codes.unimplemented, "grpc: compressed messages are not understood here");
 const tooManyBytes = new EtcdError(

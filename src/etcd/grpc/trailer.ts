@@ -37,10 +37,10 @@ export const firstHeader: Header = {
 export const okTrailer: Header = { start: none, field: field("grpc-status", "0") };
 
 /**
- * Builds the trailer of a failed call. `isOnly` means that no header has been sent (a Trailers-Only
+ * Builds the trailer of a failed call. `isTrailersOnly` means that no header has been sent (a Trailers-Only
  * response).
  */
-export function errorTrailer(code: number, message: string, isOnly: boolean): Header {
+export function errorTrailer(code: number, message: string, isTrailersOnly: boolean): Header {
   const escaped = encodeURI(Buffer.from(message).toString("utf8", 0, messageBytesMax)).replaceAll("%20", " ");
   // A zero byte before each field marks it as a literal without indexing, so it stays out of the client's
   // dynamic table.
@@ -50,6 +50,6 @@ export function errorTrailer(code: number, message: string, isOnly: boolean): He
     withoutIndexing,
     field("grpc-message", escaped),
   ];
-  const first = isOnly ? [firstHeader.start, withoutIndexing, firstHeader.field] : [];
+  const first = isTrailersOnly ? [firstHeader.start, withoutIndexing, firstHeader.field] : [];
   return { start: Buffer.concat([...first, ...parts]), field: none };
 }

@@ -214,8 +214,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   #allow(id: number, bytes: number): void {
     if (bytes === 0) throw new FrameError(errorCodes.protocol, "an empty window update");
     // Ignore updates for unknown streams: the client may not know yet that a stream has closed.
-    const isRight = id === 0 ? this.#outlet.allow(bytes) : (this.#streams.get(id)?.allow(bytes) ?? true);
-    if (!isRight) throw new FrameError(errorCodes.flowControl, "a window that is too large");
+    const isValid = id === 0 ? this.#outlet.allow(bytes) : (this.#streams.get(id)?.allow(bytes) ?? true);
+    if (!isValid) throw new FrameError(errorCodes.flowControl, "a window that is too large");
   }
 
   #aborted(id: number, _code: number): void {

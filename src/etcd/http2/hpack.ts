@@ -38,7 +38,7 @@ export class HpackDecoder {
       let value: string;
       if (first >= 0x80) {
         const tableIndex = this.#number(0x7f);
-        if (tableIndex === 0) throw new HpackError(notThere);
+        if (tableIndex === 0) throw new HpackError(unknownFieldMessage);
         name = this.#nameAt(tableIndex);
         value = this.#valueAt(tableIndex);
       } else {
@@ -55,17 +55,21 @@ export class HpackDecoder {
     }
   }
 
-  #nameAt(place: number): string {
-    return place <= staticNames.length ? staticNames[place - 1]! : this.#names[this.#dynamicIndex(place)]!;
+  #nameAt(hpackIndex: number): string {
+    return hpackIndex <= staticNames.length
+      ? staticNames[hpackIndex - 1]!
+      : this.#names[this.#dynamicIndex(hpackIndex)]!;
   }
 
-  #valueAt(place: number): string {
-    return place <= staticNames.length ? staticValues[place - 1]! : this.#values[this.#dynamicIndex(place)]!;
+  #valueAt(hpackIndex: number): string {
+    return hpackIndex <= staticNames.length
+      ? staticValues[hpackIndex - 1]!
+      : this.#values[this.#dynamicIndex(hpackIndex)]!;
   }
 
-  #dynamicIndex(place: number): number {
-    const index = this.#names.length - (place - staticNames.length);
-    if (index < this.#head) throw new HpackError(notThere);
+  #dynamicIndex(hpackIndex: number): number {
+    const index = this.#names.length - (hpackIndex - staticNames.length);
+    if (index < this.#head) throw new HpackError(unknownFieldMessage);
     return index;
   }
 
@@ -127,7 +131,7 @@ function sizeOf(name: string, value: string): number {
   return name.length + value.length + 32;
 }
 
-const notThere = "a field that is not in the table";
+const unknownFieldMessage = "a field that is not in the table";
 const none: Buffer = Buffer.alloc(0);
 /** The default size of the dynamic table (SETTINGS_HEADER_TABLE_SIZE). */
 export const tableBytesMax = 4096;

@@ -31,7 +31,7 @@ export class Auth {
   constructor(host: Answering, server: ServerContext, random: Random, secret: string) {
     this.#server = server;
     this.#tokens = new Tokens(server, random, secret);
-    this.#roles = new Roles(host, server, () => this.#isOn);
+    this.#roles = new Roles(host, server, () => this.#isEnabled);
     this.methods = {
       ...this.#roles.methods,
       Authenticate: forAllUsers(
@@ -45,7 +45,7 @@ export class Auth {
       ),
       AuthStatus: unary(host, "Nothing", "AuthStatusResponse", async () => ({
         revision: host.revision,
-        response: { enabled: this.#isOn, authRevision: 1n },
+        response: { enabled: this.#isEnabled, authRevision: 1n },
       })),
       AuthEnable: change(host, "Nothing", () => this.#enable()),
       AuthDisable: change(host, "Nothing", () =>
@@ -56,7 +56,7 @@ export class Auth {
         response: { users: this.#names },
       })),
       UserGet: unary(host, "AuthUserGetRequest", "AuthUserGetResponse", async ({ name }) => {
-        const user = this.#known(name);
+        const user = this.#requireUser(name);
         return { revision: host.revision, response: { roles: this.#roles.of(user) } };
       }),
       UserAdd: change(host, "AuthUserAddRequest", async (request) => {
@@ -67,22 +67,22 @@ export class Auth {
         await changeUser(server, latin1(name), "on", ...login);
       }),
       UserDelete: change(host, "AuthUserDeleteRequest", async ({ name }) => {
-        const user = this.#known(name);
-        if (name === root && this.#isOn) throw rootIsNeeded;
+        const user = this.#requireUser(name);
+        if (name === root && this.#isEnabled) throw rootIsNeeded;
         await removeUser(server, user.name);
       }),
       UserChangePassword: change(host, "AuthUserChangePasswordRequest", async (request) => {
-        const user = this.#known(request.name);
+        const user = this.#requireUser(request.name);
         // As in etcd 3.5, an empty password disables password login for the user.
         const login = request.password === "" && request.hashedPassword === "" ? [] : [passwordRule(request)];
         await changeUser(server, user.name, "resetpass", ...login);
       }),
       UserGrantRole: change(host, "AuthUserGrantRoleRequest", async ({ user, role }) => {
-        await this.#roles.grant(this.#known(user), role);
+        await this.#roles.grant(this.#requireUser(user), role);
       }),
       UserRevokeRole: change(host, "AuthUserRevokeRoleRequest", async ({ name, role }) => {
-        const user = this.#known(name);
-        if (name === root && role === root && this.#isOn) throw rootIsNeeded;
+        const user = this.#requireUser(name);
+        if (name === root && role === root && this.#isEnabled) throw rootIsNeeded;
         await this.#roles.revoke(user, role);
       }),
     };
@@ -102,10 +102,10 @@ export class Auth {
     const { users } = access;
     // The cached token is valid only for the same `requirepass` and user table, so it is verified again after
     // either changes.
-    const proven = `${token} ${settings.requirepass}`;
-    if (client.verifiedToken === proven && client.verifiedUsers === users) return undefined;
+    const cacheKey = `${token} ${settings.requirepass}`;
+    if (client.verifiedToken === cacheKey && client.verifiedUsers === users) return undefined;
     const user =
-      token === "" || !this.#isOn
+      token === "" || !this.#isEnabled
         ? this.#certified(client)
         : this.#tokens.ownerOf(token, (name) => this.#userNamed(name));
     if (user === undefined) {
@@ -116,7 +116,7 @@ export class Auth {
     }
     client.isUnauthenticated = false;
     if (!user.isAll) return this.#roles.rightsOf(user);
-    client.verifiedToken = proven;
+    client.verifiedToken = cacheKey;
     client.verifiedUsers = users;
     return undefined;
   }
@@ -131,7 +131,7 @@ export class Auth {
    * user's permissions, even if authentication is off.
    */
   #needsUser({ stream }: Client): boolean {
-    return this.#isOn || this.#server.access.userNamedBy(stream?.certifiedName) !== undefined;
+    return this.#isEnabled || this.#server.access.userNamedBy(stream?.certifiedName) !== undefined;
   }
 
   /** Returns the enabled user that the client certificate identifies, if any. */
@@ -141,23 +141,23 @@ export class Auth {
   }
 
   /** Whether clients must authenticate. Otherwise they get the permissions of the user "default". */
-  get #isOn(): boolean {
+  get #isEnabled(): boolean {
     const { access } = this.#server;
     return access.needsPassword || !access.users.get(defaultUser)!.isAll;
   }
 
   get #names(): string[] {
     const names = [...this.#server.access.users.keys()].filter((name) => name !== defaultUser);
-    return names.includes(root) || !this.#isOn ? names : [root, ...names];
+    return names.includes(root) || !this.#isEnabled ? names : [root, ...names];
   }
 
   /** Looks up a user. "root" refers to the user "default" until a user named root exists. */
   #userNamed(name: string): User | undefined {
     const { users } = this.#server.access;
-    return users.get(latin1(name)) ?? (name === root && this.#isOn ? users.get(defaultUser) : undefined);
+    return users.get(latin1(name)) ?? (name === root && this.#isEnabled ? users.get(defaultUser) : undefined);
   }
 
-  #known(name: string): User {
+  #requireUser(name: string): User {
     const user = this.#userNamed(name);
     if (user === undefined) throw noUser;
     return user;
@@ -165,7 +165,7 @@ export class Auth {
 
   /** Requires all clients to authenticate, including Redis clients, by disabling the user "default". */
   async #enable(): Promise<void> {
-    if (this.#isOn) return;
+    if (this.#isEnabled) return;
     const user = this.#userNamed(root);
     if (user === undefined) throw noRoot;
     if (!user.isAll) throw noRootRole;
@@ -178,7 +178,7 @@ export class Auth {
    */
   async #logInSerially(call: Call, name: string, password: string): Promise<string> {
     const { client } = call;
-    if (!this.#isOn) throw notOn;
+    if (!this.#isEnabled) throw notOn;
     if (name.length + password.length > limits.unauthenticatedRequestBytesMax) throw wrongPassword;
     if (
       client.loginsWaiting >=
@@ -194,13 +194,13 @@ export class Auth {
   async #logIn(client: Client, name: string, password: string): Promise<string> {
     const { access } = this.#server;
     const user = this.#userNamed(name);
-    const isRight = await access.checkLogin(
+    const isValid = await access.checkLogin(
       "etcd",
       client.stream!,
       user?.name ?? latin1(name),
       Buffer.from(password),
     );
-    if (user === undefined || !isRight) throw wrongPassword;
+    if (user === undefined || !isValid) throw wrongPassword;
     client.isUnauthenticated = false;
     return this.#tokens.make(name, user);
   }

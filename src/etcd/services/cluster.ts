@@ -131,7 +131,7 @@ function addressIn(url: string): Address {
  * Guesses a new member's client address from its peer address. The member reports the real one when it joins.
  */
 function clientOf({ host, port }: Address): Address {
-  return { host, port: port > peerPortAbove ? port - peerPortAbove : port };
+  return { host, port: port > peerPortOffset ? port - peerPortOffset : port };
 }
 
 /** Returns the first unused node ID among n1, n2 and so on. */
@@ -141,7 +141,7 @@ function freeId(taken: readonly string[]): string {
   return `n${number}`;
 }
 
-const peerPortAbove = 10_000;
+const peerPortOffset = 10_000;
 const cannotUpdateUrls = new EtcdError(
   codes.failedPrecondition,
   "etcdserver: members tell their addresses themselves: start this one with --peer-announce",

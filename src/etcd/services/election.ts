@@ -15,17 +15,17 @@ type Host = Answering & WaitQueueHost;
 export function electionService(host: Host): Readonly<Record<string, Method>> {
   return {
     Campaign: long(host, "CampaignRequest", "CampaignResponse", async ({ name, lease, value }, call) => {
-      const line = new WaitQueue(name, call, host);
-      const joined = await line.join(lease, value);
+      const queue = new WaitQueue(name, call, host);
+      const joined = await queue.join(lease, value);
       const { key, created: rev, former } = joined;
       if (former !== undefined && !former.value.equals(value))
         await proclaim(call, { key, rev, lease: joined.lease }, value);
-      const { place } = await line.reachHead(joined);
+      const { place } = await queue.reachHead(joined);
       const leader = { name, key, rev: place.created, lease: place.lease };
       return { revision: place.revision, response: { leader } };
     }),
     Proclaim: unary(host, "ProclaimRequest", "HeaderOnly", async ({ leader, value }, call) =>
-      proclaim(call, given(leader), value),
+      proclaim(call, requireLeaderKey(leader), value),
     ),
     Leader: unary(host, "LeaderRequest", "LeaderResponse", async ({ name }, call) => {
       const { revision, kv } = await new WaitQueue(name, call, host).head();
@@ -42,7 +42,7 @@ export function electionService(host: Host): Readonly<Record<string, Method>> {
       },
     },
     Resign: unary(host, "ResignRequest", "HeaderOnly", async ({ leader }, { client }) => {
-      const { key, rev: created } = given(leader);
+      const { key, rev: created } = requireLeaderKey(leader);
       return { revision: await leave(client, { key, created }), response: {} };
     }),
   };
@@ -99,7 +99,7 @@ function drained(call: Call, signal: AbortSignal): Promise<void> {
   });
 }
 
-function given(leader: Message<"LeaderKey"> | undefined): Message<"LeaderKey"> {
+function requireLeaderKey(leader: Message<"LeaderKey"> | undefined): Message<"LeaderKey"> {
   if (leader !== undefined) return leader;
   throw new EtcdError(codes.unknown, '"leader" field must be provided');
 }

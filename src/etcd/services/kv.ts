@@ -7,13 +7,13 @@ import { codes, EtcdError } from "../calls/status.ts";
 import type { MessageName } from "../messages/schema.ts";
 
 /** Creates a method that passes its requests to the store without decoding them. */
-export function stored(word: Subcommand, request: MessageName, response: MessageName): Method {
+export function stored(subcommand: Subcommand, request: MessageName, response: MessageName): Method {
   return {
     request,
     response,
     answer(call, bytes, from, to) {
       if (to - from > limits.etcdRequestBytesMax) throw tooLarge;
-      call.client.submit(word, bytes, from, to, call);
+      call.client.submit(subcommand, bytes, from, to, call);
     },
   };
 }

@@ -9,8 +9,8 @@ import { WaitQueue, type WaitQueueHost } from "./wait-queue.ts";
 export function lockService(host: Answering & WaitQueueHost): Readonly<Record<string, Method>> {
   return {
     Lock: long(host, "LockRequest", "LockResponse", async ({ name, lease }, call) => {
-      const line = new WaitQueue(name, call, host);
-      const { place, revision } = await line.reachHead(await line.join(lease, Buffer.alloc(0)));
+      const queue = new WaitQueue(name, call, host);
+      const { place, revision } = await queue.reachHead(await queue.join(lease, Buffer.alloc(0)));
       return { revision, response: { key: place.key } };
     }),
     Unlock: unary(host, "UnlockRequest", "HeaderOnly", async ({ key }, { client }) => {

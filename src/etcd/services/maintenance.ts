@@ -24,7 +24,7 @@ export function maintenanceService(
   const snapshots = new BackupSender(host.answers, clock);
   return {
     Alarm: unary(host, "AlarmRequest", "AlarmResponse", async ({ action }) => {
-      if (action === activate) throw notByHand;
+      if (action === activate) throw manualAlarmUnsupported;
       return { revision: host.revision, response: { alarms: alarmsOf(server) } };
     }),
     Status: forAllUsers(host, "Nothing", "StatusResponse", async () => ({
@@ -65,19 +65,19 @@ export function maintenanceService(
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
   const { store, status, persistence, trouble } = server.replica;
-  const standing = topologyOf(server);
+  const topology = topologyOf(server);
   const applied = BigInt(status?.applyIndex ?? store.revision);
   const problem = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return {
     version: etcdVersion,
     dbSize: BigInt(store.residentBytes + (persistence?.logBytes ?? 0)),
     dbSizeInUse: BigInt(store.residentBytes),
-    leader: standing?.leader === undefined ? 0n : numberOf(standing.leader.name),
+    leader: topology?.leader === undefined ? 0n : numberOf(topology.leader.name),
     raftIndex: status === undefined ? applied : BigInt(status.commitIndex),
-    raftTerm: BigInt(standing?.term ?? 0),
+    raftTerm: BigInt(topology?.term ?? 0),
     raftAppliedIndex: applied,
     errors: problem === undefined ? [] : [problem],
-    isLearner: standing?.self.isVoter === false,
+    isLearner: topology?.self.isVoter === false,
   };
 }
 
@@ -102,7 +102,7 @@ function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
 const noSpace = 1;
 const corrupt = 2;
 const activate = 1;
-const notByHand = new EtcdError(
+const manualAlarmUnsupported = new EtcdError(
   codes.unimplemented,
   "etcdserver: kvorum raises alarms only by itself: see docs/guides/etcd.md",
 );

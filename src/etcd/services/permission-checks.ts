@@ -6,7 +6,7 @@ import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message, MessageName } from "../messages/schema.ts";
 import { endOfPrefix } from "./prefix.ts";
 
-type Rule<Name extends MessageName> = (request: Message<Name>, rights: KeyPermissions) => boolean;
+type Rule<Name extends MessageName> = (request: Message<Name>, permissions: KeyPermissions) => boolean;
 
 /**
  * The permission check for each request type that users without the role "root" may send. All other types
@@ -24,17 +24,17 @@ const rules: { readonly [Name in MessageName]?: Rule<Name> } = {
   LeaseKeepAliveRequest: () => true,
   LeaseTimeToLiveRequest: () => true,
   LockRequest: mayQueue,
-  UnlockRequest: ({ key }, rights) => rights.writes(key),
+  UnlockRequest: ({ key }, permissions) => permissions.writes(key),
   CampaignRequest: mayQueue,
-  ProclaimRequest: ({ leader }, rights) => leader === undefined || rights.writes(leader.key),
-  LeaderRequest: ({ name }, rights) => rights.reads(...queueRange(name)),
+  ProclaimRequest: ({ leader }, permissions) => leader === undefined || permissions.writes(leader.key),
+  LeaderRequest: ({ name }, permissions) => permissions.reads(...queueRange(name)),
   AuthUserGetRequest: ({ name }, { user }) => name === user,
   AuthRoleGetRequest: ({ role }, { roles }) => roles.includes(role),
-  ResignRequest: ({ leader }, rights) => leader === undefined || rights.writes(leader.key),
+  ResignRequest: ({ leader }, permissions) => leader === undefined || permissions.writes(leader.key),
 };
 
 /** Wraps a method so that it checks each request against the user's permissions. */
-export function withPermissionCheck(method: Method, rights: KeyPermissions): Method {
+export function withPermissionCheck(method: Method, permissions: KeyPermissions): Method {
   if (method.isForAllUsers) return method;
   const { answer, request } = method;
   const rule = rules[request] as Rule<MessageName> | undefined;
@@ -45,7 +45,7 @@ export function withPermissionCheck(method: Method, rights: KeyPermissions): Met
     ...method,
     answer(call, bytes, from, to) {
       const message = decode(request, bytes, from, to);
-      if (!rule(message, rights)) throw denied;
+      if (!rule(message, permissions)) throw denied;
       // Submit the re-encoded request. If a client repeats a field, the store might otherwise read the
       // occurrence that was not checked.
       const writer = new ProtobufWriter();
@@ -57,7 +57,7 @@ export function withPermissionCheck(method: Method, rights: KeyPermissions): Met
         return;
       }
       mayUseLeases(call, leases, (key) =>
-        request === "LeaseTimeToLiveRequest" ? rights.reads(key) : rights.writes(key),
+        request === "LeaseTimeToLiveRequest" ? permissions.reads(key) : permissions.writes(key),
       )
         .then(() => answer(call, checked, 0, checked.length))
         .catch((error: unknown) => call.refused(errorOf(error)));
@@ -65,30 +65,30 @@ export function withPermissionCheck(method: Method, rights: KeyPermissions): Met
   };
 }
 
-function mayRange({ key, range_end }: Message<"RangeRequest">, rights: KeyPermissions): boolean {
-  return rights.reads(key, range_end);
+function mayRange({ key, range_end }: Message<"RangeRequest">, permissions: KeyPermissions): boolean {
+  return permissions.reads(key, range_end);
 }
 
-function mayPut({ key, prev_kv }: Message<"PutRequest">, rights: KeyPermissions): boolean {
-  return rights.writes(key) && (!prev_kv || rights.reads(key));
+function mayPut({ key, prev_kv }: Message<"PutRequest">, permissions: KeyPermissions): boolean {
+  return permissions.writes(key) && (!prev_kv || permissions.reads(key));
 }
 
 function mayDelete(
   { key, range_end, prev_kv }: Message<"DeleteRangeRequest">,
-  rights: KeyPermissions,
+  permissions: KeyPermissions,
 ): boolean {
-  return rights.writes(key, range_end) && (!prev_kv || rights.reads(key, range_end));
+  return permissions.writes(key, range_end) && (!prev_kv || permissions.reads(key, range_end));
 }
 
-function mayRun({ compare, success, failure }: Message<"TxnRequest">, rights: KeyPermissions): boolean {
+function mayRun({ compare, success, failure }: Message<"TxnRequest">, permissions: KeyPermissions): boolean {
   return (
-    compare.every(({ key, range_end }) => rights.reads(key, range_end)) &&
+    compare.every(({ key, range_end }) => permissions.reads(key, range_end)) &&
     [...success, ...failure].every(
       (one) =>
-        (one.request_range === undefined || mayRange(one.request_range, rights)) &&
-        (one.request_put === undefined || mayPut(one.request_put, rights)) &&
-        (one.request_delete_range === undefined || mayDelete(one.request_delete_range, rights)) &&
-        (one.request_txn === undefined || mayRun(one.request_txn, rights)),
+        (one.request_range === undefined || mayRange(one.request_range, permissions)) &&
+        (one.request_put === undefined || mayPut(one.request_put, permissions)) &&
+        (one.request_delete_range === undefined || mayDelete(one.request_delete_range, permissions)) &&
+        (one.request_txn === undefined || mayRun(one.request_txn, permissions)),
     )
   );
 }
@@ -97,8 +97,8 @@ function mayRun({ compare, success, failure }: Message<"TxnRequest">, rights: Ke
  * Whether a user may join a lock or election queue, which writes its own key and reads the other clients'
  * keys.
  */
-function mayQueue({ name }: { readonly name: Buffer }, rights: KeyPermissions): boolean {
-  return rights.reads(...queueRange(name)) && rights.writes(...queueRange(name));
+function mayQueue({ name }: { readonly name: Buffer }, permissions: KeyPermissions): boolean {
+  return permissions.reads(...queueRange(name)) && permissions.writes(...queueRange(name));
 }
 
 function queueRange(name: Buffer): [key: Buffer, end: Buffer] {

@@ -33,33 +33,33 @@ export class Roles {
         response: { roles: this.#names.sort() },
       })),
       RoleGet: unary(host, "AuthRoleGetRequest", "AuthRoleGetResponse", async ({ role }) => {
-        const rules = this.#known(role);
+        const rules = this.#requireRole(role);
         const perm = role === root ? [everything] : permissionsOf(rules);
         return { revision: host.revision, response: { perm } };
       }),
       RoleAdd: change(host, "AuthRoleAddRequest", async ({ name }) => {
         if (name === "") throw noName;
         if (this.#find(name) !== undefined) throw roleExists;
-        await changeUser(server, rowOf(name));
+        await changeUser(server, roleEntryName(name));
       }),
       RoleDelete: change(host, "AuthRoleDeleteRequest", async ({ role }) => {
         if (role === root && isAuthOn()) throw rootIsNeeded;
-        this.#known(role);
+        this.#requireRole(role);
         // The user "default" keeps the role "root". Revoking it would enable authentication, with no user
         // left who could disable it.
         for (const user of server.access.users.values())
           if (has(user, role) && !(role === root && user.name === defaultUser)) await this.revoke(user, role);
-        await removeUser(server, rowOf(role));
+        await removeUser(server, roleEntryName(role));
       }),
       RoleGrantPermission: change(host, "AuthRoleGrantPermissionRequest", async ({ name, perm }) => {
         if (perm === undefined || perm.permType > readWrite) throw noPermission;
-        this.#known(name);
-        await changeUser(server, rowOf(name), `${rangeRuleOf(perm)}=${rightsOf(perm)}`);
+        this.#requireRole(name);
+        await changeUser(server, roleEntryName(name), `${rangeRuleOf(perm)}=${rightsOf(perm)}`);
       }),
       RoleRevokePermission: change(host, "AuthRoleRevokePermissionRequest", async ({ role, ...range }) => {
-        const place = rangeRuleOf(range);
-        if (!this.#known(role).grants.has(place)) throw notPermitted;
-        await changeUser(server, rowOf(role), `-${place}`);
+        const rangeRule = rangeRuleOf(range);
+        if (!this.#requireRole(role).grants.has(rangeRule)) throw notPermitted;
+        await changeUser(server, roleEntryName(role), `-${rangeRule}`);
       }),
     };
   }
@@ -72,7 +72,7 @@ export class Roles {
   /** Returns the key permissions of a user without the role "root". */
   rightsOf(user: User): KeyPermissions {
     const roles = this.of(user);
-    const permissions = roles.flatMap((name) => permissionsOf(this.#known(name)));
+    const permissions = roles.flatMap((name) => permissionsOf(this.#requireRole(name)));
     return new KeyPermissions(
       Buffer.from(user.name, "latin1").toString(),
       roles,
@@ -84,7 +84,7 @@ export class Roles {
   }
 
   async grant(user: User, role: string): Promise<void> {
-    if (role !== root) this.#known(role);
+    if (role !== root) this.#requireRole(role);
     await changeUser(this.#server, user.name, ...(role === root ? rootRules : [grantOf(role)]));
   }
 
@@ -101,7 +101,7 @@ export class Roles {
     return this.#server.access.roles.get(latin1(name));
   }
 
-  #known(name: string): UserRules {
+  #requireRole(name: string): UserRules {
     const role = this.#find(name);
     if (role === undefined) throw noRole;
     return role;
@@ -145,7 +145,7 @@ function permissionsOf({ grants }: UserRules): Permission[] {
   return permissions.sort((a, b) => a.key.compare(b.key));
 }
 
-function rowOf(role: string): string {
+function roleEntryName(role: string): string {
   return roleMark + latin1(role);
 }
 

@@ -50,16 +50,16 @@ export class BackupSender {
         at < snapshot.bytes ? await readBackup(snapshot, at, buffer) : Buffer.alloc(size - snapshot.bytes);
       digest.update(blob);
       at += blob.length;
-      await this.#piece(call, blob, size - at + digestBytes, version);
+      await this.#sendChunk(call, blob, size - at + digestBytes, version);
     }
-    await this.#piece(call, digest.digest(), 0, version);
+    await this.#sendChunk(call, digest.digest(), 0, version);
   }
 
   /**
    * Sends a chunk, and resolves when the client has read it. Rejects if the client reads nothing for a
    * minute.
    */
-  async #piece(call: Call, blob: Buffer, remaining: number, version: string): Promise<void> {
+  async #sendChunk(call: Call, blob: Buffer, remaining: number, version: string): Promise<void> {
     const response = { blob, remaining_bytes: BigInt(remaining), version };
     const { buffer, length } = this.#answers.frameOf("SnapshotResponse", 0, response);
     if (call.isOver || call.send(buffer, 0, length, false)) return;

@@ -35,9 +35,9 @@ export class Tokens {
 
   /** Returns the user of a token, or undefined if the token is invalid or the password has changed. */
   ownerOf(token: string, userNamed: (name: string) => User | undefined): User | undefined {
-    const [encoded = "", nonce = "", proof = ""] = token.split(".");
+    const [encoded = "", nonce = "", signature = ""] = token.split(".");
     const user = userNamed(Buffer.from(encoded, "base64url").toString());
-    return user?.rules.isOn && isSameDigest(proof, this.#signatureOf(user, nonce)) ? user : undefined;
+    return user?.rules.isOn && isSameDigest(signature, this.#signatureOf(user, nonce)) ? user : undefined;
   }
 
   /** Returns a token's HMAC. It covers the user's passwords, so changing them invalidates the token. */

@@ -31,14 +31,14 @@ export class WatchEvents {
    * Returns the framed gRPC messages for one watch. The result is empty if the watch filters out all changes.
    */
   framesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): readonly Buffer[] {
-    const kind = kindOf(options);
-    let kinds = this.#encoded.get(batch);
-    if (kinds === undefined) {
-      kinds = [];
-      this.#encoded.set(batch, kinds);
+    const kind = optionsKeyOf(options);
+    let encodings = this.#encoded.get(batch);
+    if (encodings === undefined) {
+      encodings = [];
+      this.#encoded.set(batch, encodings);
     }
-    kinds[kind] ??= { parts: eventsIn(batch, options), frames: undefined };
-    const encoded = kinds[kind];
+    encodings[kind] ??= { parts: eventsIn(batch, options), frames: undefined };
+    const encoded = encodings[kind];
     if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId);
     encoded.frames ??= this.#frames(batch, encoded.parts, 0n);
     return encoded.frames;
@@ -65,7 +65,7 @@ interface EncodedBatch {
   frames: readonly Buffer[] | undefined;
 }
 
-function kindOf({ wantsPuts, wantsDeletes, wantsPrevious, allowsFragments }: EventOptions): number {
+function optionsKeyOf({ wantsPuts, wantsDeletes, wantsPrevious, allowsFragments }: EventOptions): number {
   return (
     Number(wantsPuts) |
     (Number(wantsDeletes) << 1) |

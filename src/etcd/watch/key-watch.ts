@@ -15,7 +15,7 @@ export class KeyWatch implements Watcher {
   readonly #wantsProgress: boolean;
   #watch: Watch | undefined;
   /** Whether the watch is paused because the client has not read all its events. */
-  #isBehind = false;
+  #isPaused = false;
   /** Whether there have been changes since the last call to `isQuiet`. */
   #wasBusy = true;
 
@@ -42,18 +42,18 @@ export class KeyWatch implements Watcher {
   }
 
   get upTo(): number {
-    return this.#isBehind ? 0 : (this.#watch?.upTo ?? 0);
+    return this.#isPaused ? 0 : (this.#watch?.upTo ?? 0);
   }
 
   changed(batch: ChangeBatch): boolean {
     this.#wasBusy = true;
-    this.#isBehind = !this.#stream.send(batch, this);
-    return !this.#isBehind;
+    this.#isPaused = !this.#stream.send(batch, this);
+    return !this.#isPaused;
   }
 
   postpones(): boolean {
-    this.#isBehind = this.#stream.postpones(this);
-    return this.#isBehind;
+    this.#isPaused = this.#stream.postpones(this);
+    return this.#isPaused;
   }
 
   ended(end: WatchEnd): void {
@@ -62,8 +62,8 @@ export class KeyWatch implements Watcher {
   }
 
   resume(): void {
-    if (!this.#isBehind) return;
-    this.#isBehind = false;
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
     this.#watch?.resume();
   }
 
@@ -78,7 +78,7 @@ export class KeyWatch implements Watcher {
    * since the previous call.
    */
   isQuiet(): boolean {
-    const isQuiet = this.#wantsProgress && !this.#wasBusy && this.#watch !== undefined && !this.#isBehind;
+    const isQuiet = this.#wantsProgress && !this.#wasBusy && this.#watch !== undefined && !this.#isPaused;
     this.#wasBusy = false;
     return isQuiet;
   }

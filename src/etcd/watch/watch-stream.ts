@@ -36,7 +36,7 @@ export class WatchStream implements RequestStream {
    * The revision at which the client requested a progress notification, or undefined if none is pending. It
    * is due once all events up to that revision have been sent.
    */
-  #owedFrom: number | undefined;
+  #progressRevision: number | undefined;
   /** Whether a timer is scheduled to check again if the progress notification can be sent. */
   #isWaitingForProgress = false;
   /** All watches have sent the changes up to this revision. */
@@ -64,7 +64,7 @@ export class WatchStream implements RequestStream {
     if (request.create_request !== undefined) this.#create(request.create_request);
     else if (request.cancel_request !== undefined) this.#cancel(request.cancel_request.watch_id);
     else if (request.progress_request !== undefined) {
-      this.#owedFrom = this.#host.revision;
+      this.#progressRevision = this.#host.revision;
       this.sendProgress();
     }
   }
@@ -76,7 +76,7 @@ export class WatchStream implements RequestStream {
     this.#host.streams.delete(this);
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
-    this.#owedFrom = undefined;
+    this.#progressRevision = undefined;
   }
 
   /**
@@ -132,11 +132,11 @@ export class WatchStream implements RequestStream {
 
   /** Sends the requested progress notification as soon as no watch has older events pending. */
   sendProgress(): void {
-    if (this.#owedFrom === undefined || this.#isWaitingForProgress) return;
+    if (this.#progressRevision === undefined || this.#isWaitingForProgress) return;
     let revision = this.#host.revision;
     if (revision !== this.#sentUpTo)
       for (const { upTo } of this.#watches.values()) revision = Math.min(revision, upTo);
-    if (revision < this.#owedFrom) {
+    if (revision < this.#progressRevision) {
       this.#isWaitingForProgress = true;
       this.#host.clock.after(progressRetryMs, () => {
         this.#isWaitingForProgress = false;
@@ -145,7 +145,7 @@ export class WatchStream implements RequestStream {
       return;
     }
     this.#sentUpTo = revision;
-    this.#owedFrom = undefined;
+    this.#progressRevision = undefined;
     this.sendResponse(revision, { watch_id: noWatch });
   }
 

@@ -60,11 +60,11 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
   const names = await namesOfAll(disk, directory);
   if (!partNames.some((name) => names.includes(name)))
     throw new KvorumError("ERR", `${directory} is not a data directory: no node was ever started with it`);
-  const identity = await reading("identity.json", readIdentity(disk, directory));
-  const hardState = await reading("hard-state", readHardState(disk, directory));
-  const peerBoots = await reading("peers.json", readPeerBoots(disk, directory));
-  const skipped = await reading(skippedFile, readSkipped(disk, directory));
-  const mark = await reading(corruptionFile, readCorruptionMark(disk, directory));
+  const identity = await readOrReport("identity.json", readIdentity(disk, directory));
+  const hardState = await readOrReport("hard-state", readHardState(disk, directory));
+  const peerBoots = await readOrReport("peers.json", readPeerBoots(disk, directory));
+  const skipped = await readOrReport(skippedFile, readSkipped(disk, directory));
+  const mark = await readOrReport(corruptionFile, readCorruptionMark(disk, directory));
   const clusterId = identity.value?.clusterId;
   const walNames = await listIfExists(disk, join(directory, "wal"));
   const snapshotFiles = await listIfExists(disk, join(directory, "snapshots"));
@@ -73,7 +73,7 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
     clusterId: clusterId === undefined ? undefined : Buffer.from(clusterId, "hex"),
   });
   const snapshots = await checkSnapshots({ ...options, clusterId }, snapshotFiles);
-  const judged = [
+  const reports = [
     ...(identity.fault ?? identityReports(identity.value)),
     ...(hardState.fault ?? hardStateReports(hardState.value, log, snapshots)),
     ...(peerBoots.fault ?? peerBootsReports(peerBoots.value)),
@@ -88,9 +88,9 @@ export async function checkDirectory(options: CheckOptions): Promise<DirectoryRe
     ...walNames.map((name) => `wal/${name}`),
     ...snapshotFiles.map((name) => `snapshots/${name}`),
   ];
-  const known = new Set([...stateFolders, ...judged.map(({ file }) => file)]);
+  const known = new Set([...stateFolders, ...reports.map(({ file }) => file)]);
   const files = [
-    ...judged,
+    ...reports,
     ...all
       .filter((name) => !known.has(name))
       .sort()
@@ -112,12 +112,12 @@ async function namesOfAll(disk: Disk, directory: string): Promise<string[]> {
 }
 
 /** The parsed contents of a small JSON file, or the error report for it. */
-interface Reading<T> {
+interface ReadResult<T> {
   readonly value?: T | undefined;
   readonly fault?: readonly FileReport[];
 }
 
-async function reading<T>(file: string, value: Promise<T | undefined>): Promise<Reading<T>> {
+async function readOrReport<T>(file: string, value: Promise<T | undefined>): Promise<ReadResult<T>> {
   try {
     return { value: await value };
   } catch (error) {

@@ -31,7 +31,7 @@ export async function readHardState(disk: Disk, directory: string): Promise<Stor
   if (value === undefined) return undefined;
   const { term, vote, commit, commitTerm, lostEntries } = value;
   const isCommitValid = isNumber(commit) && (commitTerm === undefined || isNumber(commitTerm));
-  if (!isNumber(term) || typeof vote !== "string" || !isCommitValid || !isLoss(lostEntries))
+  if (!isNumber(term) || typeof vote !== "string" || !isCommitValid || !isValidLostEntries(lostEntries))
     throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents; restore a backup`);
   return {
     term,
@@ -76,7 +76,7 @@ export function saveHardState(disk: Disk, directory: string, state: StoredHardSt
   return replaceSmallFile(disk, directory, fileName, { format, ...state });
 }
 
-function isLoss(value: unknown): value is LostEntries | undefined {
+function isValidLostEntries(value: unknown): value is LostEntries | undefined {
   const { term, leaderId = "" } = Object(value) as Record<string, unknown>;
   return value === undefined || (isNumber(term) && typeof leaderId === "string");
 }

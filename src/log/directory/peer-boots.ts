@@ -37,15 +37,15 @@ export function outdatedStartText(id: string): string {
 export class PeerBoots {
   readonly #disk: Disk;
   readonly #directory: string;
-  readonly #starts: Map<string, StoredBootRecord>;
+  readonly #boots: Map<string, StoredBootRecord>;
   #saving: Promise<void> = Promise.resolve();
   /** Whether all boot records in memory have been saved. */
   #isSaved = true;
 
-  private constructor(disk: Disk, directory: string, starts: Map<string, StoredBootRecord>) {
+  private constructor(disk: Disk, directory: string, boots: Map<string, StoredBootRecord>) {
     this.#disk = disk;
     this.#directory = directory;
-    this.#starts = starts;
+    this.#boots = boots;
   }
 
   /** Loads peers.json. Rejects with KvorumError if it is corrupt or was written by a newer release. */
@@ -59,7 +59,7 @@ export class PeerBoots {
    */
   async checkAndRecord(start: BootRecord): Promise<string | undefined> {
     const { id, incarnation, boot, run } = start;
-    const known = this.#starts.get(id);
+    const known = this.#boots.get(id);
     if (known?.incarnation === incarnation && boot <= known.boot) {
       if (boot < known.boot || run !== (known.run ?? run)) return outdatedStartText(id);
       // Two connections may report the same boot concurrently. Neither is accepted until it is saved.
@@ -71,9 +71,9 @@ export class PeerBoots {
 
   #remember({ id, incarnation, boot, run }: BootRecord): void {
     this.#isSaved = false;
-    this.#starts.delete(id);
-    this.#starts.set(id, { id, incarnation, boot, run });
-    if (this.#starts.size > membersMax) this.#starts.delete(this.#starts.keys().next().value!);
+    this.#boots.delete(id);
+    this.#boots.set(id, { id, incarnation, boot, run });
+    if (this.#boots.size > membersMax) this.#boots.delete(this.#boots.keys().next().value!);
   }
 
   /**
@@ -81,11 +81,11 @@ export class PeerBoots {
    */
   async #save(): Promise<string | undefined> {
     const saved = this.#saving.then(async () => {
-      const members = [...this.#starts.values()];
+      const members = [...this.#boots.values()];
       await replaceSmallFile(this.#disk, this.#directory, fileName, { format, members });
       // More boots may have been recorded during the save.
       this.#isSaved =
-        members.length === this.#starts.size && members.every((one) => this.#starts.get(one.id) === one);
+        members.length === this.#boots.size && members.every((one) => this.#boots.get(one.id) === one);
     });
     this.#saving = saved.catch(() => {});
     try {
@@ -108,12 +108,12 @@ export async function readPeerBoots(
   const file = await readSmallFile(disk, directory, fileName, format);
   if (file === undefined) return undefined;
   const { members } = file;
-  if (!Array.isArray(members) || !members.every(isStart))
+  if (!Array.isArray(members) || !members.every(isBootRecord))
     throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents: remove it`);
   return new Map(members.map((member) => [member.id, member]));
 }
 
-function isStart(value: unknown): value is StoredBootRecord {
+function isBootRecord(value: unknown): value is StoredBootRecord {
   if (typeof value !== "object" || value === null) return false;
   const { id, incarnation, boot, run } = value as Record<string, unknown>;
   const isRun = run === undefined || typeof run === "string";

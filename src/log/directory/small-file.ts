@@ -95,9 +95,9 @@ async function overwriteInPlace(disk: Disk, path: string, bytes: Buffer, shortag
     await withFile(disk, path, { mode: "write" }, async (file) => {
       await finishOverwrite(file);
       const longest = Math.max(bytes.length, await file.size());
-      const place = secondCopyOffsets.find((at) => at >= longest);
-      if (place === undefined) throw shortage;
-      await writeTo(file, [bytes], place);
+      const offset = secondCopyOffsets.find((at) => at >= longest);
+      if (offset === undefined) throw shortage;
+      await writeTo(file, [bytes], offset);
       await syncFile(file);
       await finishOverwrite(file);
     });
@@ -110,9 +110,9 @@ async function overwriteInPlace(disk: Disk, path: string, bytes: Buffer, shortag
 /** Completes a partial in-place overwrite, so that the file contains only the valid copy. */
 async function finishOverwrite(file: DiskFile): Promise<void> {
   const text = await textOf(file);
-  const inForce = currentText(text);
-  if (inForce === text) return;
-  const bytes = Buffer.from(inForce, "latin1");
+  const validText = currentText(text);
+  if (validText === text) return;
+  const bytes = Buffer.from(validText, "latin1");
   await writeTo(file, [bytes], 0);
   await syncFile(file);
   await file.truncate(bytes.length);

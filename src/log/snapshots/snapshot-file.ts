@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
-import { broughtBy, engineVersionMax } from "../../engine/version.ts";
+import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import type { Disk, DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
@@ -68,8 +68,8 @@ export const snapshotFormat = 8;
  * members, and releases only have engine versions 1, 7 and 8.
  */
 export function snapshotFormatOf(engineVersion: number): number {
-  if (engineVersion < broughtBy.calendarDeadlines) return 2;
-  return engineVersion < broughtBy.containment ? 7 : snapshotFormat;
+  if (engineVersion < introducedIn.calendarDeadlines) return 2;
+  return engineVersion < introducedIn.containment ? 7 : snapshotFormat;
 }
 
 /** Writes a snapshot file with rate limiting and incremental fsync. */
@@ -119,7 +119,7 @@ export class SnapshotFileWriter {
     const isLong = length > limits.snapshotReadBytes;
     let crc = beginFrameHead(this.#head, kind, this.#number++, this.#salt, length);
     if (isLong) this.#position += frameHeadBytes;
-    for (const piece of isLong ? piecesOf(parts) : parts) {
+    for (const piece of isLong ? chunksOf(parts) : parts) {
       crc = crc32(piece, 0, piece.length, crc);
       if (isLong) await this.#put([piece]);
     }
@@ -148,7 +148,7 @@ export class SnapshotFileWriter {
   }
 }
 
-function* piecesOf(parts: readonly Buffer[]): Iterable<Buffer> {
+function* chunksOf(parts: readonly Buffer[]): Iterable<Buffer> {
   for (const part of parts)
     for (let at = 0; at < part.length; at += limits.snapshotReadBytes)
       yield part.subarray(at, at + limits.snapshotReadBytes);
@@ -182,8 +182,8 @@ export function readSnapshotFile(
       }
       if (frame[16] !== frameKinds.data)
         throw reader.refusal("a frame of a kind that this version does not know");
-      const taken = onChunk(payload, meta);
-      if (taken !== undefined) await taken;
+      const callbackResult = onChunk(payload, meta);
+      if (callbackResult !== undefined) await callbackResult;
       onProgress(reader.part);
     }
   });
@@ -296,8 +296,8 @@ class SnapshotFrames {
 
   /** Moves the next frame to the start of the buffer, and grows the buffer if it is smaller than `length`. */
   #ensureCapacity(length: number): void {
-    const room = Math.max(limits.snapshotReadBytes, length);
-    const window = this.#window.length >= room ? this.#window : Buffer.allocUnsafeSlow(room);
+    const capacity = Math.max(limits.snapshotReadBytes, length);
+    const window = this.#window.length >= capacity ? this.#window : Buffer.allocUnsafeSlow(capacity);
     this.#window.copy(window, 0, this.#at, this.#filled);
     this.#base += this.#at;
     this.#filled -= this.#at;

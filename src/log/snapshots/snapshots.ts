@@ -22,10 +22,10 @@ import { verifySnapshot } from "./verify-snapshot.ts";
 export const manifest = "manifest.json";
 const format = 1;
 /** Maximum number of snapshots to retain: the newest, and one to fall back to. */
-const keptMax = 2;
+const retainedMax = 2;
 
 /** A snapshot listed in the manifest. */
-interface Kept {
+interface ManifestEntry {
   readonly file: string;
   readonly meta: SnapshotMeta;
 }
@@ -40,7 +40,7 @@ export class SnapshotStore {
   readonly #disk: Disk;
   readonly #clock: Clock;
   /** The snapshots listed in the manifest, newest first. */
-  #kept: readonly Kept[];
+  #kept: readonly ManifestEntry[];
   /** Reference counts by file name, for the files being read or written. Cleanup must not remove them. */
   readonly #pins = new Map<string, number>();
   /** Snapshots found to be corrupt. They are removed as soon as a new snapshot is committed. */
@@ -50,7 +50,7 @@ export class SnapshotStore {
   /** Tail of the promise chain that serializes changes to the directory and the manifest. */
   #pendingChanges: Promise<unknown> = Promise.resolve();
 
-  private constructor(disk: Disk, directory: string, clock: Clock, kept: readonly Kept[]) {
+  private constructor(disk: Disk, directory: string, clock: Clock, kept: readonly ManifestEntry[]) {
     this.#disk = disk;
     this.directory = directory;
     this.#clock = clock;
@@ -64,7 +64,7 @@ export class SnapshotStore {
   static async open(disk: Disk, directory: string, clock: Clock, logger: Logger): Promise<SnapshotStore> {
     await disk.makeDirectory(directory);
     const names = await snapshotNames(disk, directory);
-    const kept: Kept[] = [];
+    const kept: ManifestEntry[] = [];
     for (let file = names.shift(); file !== undefined; file = names.shift()) {
       try {
         kept.push({ file, meta: await metaOf(disk, join(directory, file)) });
@@ -95,7 +95,7 @@ export class SnapshotStore {
    * snapshot, because startup may have to fall back to replaying the whole log.
    */
   get oldestIndex(): number {
-    return this.#kept.length < keptMax ? 0 : this.#kept.at(-1)!.meta.index;
+    return this.#kept.length < retainedMax ? 0 : this.#kept.at(-1)!.meta.index;
   }
 
   /** Starts writing a snapshot. Rejects with DiskError, or with KvorumError if the disk has failed before. */
@@ -104,8 +104,8 @@ export class SnapshotStore {
     // If the newest snapshot is marked as damaged, the whole directory may have been deleted, so recreate it.
     if (this.isDamaged(this.newest())) await this.#disk.makeDirectory(this.directory);
     const file = await this.#beginFile(partial);
-    const ending = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
-    const writer = new SnapshotWriter(file, ending, new SnapshotFileWriter(file, this.#clock));
+    const finalizer = this.#finalizerOf(partial, (path, kept) => this.#keep(path, kept));
+    const writer = new SnapshotWriter(file, finalizer, new SnapshotFileWriter(file, this.#clock));
     await writer.begin(meta);
     return writer;
   }
@@ -117,8 +117,8 @@ export class SnapshotStore {
   async receive(): Promise<ReceivedSnapshot> {
     this.#checkNotFailed();
     const file = await this.#beginFile(received);
-    const ending = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
-    return new ReceivedSnapshot(file, ending, this.#disk);
+    const finalizer = this.#finalizerOf(received, (path, meta) => this.#keepReceived(path, meta));
+    return new ReceivedSnapshot(file, finalizer, this.#disk);
   }
 
   /** Throws after a failed rename or sync, because a later sync may report success without being durable. */
@@ -232,9 +232,9 @@ export class SnapshotStore {
   }
 
   #serialize(change: () => Promise<void>): Promise<void> {
-    const turn = this.#pendingChanges.then(change);
-    this.#pendingChanges = turn.catch(() => {});
-    return turn;
+    const changeDone = this.#pendingChanges.then(change);
+    this.#pendingChanges = changeDone.catch(() => {});
+    return changeDone;
   }
 
   #keep(path: string, meta: SnapshotMeta): Promise<void> {
@@ -247,7 +247,7 @@ export class SnapshotStore {
     }
     const file = fileOf(meta);
     const others = this.#kept.filter((kept) => kept.file !== file && !this.isDamaged(kept.meta));
-    return this.#name(path, file, [{ file, meta }, ...others].slice(0, keptMax));
+    return this.#commitFile(path, file, [{ file, meta }, ...others].slice(0, retainedMax));
   }
 
   /**
@@ -256,10 +256,10 @@ export class SnapshotStore {
    */
   #keepReceived(path: string, meta: SnapshotMeta): Promise<void> {
     const file = fileOf(meta);
-    return this.#name(path, file, [{ file, meta }]);
+    return this.#commitFile(path, file, [{ file, meta }]);
   }
 
-  async #name(path: string, file: string, kept: readonly Kept[]): Promise<void> {
+  async #commitFile(path: string, file: string, kept: readonly ManifestEntry[]): Promise<void> {
     this.#checkNotFailed();
     try {
       await this.#disk.rename(path, join(this.directory, file));
@@ -273,7 +273,7 @@ export class SnapshotStore {
     }
   }
 
-  async #write(kept: readonly Kept[]): Promise<void> {
+  async #write(kept: readonly ManifestEntry[]): Promise<void> {
     const snapshots = kept.map(({ file }) => file);
     await replaceSmallFile(this.#disk, this.directory, manifest, { format, snapshots });
     this.#kept = kept;

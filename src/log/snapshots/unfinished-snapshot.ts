@@ -56,8 +56,8 @@ export class SnapshotWriter extends UnfinishedSnapshot {
     }
   }
 
-  set isUnthrottled(hurries: boolean) {
-    this.#writer.isUnthrottled = hurries;
+  set isUnthrottled(value: boolean) {
+    this.#writer.isUnthrottled = value;
   }
 
   write(chunk: readonly Buffer[]): Promise<void> {

@@ -77,10 +77,10 @@ export class Ballast {
   async #grow(file: DiskFile): Promise<void> {
     // The file grows in fixed-size blocks. Discard a partial block left by a write that ran out of space.
     const size = await file.size();
-    const whole = size > this.#fileBytes ? 0 : size - (size % limits.logBallastStepBytes);
-    if (whole < size) await file.truncate(whole);
-    for (let at = whole; at < this.#fileBytes; at += limits.logBallastStepBytes) {
-      await writeTo(file, [noise(Math.min(limits.logBallastStepBytes, this.#fileBytes - at))], at);
+    const alignedSize = size > this.#fileBytes ? 0 : size - (size % limits.logBallastStepBytes);
+    if (alignedSize < size) await file.truncate(alignedSize);
+    for (let at = alignedSize; at < this.#fileBytes; at += limits.logBallastStepBytes) {
+      await writeTo(file, [randomBytes(Math.min(limits.logBallastStepBytes, this.#fileBytes - at))], at);
       await syncFile(file);
     }
   }
@@ -122,7 +122,7 @@ export async function releaseSpace(disk: Disk, path: string, bytes: number, kept
 }
 
 /** Returns pseudo-random bytes, generated with Marsaglia's xorshift. */
-function noise(bytes: number): Buffer {
+function randomBytes(bytes: number): Buffer {
   const words = new Uint32Array(Math.ceil(bytes / 4));
   let word = 1;
   for (let i = 0; i < words.length; i++) {

@@ -47,13 +47,13 @@ export function maskFor(payload: Uint8Array, position: number): number {
 function otherMask(payload: Uint8Array, start: number, end: number): number {
   // Fast path: the first non-zero candidate almost always works.
   if (!makesBlankSector(payload, start, end, maskStep)) return maskStep;
-  const spoiled = new Set<number>();
+  const excludedMasks = new Set<number>();
   for (let at = start; at < end; at += sectorBytes) {
     const word = majorityWord(payload, at);
-    if (repeats(payload, at, word)) spoiled.add(word);
+    if (repeats(payload, at, word)) excludedMasks.add(word);
   }
   let word = maskStep;
-  while (word === 0 || spoiled.has(word)) word = (word + maskStep) >>> 0;
+  while (word === 0 || excludedMasks.has(word)) word = (word + maskStep) >>> 0;
   return word;
 }
 

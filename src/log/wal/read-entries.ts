@@ -23,29 +23,29 @@ export function readEntries(
 ): Promise<Entry[]> {
   return withFile(disk, segment.path, { mode: "read" }, async (file) => {
     const mark = segment.markBefore(from);
-    const pieceBytes = Math.min(
+    const chunkBytes = Math.min(
       limits.logReadBytes,
       limits.logMarkBytes + bytesMax,
       segment.header.fileBytes,
     );
-    const walk = new RecordCursor(
-      new Window(file, pieceBytes, true),
+    const recordCursor = new RecordCursor(
+      new Window(file, chunkBytes, true),
       segment.header,
       mark.offset,
       mark.sequence,
     );
     const entries: Entry[] = [];
     let bytes = 0;
-    while (walk.sequence <= to) {
-      const found = walk.inspect(walk.sequence >= from);
-      if (found === MORE && (await walk.load())) continue;
-      if (found !== VALID) throw damage(segment, walk);
-      if (walk.sequence >= from) {
-        bytes += walk.view.bytes;
+    while (recordCursor.sequence <= to) {
+      const found = recordCursor.inspect(recordCursor.sequence >= from);
+      if (found === MORE && (await recordCursor.load())) continue;
+      if (found !== VALID) throw corruptionError(segment, recordCursor);
+      if (recordCursor.sequence >= from) {
+        bytes += recordCursor.view.bytes;
         if (entries.length > 0 && bytes > bytesMax) break;
-        entries.push(entryOf(walk));
+        entries.push(entryOf(recordCursor));
       }
-      walk.advance();
+      recordCursor.advance();
     }
     return entries;
   });
@@ -55,7 +55,10 @@ function entryOf({ view, window, at }: RecordCursor): Entry {
   return { term: view.term, index: view.index, kind: view.kind, payload: view.payload(window.bytes, at) };
 }
 
-function damage(segment: Segment, { position: offset, sequence, index, view }: RecordCursor): KvorumError {
+function corruptionError(
+  segment: Segment,
+  { position: offset, sequence, index, view }: RecordCursor,
+): KvorumError {
   const reason = view.reason === "" ? "it is not there any more" : view.reason;
   const fault = { file: segment.path, offset, sequence, index, reason, isForeign: false };
   return new KvorumError("ERR", `the log is corrupt: ${describeFault(fault)}`);

@@ -42,9 +42,9 @@ export class RecordCursor {
     if (this.position + recordHeaderBytes > this.#header.fileBytes) return TORN;
     if (!this.window.has(this.position, recordHeaderBytes)) return this.#more(recordHeaderBytes);
     const { view, window } = this;
-    const judgement = view.readHeader(window.bytes, this.at, this.#header.salt);
-    this.index = judgement === VALID ? view.index : undefined;
-    if (judgement !== VALID) return judgement;
+    const status = view.readHeader(window.bytes, this.at, this.#header.salt);
+    this.index = status === VALID ? view.index : undefined;
+    if (status !== VALID) return status;
     if (view.sequence !== this.sequence) return this.#corrupt(`record ${view.sequence} was found instead`);
     const end = this.position + view.bytes;
     if (end > this.#header.fileBytes) return this.#corrupt("it extends past the end of the file");

@@ -98,11 +98,11 @@ export class Runs {
     if (index <= this.lastIndex || this.#isNew) this.#truncate(index);
     this.lastIndex = index;
     const run = this.#terms.length - 1;
-    const isSame =
+    const extendsLastRun =
       run >= 0 &&
       this.#terms[run] === term &&
       this.#sequences[run]! + index - this.#indexes[run]! === sequence;
-    if (isSame) return;
+    if (extendsLastRun) return;
     this.#indexes.push(index);
     this.#terms.push(term);
     this.#sequences.push(sequence);

@@ -129,8 +129,8 @@ class Scan implements ScannedLog {
 
   async run(): Promise<void> {
     const { disk, directory, clusterId, behind = "" } = this.#options;
-    const row = await SegmentList.read(disk, walDirectory(directory), clusterId, behind);
-    const { segments, totalBytes, broken } = row;
+    const segmentList = await SegmentList.read(disk, walDirectory(directory), clusterId, behind);
+    const { segments, totalBytes, broken } = segmentList;
     this.segments = segments;
     this.#totalBytes = totalBytes;
     this.#isIncomplete = broken !== undefined;
@@ -150,34 +150,34 @@ class Scan implements ScannedLog {
 
   async #records(file: DiskFile, segment: Segment, next: Segment | undefined): Promise<void> {
     const window = new Window(file, Math.min(limits.logReadBytes, segment.header.fileBytes));
-    const walk = new RecordCursor(window, segment.header, segment.end, segment.firstSequence);
+    const recordCursor = new RecordCursor(window, segment.header, segment.end, segment.firstSequence);
     const stop = next?.firstSequence ?? Number.POSITIVE_INFINITY;
-    while (walk.sequence < stop) {
-      const found = walk.inspect();
+    while (recordCursor.sequence < stop) {
+      const found = recordCursor.inspect();
       if (found === VALID) {
-        const seen = this.#take(walk, segment);
+        const seen = this.#acceptRecord(recordCursor, segment);
         if (seen !== undefined) await seen;
-        walk.advance();
-      } else if (found !== MORE) return this.#ended(found, walk, segment, next);
-      else if (await walk.load()) this.#progress(walk);
-      else this.#damage(segment, walk, "the file ends here, too early");
+        recordCursor.advance();
+      } else if (found !== MORE) return this.#classifyEnd(found, recordCursor, segment, next);
+      else if (await recordCursor.load()) this.#progress(recordCursor);
+      else this.#throwCorruption(segment, recordCursor, "the file ends here, too early");
     }
   }
 
-  #take(walk: RecordCursor, segment: Segment): Promise<void> | undefined {
+  #acceptRecord(walk: RecordCursor, segment: Segment): Promise<void> | undefined {
     const { view } = walk;
     if (view.kind === entryKinds.base) {
       this.runs.reset(view, view.sequence);
     } else {
-      const objection = this.runs.appendError(view);
-      if (objection !== undefined) this.#damage(segment, walk, objection);
+      const problem = this.runs.appendError(view);
+      if (problem !== undefined) this.#throwCorruption(segment, walk, problem);
       this.runs.add(view.term, view.index, view.sequence);
     }
     this.#trackConfiguration(walk);
     segment.add(view.bytes);
     this.durableSequence = view.durable;
-    const place = { file: segment.path, offset: walk.position };
-    return this.#options.onRecord?.(view, walk.window.bytes, walk.at, place);
+    const location = { file: segment.path, offset: walk.position };
+    return this.#options.onRecord?.(view, walk.window.bytes, walk.at, location);
   }
 
   /**
@@ -193,16 +193,16 @@ class Scan implements ScannedLog {
   }
 
   /** Classifies a position without a valid record as the end of the log, a torn write or corruption. */
-  async #ended(
+  async #classifyEnd(
     found: RecordStatus,
     walk: RecordCursor,
     segment: Segment,
     next: Segment | undefined,
   ): Promise<void> {
     const { position, sequence, view } = walk;
-    if (found === CORRUPT) this.#damage(segment, walk, view.reason);
+    if (found === CORRUPT) this.#throwCorruption(segment, walk, view.reason);
     if (next !== undefined)
-      this.#damage(
+      this.#throwCorruption(
         segment,
         walk,
         `it is not there, though ${next.path} begins with record ${next.firstSequence}`,
@@ -211,7 +211,7 @@ class Scan implements ScannedLog {
     const { endOffset, witness } = await readTail(walk, segment.header, () => this.#progress(walk));
     if (witness !== undefined) {
       const proof = `record ${witness.sequence} at offset ${witness.offset} was written after it was on the disk`;
-      this.#damage(segment, walk, `it is unfinished, though ${proof}`);
+      this.#throwCorruption(segment, walk, `it is unfinished, though ${proof}`);
     }
     if (endOffset === position) return;
     const index = walk.index ?? this.runs.lastIndex + 1;
@@ -222,7 +222,7 @@ class Scan implements ScannedLog {
     this.#options.onProgress?.(this.#doneBytes + window.position, this.#totalBytes);
   }
 
-  #damage({ path }: Segment, { position, sequence, index }: RecordCursor, reason: string): never {
+  #throwCorruption({ path }: Segment, { position, sequence, index }: RecordCursor, reason: string): never {
     const fault = { file: path, offset: position, sequence, index: index ?? this.runs.nextIndex };
     throw new LogDamage({ ...fault, reason, isForeign: false });
   }

@@ -48,17 +48,18 @@ export class SegmentList {
     disk: Disk,
     directory: string,
     clusterId: Buffer | undefined,
-    behind = "",
+    afterName = "",
   ): Promise<SegmentList> {
-    const row = new SegmentList(disk, directory, clusterId);
+    const segmentList = new SegmentList(disk, directory, clusterId);
     try {
-      for (const name of await row.#names()) if (name > behind) await row.#readHeader(name);
-      row.#checkSuccessor();
+      for (const name of await segmentList.#names())
+        if (name > afterName) await segmentList.#readHeader(name);
+      segmentList.#checkSuccessor();
     } catch (error) {
       if (!(error instanceof LogDamage)) throw error;
-      row.broken = error.fault;
+      segmentList.broken = error.fault;
     }
-    return row;
+    return segmentList;
   }
 
   private constructor(disk: Disk, directory: string, clusterId: Buffer | undefined) {
@@ -84,7 +85,7 @@ export class SegmentList {
       await file.read(bytes, 0, bytes.length, 0);
       const fault = segmentHeaderFault(bytes.subarray(0, sectorBytes));
       const sequence = sequenceInName(name)!;
-      if (fault !== undefined) throw damage(path, 0, sequence, fault.reason, fault.isForeign);
+      if (fault !== undefined) throw corruptionError(path, 0, sequence, fault.reason, fault.isForeign);
       const header = decodeSegmentHeader(bytes);
       this.#checkChain(path, header, sequence);
       await checkSize(file, header);
@@ -99,16 +100,16 @@ export class SegmentList {
     this.#clusterId ??= clusterId;
     if (!clusterId.equals(this.#clusterId)) {
       const reason = `it belongs to another cluster, ${clusterId.toString("hex")}`;
-      throw damage(path, 0, sequence, reason, true);
+      throw corruptionError(path, 0, sequence, reason, true);
     }
     if (firstSequence !== sequence) {
       const reason = `by its name it begins with record ${sequence}, by its header with ${firstSequence}`;
-      throw damage(path, 0, sequence, reason);
+      throw corruptionError(path, 0, sequence, reason);
     }
     const before = this.segments.at(-1);
     if (before !== undefined && previousSalt !== before.header.salt) {
       const reason = `it does not follow ${before.path}: a segment is missing or belongs to another log`;
-      throw damage(path, 0, sequence, reason);
+      throw corruptionError(path, 0, sequence, reason);
     }
   }
 
@@ -117,7 +118,7 @@ export class SegmentList {
     if (sequence === 0) return;
     const path = join(this.#directory, segmentName(sequence));
     const reason = `the segment is missing; it should follow ${this.segments.at(-1)!.path}`;
-    throw damage(path, 0, sequence, reason);
+    throw corruptionError(path, 0, sequence, reason);
   }
 }
 
@@ -125,10 +126,10 @@ async function checkSize(file: DiskFile, { fileBytes }: SegmentHeader): Promise<
   const size = await file.size();
   if (size === fileBytes) return;
   const reason = `the file has ${size} bytes instead of ${fileBytes}`;
-  throw damage(file.path, Math.min(size, fileBytes), undefined, reason);
+  throw corruptionError(file.path, Math.min(size, fileBytes), undefined, reason);
 }
 
-function damage(
+function corruptionError(
   file: string,
   offset: number,
   sequence: number | undefined,

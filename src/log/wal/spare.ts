@@ -43,7 +43,7 @@ export class Spare {
   #isShort = false;
   /** Target size of the file, and the smallest size to fall back to if disk space is short, in bytes. */
   #fileBytes = 0;
-  #leastBytes = 0;
+  #minBytes = 0;
   #making: Promise<void> = Promise.resolve();
   /** True while the ballast file is being refilled. */
   #isFilling = false;
@@ -76,7 +76,7 @@ export class Spare {
   prepare(fileBytes: number, leastBytes: number = limits.logSegmentBytesMin): void {
     if (this.#state !== "none" || this.#ballast.isLent) return;
     this.#fileBytes = fileBytes;
-    this.#leastBytes = Math.min(fileBytes, leastBytes);
+    this.#minBytes = Math.min(fileBytes, leastBytes);
     this.#making = this.#make();
   }
 
@@ -102,7 +102,7 @@ export class Spare {
    */
   async take(neededBytes: number, preferredBytes: number): Promise<number> {
     const wantedBytes = Math.max(neededBytes, preferredBytes);
-    const leastBytes = Math.min(wantedBytes, Math.max(neededBytes, limits.logSegmentBytesMin));
+    const minBytes = Math.min(wantedBytes, Math.max(neededBytes, limits.logSegmentBytesMin));
     for (;;) {
       if (this.#state === "closed") return 0;
       if (this.#state === "ready") {
@@ -112,9 +112,9 @@ export class Spare {
       // The file could not be created for lack of space: retry with the size that is needed now.
       if (this.#state === "lacking") {
         this.#fileBytes = wantedBytes;
-        this.#leastBytes = leastBytes;
+        this.#minBytes = minBytes;
       }
-      this.prepare(wantedBytes, leastBytes);
+      this.prepare(wantedBytes, minBytes);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -178,8 +178,8 @@ export class Spare {
       // The error is transient and the last segment still has free space. Its next write triggers a retry.
       this.#state = "none";
     } else if (isOutOfSpace(error)) {
-      if (this.#fileBytes > this.#leastBytes) {
-        this.#fileBytes = Math.max(this.#leastBytes, this.#fileBytes >>> 1);
+      if (this.#fileBytes > this.#minBytes) {
+        this.#fileBytes = Math.max(this.#minBytes, this.#fileBytes >>> 1);
         return this.#make();
       }
       // Remove the partial file, since other files may need the space.
@@ -200,14 +200,14 @@ export class Spare {
    */
   async #tryUseBallast(): Promise<boolean> {
     const { ballastBytes, isNeeded } = this.#options;
-    return this.#leastBytes <= ballastBytes && isNeeded() && this.#ballast.renameIfFull(this.path);
+    return this.#minBytes <= ballastBytes && isNeeded() && this.#ballast.renameIfFull(this.path);
   }
 
   async #fill(): Promise<boolean> {
     this.#isFilling = true;
-    const isWhole = await this.#ballast.fill();
+    const isFullSize = await this.#ballast.fill();
     this.#isFilling = false;
-    return isWhole;
+    return isFullSize;
   }
 
   /**
@@ -218,7 +218,7 @@ export class Spare {
     const { disk, directory } = this.#options;
     if (++this.#spaceChecks % checksPerForcedWrite === 0) return true;
     const freeBytes = await disk.freeBytes(directory).catch(() => Number.POSITIVE_INFINITY);
-    return freeBytes >= this.#leastBytes && this.#state === "lacking";
+    return freeBytes >= this.#minBytes && this.#state === "lacking";
   }
 
   #reportShortage(): void {

@@ -20,11 +20,15 @@ export interface Tail {
  * Scans from a torn record to the end of its segment file, to find where the data ends and whether a later
  * record proves that the torn one had been synced.
  */
-export async function readTail(walk: RecordCursor, header: SegmentHeader, onLoad: () => void): Promise<Tail> {
-  const { window } = walk;
-  let endOffset = walk.position;
+export async function readTail(
+  recordCursor: RecordCursor,
+  header: SegmentHeader,
+  onLoad: () => void,
+): Promise<Tail> {
+  const { window } = recordCursor;
+  let endOffset = recordCursor.position;
   for (
-    let position = walk.position;
+    let position = recordCursor.position;
     position < header.fileBytes;
     position = window.position + window.length
   ) {
@@ -37,7 +41,7 @@ export async function readTail(walk: RecordCursor, header: SegmentHeader, onLoad
     const end = endOfBytes(window.bytes, from, window.length);
     if (end === from) continue;
     endOffset = window.position + end;
-    const witness = witnessIn(window, from, end, header.salt, walk.sequence);
+    const witness = witnessIn(window, from, end, header.salt, recordCursor.sequence);
     if (witness !== undefined) return { endOffset, witness };
   }
   return { endOffset, witness: undefined };
@@ -62,13 +66,13 @@ function witnessIn(
   from: number,
   end: number,
   salt: number,
-  lost: number,
+  tornSequence: number,
 ): Witness | undefined {
   const view = new RecordView();
   for (let at = from; at + recordHeaderBytes <= end; at += recordAlignment) {
     if (!isHeader(window.bytes, at, salt)) continue;
     view.loadHeader(window.bytes, at);
-    if (view.sequence > lost && view.durable >= lost)
+    if (view.sequence > tornSequence && view.durable >= tornSequence)
       return { offset: window.position + at, sequence: view.sequence };
   }
   return undefined;

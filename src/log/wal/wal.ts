@@ -193,8 +193,8 @@ export class Wal {
     assert(entry.kind !== entryKinds.base, "a base record must be written with reset()");
     assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
     assert(entry.index >= this.firstIndex, "the entry must not be one that a snapshot covers");
-    const objection = this.#runs.appendError(entry);
-    assert(objection === undefined, `the log must continue without a gap: ${objection}`);
+    const problem = this.#runs.appendError(entry);
+    assert(problem === undefined, `the log must continue without a gap: ${problem}`);
     this.#runs.add(entry.term, entry.index, this.#writer.lastSequence + 1);
     this.#stableIndex = Math.min(this.#stableIndex, entry.index - 1);
     this.appendedBytes += entry.payload.length;
@@ -312,8 +312,8 @@ export class Wal {
   #startAtBase(): void {
     const { base, logger } = this.#options;
     const term = this.termOf(base.index);
-    const isForgotten = this.#runs.nextIndex !== undefined && base.index === this.firstIndex - 1;
-    if (term === undefined && isForgotten) {
+    const isJustBeforeLog = this.#runs.nextIndex !== undefined && base.index === this.firstIndex - 1;
+    if (term === undefined && isJustBeforeLog) {
       this.#runs.setPrevious(base);
     } else if (term !== base.term) {
       reached("snapshot-ahead-of-log");
@@ -357,8 +357,8 @@ export class Wal {
   }
 
   #isLive(index: number, sequence: number): boolean {
-    const isThere = index >= this.firstIndex && index <= this.lastIndex;
-    return isThere && this.#runs.sequenceOf(index) === sequence;
+    const isInLog = index >= this.firstIndex && index <= this.lastIndex;
+    return isInLog && this.#runs.sequenceOf(index) === sequence;
   }
 
   async #compact(upTo: number): Promise<void> {

@@ -9,7 +9,7 @@ import type { DiskFile } from "../../platform/disk/disk.ts";
  *                  ^position      ^position + length
  */
 export class Window {
-  bytes: Buffer = nothing;
+  bytes: Buffer = emptyBuffer;
   /** File offset of the first buffered byte. */
   position = 0;
   /** Number of valid bytes in the buffer. */
@@ -22,9 +22,9 @@ export class Window {
    * Set `isShared` if the caller keeps views of the bytes. A new buffer is then allocated each time the
    * window moves.
    */
-  constructor(file: DiskFile, pieceBytes: number = limits.logReadBytes, isShared = false) {
+  constructor(file: DiskFile, chunkBytes: number = limits.logReadBytes, isShared = false) {
     this.#file = file;
-    this.#chunkBytes = pieceBytes;
+    this.#chunkBytes = chunkBytes;
     this.#isShared = isShared;
   }
 
@@ -46,8 +46,8 @@ export class Window {
 
   /** Moves the window to file offset `position`, with a capacity of `size` bytes. */
   #move(position: number, size: number): void {
-    const isUsedAgain = this.bytes.length === size && !this.#isShared;
-    const into = isUsedAgain ? this.bytes : Buffer.allocUnsafeSlow(size);
+    const canReuse = this.bytes.length === size && !this.#isShared;
+    const into = canReuse ? this.bytes : Buffer.allocUnsafeSlow(size);
     const kept = this.has(position, 1) ? this.position + this.length - position : 0;
     const from = position - this.position;
     if (kept > 0) this.bytes.copy(into, 0, from, from + kept);
@@ -57,4 +57,4 @@ export class Window {
   }
 }
 
-const nothing = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);

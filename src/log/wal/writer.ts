@@ -63,12 +63,12 @@ export class Writer {
   readonly times: Histogram = new Histogram();
   #isWriting = false;
   /** Start time of the write in flight, in monotonic ms. */
-  #sinceMs = 0;
+  #writeStartMs = 0;
   #isRolling = false;
   #isSyncing = false;
   /** True while `setFsync` reopens the segment. No write starts meanwhile. */
   #isReopening = false;
-  #isSyncTimed = false;
+  #isSyncScheduled = false;
   #isClosing = false;
   #isClosed = false;
   /** File offset of the write in flight. */
@@ -263,7 +263,7 @@ export class Writer {
   #write(segment: Segment): void {
     this.#isWriting = true;
     this.#noSpaceCount = 0;
-    this.#sinceMs = this.#options.clock.monotonicMs();
+    this.#writeStartMs = this.#options.clock.monotonicMs();
     this.#position = segment.end;
     this.#group.begin(this.#position, this.durableSequence, segment.header.salt);
     this.#gather(segment);
@@ -293,7 +293,7 @@ export class Writer {
     this.#isWriting = false;
     if (error !== undefined) this.#fail(error);
     if (this.#error === undefined) {
-      this.times.add(this.#options.clock.monotonicMs() - this.#sinceMs);
+      this.times.add(this.#options.clock.monotonicMs() - this.#writeStartMs);
       this.#written();
     }
     this.#wake();
@@ -320,7 +320,7 @@ export class Writer {
    */
   async #waitForSpace(bytes: number, times: number): Promise<boolean> {
     reached("log-write-without-room");
-    const isFreed = times % releasesInRow !== 0 && (await this.#spare.releaseReserve(bytes, true));
+    const isFreed = times % consecutiveReleasesMax !== 0 && (await this.#spare.releaseReserve(bytes, true));
     // Even without a reserve, the first retry is immediate, in case the shortage is already over.
     if (!isFreed && times !== 1 && !this.#isClosed && this.#error === undefined) {
       await new Promise<void>((resolve) => {
@@ -344,10 +344,10 @@ export class Writer {
 
   #syncSoon(): void {
     if (this.#waiters.length > 0) this.#sync();
-    if (this.#isSyncTimed) return;
-    this.#isSyncTimed = true;
+    if (this.#isSyncScheduled) return;
+    this.#isSyncScheduled = true;
     this.#options.clock.after(limits.logSyncMs, () => {
-      this.#isSyncTimed = false;
+      this.#isSyncScheduled = false;
       this.#sync();
     });
   }
@@ -440,7 +440,7 @@ export class Writer {
   }
 }
 
-const releasesInRow = 4;
+const consecutiveReleasesMax = 4;
 
 interface Waiter {
   readonly isDone: () => boolean;

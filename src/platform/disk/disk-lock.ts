@@ -43,8 +43,8 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
     if (socket.state === "held") held.push(socket.release);
     const hasDirectory = flock.state === "held" || socket.state === "held";
     const holder = await readNote(directory);
-    const isGone = holder === undefined || (holder.hasDirectory && hasDirectory) || !isRunning(holder);
-    if (!isGone) throw await inUse(directory);
+    const hasExited = holder === undefined || (holder.hasDirectory && hasDirectory) || !isRunning(holder);
+    if (!hasExited) throw await inUse(directory);
     if (!isReadOnly) {
       await writeNote(directory, hasDirectory);
       held.push(() => removeNote(directory));

@@ -17,11 +17,11 @@ export async function takeName(directory: string): Promise<(() => Promise<void>)
       if (error.code === "EADDRINUSE") resolve(undefined);
       else reject(error);
     });
-    const giveBack = (): Promise<void> => new Promise((done) => server.close(() => done()));
+    const release = (): Promise<void> => new Promise((done) => server.close(() => done()));
     // Without `exclusive`, workers of node:cluster would share the name.
     server.listen({ path: name, exclusive: true }, () => {
       server.unref();
-      resolve(giveBack);
+      resolve(release);
     });
   });
 }

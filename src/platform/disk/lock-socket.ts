@@ -68,12 +68,12 @@ function listen(path: string): Promise<net.Server> {
  * Whether no other process has a live socket. If several start simultaneously, the one with the lowest name
  * waits for the others to give up.
  */
-async function isAlone(place: string, name: string): Promise<boolean> {
+async function isAlone(socketDirectory: string, name: string): Promise<boolean> {
   const untilMs = systemClock.monotonicMs() + limits.lockSocketMsMax;
   const awake = stayAwake();
   try {
     for (;;) {
-      const others = await liveSockets(place, name);
+      const others = await liveSockets(socketDirectory, name);
       if (others.length === 0) return true;
       if (others.some((other) => other < name) || systemClock.monotonicMs() > untilMs) return false;
       await pause(systemClock, limits.lockSocketMsMax / 100);
@@ -84,12 +84,12 @@ async function isAlone(place: string, name: string): Promise<boolean> {
 }
 
 /** Returns the names of the other live sockets, and removes dead ones. */
-async function liveSockets(place: string, own: string): Promise<string[]> {
+async function liveSockets(socketDirectory: string, own: string): Promise<string[]> {
   const found: string[] = [];
-  for (const name of await readdir(place)) {
+  for (const name of await readdir(socketDirectory)) {
     if (name === own || !/^LOCK\.[0-9a-f]{16}$/.test(name)) continue;
-    if (await isListening(`${place}/${name}`)) found.push(name);
-    else await unlink(`${place}/${name}`).catch(() => {});
+    if (await isListening(`${socketDirectory}/${name}`)) found.push(name);
+    else await unlink(`${socketDirectory}/${name}`).catch(() => {});
   }
   return found;
 }

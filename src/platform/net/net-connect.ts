@@ -85,7 +85,7 @@ class OutgoingStream implements DialledStream {
     }
     this.#socket
       .on(secure === undefined ? "connect" : "secureConnect", () => {
-        if (this.remoteAddress === this.localAddress) this.#refuseItself();
+        if (this.remoteAddress === this.localAddress) this.#closeSelfConnection();
         else handler.connected();
       })
       .on("end", () => handler.ended())
@@ -152,7 +152,7 @@ class OutgoingStream implements DialledStream {
    * Closes a TCP self-connection. This happens when nothing listens on the port and the kernel picks that
    * same port as the source port. While the connection exists, the server that owns the port cannot start.
    */
-  #refuseItself(): void {
+  #closeSelfConnection(): void {
     const error = new Error(`connect ECONNREFUSED ${this.remoteAddress}`);
     this.#error = Object.assign(error, { code: "ECONNREFUSED" });
     this.#socket.resetAndDestroy();
@@ -174,8 +174,8 @@ class OutgoingStream implements DialledStream {
 export function mostInformativeError(error: Error): Error {
   if (!(error instanceof AggregateError)) return error;
   const errors = error.errors as readonly NodeJS.ErrnoException[];
-  const telling = errors.filter(({ code = "" }) => !noRouteCodes.includes(code));
-  return telling.find(({ code }) => code !== "ECONNREFUSED") ?? telling[0] ?? errors[0] ?? error;
+  const informative = errors.filter(({ code = "" }) => !noRouteCodes.includes(code));
+  return informative.find(({ code }) => code !== "ECONNREFUSED") ?? informative[0] ?? errors[0] ?? error;
 }
 
 /** Error codes meaning that this machine has no route for the address family. */

@@ -123,7 +123,7 @@ class SocketStream implements Stream {
       accepted.remove(this);
       this.#handler.closed(this.#error);
     });
-    if (first === undefined || takeInParts(first, (length) => handler.received(receiveBuffer, length)))
+    if (first === undefined || deliverInChunks(first, (length) => handler.received(receiveBuffer, length)))
       socket.resume();
   }
 
@@ -217,7 +217,7 @@ class SocketStream implements Stream {
 function readIntoShared(given: net.Socket, received: (length: number) => boolean): net.Socket {
   const holder = given as unknown as { _handle: { reading?: boolean; readStop(): void } | null };
   const handle = holder._handle;
-  if (handle === null || handle === undefined) return readAsUsual(given, received);
+  if (handle === null || handle === undefined) return readWithDataEvents(given, received);
   holder._handle = null;
   // On a TLS-enabled port, the handle is already reading in order to detect the protocol. Stop that read.
   if (handle.reading) {
@@ -245,15 +245,15 @@ function decryptIntoShared(socket: TLSSocket, received: (length: number) => bool
     _handle: { useUserBuffer?(bytes: Buffer): void } | null;
   };
   if (!buffer || !callback || !handle?.useUserBuffer || socket.readableLength > 0)
-    return readAsUsual(socket, received);
+    return readWithDataEvents(socket, received);
   Object.assign(socket, { [buffer]: receiveBuffer, [callback]: received });
   handle.useUserBuffer(receiveBuffer);
   return socket;
 }
 
-function readAsUsual(socket: net.Socket, received: (length: number) => boolean): net.Socket {
+function readWithDataEvents(socket: net.Socket, received: (length: number) => boolean): net.Socket {
   socket.on("data", (bytes: Buffer) => {
-    if (!takeInParts(bytes, received)) socket.pause();
+    if (!deliverInChunks(bytes, received)) socket.pause();
   });
   return socket;
 }
@@ -261,7 +261,7 @@ function readAsUsual(socket: net.Socket, received: (length: number) => boolean):
 /**
  * Delivers bytes to `received` in chunks through the shared buffer. Returns false if reading should pause.
  */
-function takeInParts(bytes: Buffer, received: (length: number) => boolean): boolean {
+function deliverInChunks(bytes: Buffer, received: (length: number) => boolean): boolean {
   let shouldContinue = true;
   for (let at = 0; at < bytes.length; at += receiveBuffer.length)
     if (!received(bytes.copy(receiveBuffer, 0, at))) shouldContinue = false;

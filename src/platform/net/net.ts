@@ -1,4 +1,4 @@
-import type { TlsTerms } from "./tls-port.ts";
+import type { TlsPortOptions } from "./tls-port.ts";
 
 /** Receives the events of a byte stream. */
 export interface StreamHandler {
@@ -60,11 +60,11 @@ export interface ListenOptions {
   /** The command-line flag that sets the address, for error messages; --listen if absent. */
   readonly flag?: string;
   /** TLS settings. If absent, the port only accepts plaintext connections. */
-  readonly tls?: TlsTerms | undefined;
+  readonly tls?: TlsPortOptions | undefined;
   /** ALPN protocol names in order of preference. If absent, no protocol is negotiated. */
   readonly protocols?: readonly string[];
   /** Replies to plaintext health checks on a port that requires TLS. */
-  readonly answerProbe?: TlsTerms["answerProbe"];
+  readonly answerProbe?: TlsPortOptions["answerProbe"];
   /** Returns the handler for a new stream. */
   accept(stream: Stream): StreamHandler;
 }

@@ -6,7 +6,7 @@ import { verificationFailure } from "./certificate-checks.ts";
 import type { Certificates } from "./certificates.ts";
 
 /** TLS settings of a listening port. */
-export interface TlsTerms {
+export interface TlsPortOptions {
   readonly certificates: Certificates;
   /**
    * Whether clients must present a certificate from a trusted CA. With "optional", a certificate is not
@@ -24,7 +24,7 @@ export interface TlsTerms {
   /** ALPN protocol names in order of preference. */
   readonly protocols?: readonly string[] | undefined;
   /** Extra checks for cluster members. Set only on the peer port, which sends a rejected peer the reason. */
-  readonly members?: MemberTerms;
+  readonly members?: MemberVerification;
   /**
    * Given the first bytes of a plaintext connection to a port that requires TLS, returns a reply if they are
    * a harmless health check. The connection is then closed.
@@ -35,7 +35,7 @@ export interface TlsTerms {
 }
 
 /** Additional certificate checks and reporting callbacks for the peer port. */
-export interface MemberTerms {
+export interface MemberVerification {
   /** Returns an error if a correctly signed certificate must still be rejected, otherwise undefined. */
   refusalOf(certificate: PeerCertificate): Error | undefined;
   /** Reports a rejected certificate. Returns the text to send to the peer before the connection is closed. */
@@ -51,7 +51,7 @@ export interface MemberTerms {
 export type TlsRefusals = Record<"handshake" | "plain" | "address", number>;
 
 /** The TLS state that a node exposes to monitoring. */
-export type TlsFacts = Pick<TlsTerms, "certificates" | "refusals">;
+export type TlsInfo = Pick<TlsPortOptions, "certificates" | "refusals">;
 
 /** The first byte of a TLS connection. No Redis command, text line or HTTP request starts with it. */
 const handshakeByte = 0x16;
@@ -61,10 +61,10 @@ const handshakeByte = 0x16;
  * discover addresses from the cluster therefore need no second port.
  */
 export class TlsPort {
-  readonly #terms: TlsTerms;
+  readonly #terms: TlsPortOptions;
   #server: Server;
   /** The value of `terms.clients` with which `#server` was created. */
-  #clients: TlsTerms["clients"];
+  #clients: TlsPortOptions["clients"];
   /** Remote ports of the connections still waiting for their first byte or handshake, by remote host. */
   readonly #opening = new Map<string, Set<number>>();
   readonly #stop: () => void;
@@ -76,7 +76,7 @@ export class TlsPort {
    * the bytes already read.
    */
   constructor(
-    terms: TlsTerms,
+    terms: TlsPortOptions,
     secured: (socket: TLSSocket) => void,
     plain: (socket: Socket, first: Buffer) => void,
   ) {
@@ -124,7 +124,7 @@ export class TlsPort {
       this.#refuse(socket, "address");
       return;
     }
-    const mayBePlain = this.#mayBePlain(socket);
+    const allowsPlaintext = this.#mayBePlain(socket);
     const handOver = (first: Buffer): void => {
       timer.cancel();
       socket.off("readable", onReadable).off("error", drop).off("end", drop);
@@ -141,13 +141,13 @@ export class TlsPort {
     const onReadable = (): void => {
       const first = socket.read() as Buffer | null;
       if (first === null || socket.writableEnded) return;
-      if (mayBePlain || first[0] === handshakeByte) handOver(first);
+      if (allowsPlaintext || first[0] === handshakeByte) handOver(first);
       else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
     // A TLS client sends its ClientHello immediately. A client that sends nothing is treated as plaintext, if
     // that is allowed, and the port's normal limits then apply.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
-      mayBePlain && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
+      allowsPlaintext && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
     );
     socket.on("error", drop).on("end", drop).on("readable", onReadable);
     socket.once("close", () => timer.cancel());
@@ -192,7 +192,7 @@ export class TlsPort {
     return plain === "yes" || (plain === "local" && isLoopback(remoteAddress));
   }
 
-  #handshakeDone(socket: TLSSocket, clients: TlsTerms["clients"]): void {
+  #handshakeDone(socket: TLSSocket, clients: TlsPortOptions["clients"]): void {
     const { members } = this.#terms;
     const reason = members && memberRefusal(socket, members);
     if (reason !== undefined) {
@@ -204,8 +204,8 @@ export class TlsPort {
       return;
     }
     socket.allowHalfOpen = true;
-    const hasShown = clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
-    if (hasShown && !socket.authorized) {
+    const hasCertificate = clients === "optional" && Object.keys(socket.getPeerCertificate()).length > 0;
+    if (hasCertificate && !socket.authorized) {
       this.#refuse(socket, "handshake");
       return;
     }
@@ -218,7 +218,7 @@ export class TlsPort {
   }
 }
 
-function memberRefusal(socket: TLSSocket, members: MemberTerms): string | undefined {
+function memberRefusal(socket: TLSSocket, members: MemberVerification): string | undefined {
   const certificate = socket.getPeerCertificate();
   // Check this first, because Node.js marks a resumed session as authorized even if it never had a
   // certificate.

@@ -121,10 +121,13 @@ export class S3Requests {
 
   #refusal(status: number, xml: string): KvorumError {
     const [[code = `status ${status}`], [message = ""]] = [valuesOf(xml, "Code"), valuesOf(xml, "Message")];
-    const said = [code, message.replace(/\.$/, ""), advice[code] ?? ""].filter((part) => part !== "");
+    const messageParts = [code, message.replace(/\.$/, ""), advice[code] ?? ""].filter((part) => part !== "");
     const isTransient = status >= 500 || status === 429 || transientCodes.includes(code);
     const Failure = isTransient ? TransientError : KvorumError;
-    return new Failure("ERR", `${this.#root.origin} refuses s3://${this.#bucket}: ${said.join(": ")}`);
+    return new Failure(
+      "ERR",
+      `${this.#root.origin} refuses s3://${this.#bucket}: ${messageParts.join(": ")}`,
+    );
   }
 }
 

@@ -136,7 +136,7 @@ export interface CommandDefinition {
   readonly waitsWith?: "block";
   /**
    * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue the
-   * command; see `broughtBy` in engine/version.ts. Set only for new commands that the connection executes.
+   * command; see `introducedIn` in engine/version.ts. Set only for new commands that the connection executes.
    * Engine commands declare their version with their handler.
    */
   readonly queuedSince?: number;

@@ -101,7 +101,7 @@ class SyntaxParser {
       return found.length === 1 ? first : group("block", found);
     }
     const name = symbolNames.get(token) ?? token.toLowerCase();
-    if (first === undefined) return { ...plain(name, "pure-token"), token };
+    if (first === undefined) return { ...simpleArgument(name, "pure-token"), token };
     if (found.length > 1 || first.optional) return { ...group("block", found), name, token };
     return { ...first, name: first.type === "oneof" ? name : first.name, token };
   }
@@ -110,7 +110,7 @@ class SyntaxParser {
     const name = this.#next;
     assert(!isToken(name), `${name} has to begin an alternative in: ${this.#syntax}`);
     this.#at++;
-    return plain(name, typeOf(name));
+    return simpleArgument(name, typeOf(name));
   }
 
   get #next(): string {
@@ -128,12 +128,12 @@ class SyntaxParser {
   }
 }
 
-function plain(name: string, type: SyntaxType): SyntaxArgument {
+function simpleArgument(name: string, type: SyntaxType): SyntaxArgument {
   return { name, type, optional: false, multiple: false, multipleToken: false, parts: [] };
 }
 
 function group(type: "oneof" | "block", parts: readonly SyntaxArgument[]): SyntaxArgument {
-  return { ...plain(parts.map((part) => part.name).join("_"), type), parts };
+  return { ...simpleArgument(parts.map((part) => part.name).join("_"), type), parts };
 }
 
 function isToken(word: string): boolean {

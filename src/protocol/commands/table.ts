@@ -55,11 +55,11 @@ export function commandOf(args: Arguments): Command {
  * without STORE. The read needs neither the log nor the disk. Other commands are returned unchanged.
  */
 export function asRead(command: Command, args: Arguments): Command {
-  const reading = readVariants[command.id];
-  if (reading === undefined) return command;
+  const variant = readVariants[command.id];
+  if (variant === undefined) return command;
   for (let i = -command.arity; i < args.count; i++)
-    if (reading.storeOptions.some((word) => args.is(i, word))) return command;
-  return reading.command;
+    if (variant.storeOptions.some((word) => args.is(i, word))) return command;
+  return variant.command;
 }
 
 /** Whether a command may block on a key: BLPOP, also when wrapped in SESSION ID, and XREAD with BLOCK. */
@@ -89,8 +89,10 @@ interface ReadVariant {
 
 const readVariants: readonly (ReadVariant | undefined)[] = commands.map((command) => {
   const { storeOptions = [], unknownKeys = [] } = command;
-  const behind = unknownKeys.map(([use, word]) => (use.startsWith("OW") && word) || "").filter(Boolean);
-  const words = [...storeOptions, ...behind].map((word) => word.toLowerCase());
+  const destinationKeywords = unknownKeys
+    .map(([use, word]) => (use.startsWith("OW") && word) || "")
+    .filter(Boolean);
+  const words = [...storeOptions, ...destinationKeywords].map((word) => word.toLowerCase());
   if (words.length === 0) return undefined;
   return { command: routed(command, "read"), storeOptions: words };
 });
@@ -105,15 +107,15 @@ export function arityFits(command: Command, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
 }
 
-function buildTable(rows: readonly CommandDefinition[]): Command[] {
+function buildTable(defs: readonly CommandDefinition[]): Command[] {
   const table: Command[] = [];
-  for (const row of rows) {
+  for (const def of defs) {
     const children: Command[] = [];
-    table.push(toCommand(row, table.length, row.name, children));
-    const { categories, parsesSubcommand } = row;
+    table.push(toCommand(def, table.length, def.name, children));
+    const { categories, parsesSubcommand } = def;
     const inherited = { ...(categories && { categories }), ...(parsesSubcommand && { parsesSubcommand }) };
-    for (const sub of row.subcommands ?? []) {
-      const child = toCommand({ ...inherited, ...sub }, table.length, `${row.name}|${sub.name}`, []);
+    for (const sub of def.subcommands ?? []) {
+      const child = toCommand({ ...inherited, ...sub }, table.length, `${def.name}|${sub.name}`, []);
       children.push(child);
       table.push(child);
     }

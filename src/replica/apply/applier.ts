@@ -18,7 +18,7 @@ import { readWholeCommand } from "../../protocol/whole-command.ts";
 import type { Entry } from "../../raft/types.ts";
 import type { Origin } from "../contract.ts";
 import type { WaitingClients } from "../waiting/waiting-clients.ts";
-import { type Batch, comesLater } from "../write/batch.ts";
+import { type Batch, deferredReply } from "../write/batch.ts";
 import { decodeSessionEntry } from "../write/session-entry.ts";
 import { ApplyError } from "./apply-error.ts";
 import { decodeWallAhead } from "./wall-time-entry.ts";
@@ -41,13 +41,13 @@ export class Applier {
    * The continuation of a command that needs several time slices. No other command is applied until it is
    * done.
    */
-  #rest: Slice | undefined;
+  #continuation: Slice | undefined;
   /** Receives the reply of the command in `#rest`. */
-  #restOut: ReplyWriter = this.#dropped;
+  #continuationOut: ReplyWriter = this.#dropped;
   /** The partial reply of the command in `#rest`, if the replies of its batch are buffered. */
-  #restReply: Buffer[] = [];
+  #continuationReply: Buffer[] = [];
   /** Whether the command in `#rest` is a read, which is not in the log. */
-  #isRestRead = false;
+  #isContinuationRead = false;
   /** 1-based position of the current write in its entry. */
   #position = 0;
   readonly #skipped: readonly SkippedCommand[];
@@ -75,8 +75,8 @@ export class Applier {
 
   /** Drops the partly applied command, because a snapshot replaces the state. */
   forget(): void {
-    this.#rest = undefined;
-    this.#restReply = [];
+    this.#continuation = undefined;
+    this.#continuationReply = [];
   }
 
   /** Begins a time slice of limits.applyMsPerTurn. */
@@ -121,10 +121,10 @@ export class Applier {
   /** Continues the current entry in a new time slice. Returns whether it is fully applied. */
   resume(): boolean {
     const reader = this.#reader;
-    if (!this.#continueRest()) return false;
+    if (!this.#runContinuation()) return false;
     for (let item = 1; this.#readNext(); item++) {
-      this.#writeAlone(reader.command, reader.args, reader.db);
-      if (!this.#continueRest() || this.#isTurnOverAfter(item, reader.command)) return false;
+      this.#writeWithoutClient(reader.command, reader.args, reader.db);
+      if (!this.#runContinuation() || this.#isTurnOverAfter(item, reader.command)) return false;
     }
     return true;
   }
@@ -137,9 +137,9 @@ export class Applier {
     const admission = this.admit(entry);
     const reader = this.#reader;
     while (admission === "apply" && this.#readNext()) {
-      this.#writeAlone(reader.command, reader.args, reader.db);
-      while (this.#rest !== undefined && !this.#runSlice(this.#rest));
-      this.#rest = undefined;
+      this.#writeWithoutClient(reader.command, reader.args, reader.db);
+      while (this.#continuation !== undefined && !this.#runSlice(this.#continuation));
+      this.#continuation = undefined;
     }
     return admission;
   }
@@ -172,10 +172,10 @@ export class Applier {
       const item = batch.next;
       const origin = batch.isDone ? noOrigin : batch.origins[item]!;
       const isTurnOver = this.#applyItem(batch, item, origin);
-      if (this.#rest !== undefined) return false;
+      if (this.#continuation !== undefined) return false;
       batch.next++;
-      const isAnswered = !this.#hasBegunToWait(batch.isDone ? undefined : origin, batch);
-      if (!isAnswered && batch.replies !== undefined) batch.replies[item] = comesLater;
+      const isAnswered = !this.#registerIfBlocked(batch.isDone ? undefined : origin, batch);
+      if (!isAnswered && batch.replies !== undefined) batch.replies[item] = deferredReply;
       if (isAnswered && !origin.isGone && batch.replies === undefined) origin.answered();
       if (isTurnOver && batch.next < batch.count) return false;
     }
@@ -211,12 +211,12 @@ export class Applier {
 
   /** Applies or continues one item of a batch. Returns whether the time slice has ended. */
   #applyItem(batch: Batch, item: number, origin: Origin): boolean {
-    if (this.#rest !== undefined) return this.#finishItem(batch);
+    if (this.#continuation !== undefined) return this.#finishItem(batch);
     const isRead = batch.isRead(item);
     const bytes = isRead ? batch.reads : batch.payload;
-    const place = batch.offsetOf(item);
+    const offset = batch.offsetOf(item);
     const { args } = this.#reader;
-    readWholeCommand(bytes, place + 1, args);
+    readWholeCommand(bytes, offset + 1, args);
     const command = isRead ? asRead(commandOf(args), args) : commandOf(args);
     if (command.route === "read" && origin.isGone) {
       batch.replies?.push(none);
@@ -225,9 +225,9 @@ export class Applier {
     const out = origin.isGone ? this.#dropped : origin.out;
     const before = out.length;
     if (!isRead && batch.refusal !== undefined) out.error(batch.refusal);
-    else if (isRead) this.#read(command, args, bytes[place]!, out, origin, batch);
-    else this.#write(command, args, bytes[place]!, out, origin);
-    if (this.#rest !== undefined) return this.#finishItem(batch, before);
+    else if (isRead) this.#read(command, args, bytes[offset]!, out, origin, batch);
+    else this.#write(command, args, bytes[offset]!, out, origin);
+    if (this.#continuation !== undefined) return this.#finishItem(batch, before);
     if (batch.replies !== undefined) batch.replies.push(out.cut(before));
     return this.#isTurnOverAfter(item, command);
   }
@@ -236,23 +236,23 @@ export class Applier {
    * Continues a time-sliced command of `batch`. `before` is the offset in the output buffer at which its new
    * reply bytes start. Returns whether the time slice has ended.
    */
-  #finishItem(batch: Batch, before: number = this.#restOut.length): boolean {
-    const out = this.#restOut;
+  #finishItem(batch: Batch, before: number = this.#continuationOut.length): boolean {
+    const out = this.#continuationOut;
     out.willBeCut = batch.replies !== undefined || batch.isDone;
-    const isDone = this.#continueRest();
-    if (out.willBeCut) this.#restReply.push(out.cut(before));
+    const isDone = this.#runContinuation();
+    if (out.willBeCut) this.#continuationReply.push(out.cut(before));
     out.willBeCut = false;
     if (isDone) {
-      const reply = Buffer.concat(this.#restReply.splice(0));
+      const reply = Buffer.concat(this.#continuationReply.splice(0));
       batch.replies?.push(reply);
     }
     return this.isTurnOver;
   }
 
   /** Continues the command in `#rest` until the time slice ends. Returns whether it is done. */
-  #continueRest(): boolean {
-    while (this.#rest !== undefined) {
-      if (this.#runSlice(this.#rest)) this.#rest = undefined;
+  #runContinuation(): boolean {
+    while (this.#continuation !== undefined) {
+      if (this.#runSlice(this.#continuation)) this.#continuation = undefined;
       else if (this.isTurnOver) return false;
     }
     return true;
@@ -272,7 +272,7 @@ export class Applier {
     try {
       return rest();
     } catch (error) {
-      throw this.#isRestRead ? error : this.#commandFailed(error);
+      throw this.#isContinuationRead ? error : this.#commandFailed(error);
     }
   }
 
@@ -288,7 +288,7 @@ export class Applier {
    * If the command that was just applied has blocked (such as BLPOP), registers its client as waiting and
    * returns true. Its reply then comes later.
    */
-  #hasBegunToWait(origin: Origin | undefined, batch?: Batch): boolean {
+  #registerIfBlocked(origin: Origin | undefined, batch?: Batch): boolean {
     const { waiters } = this.#engine;
     if (waiters.begun === 0) return false;
     this.#waiting?.begun(waiters.begun, origin, batch);
@@ -300,14 +300,14 @@ export class Applier {
    * Applies a write that no client waits for, unless the operator excluded it with `kvorum skip`. Excluded
    * commands predate the last restart and have no clients, so no other method needs to check for them.
    */
-  #writeAlone(command: Command, args: Arguments, db: number): void {
+  #writeWithoutClient(command: Command, args: Arguments, db: number): void {
     if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
       this.#position++;
       skipCommand(this.#engine, args);
       return;
     }
     this.#write(command, args, db, this.#dropped, noOrigin);
-    this.#hasBegunToWait(undefined);
+    this.#registerIfBlocked(undefined);
   }
 
   #write(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
@@ -315,9 +315,9 @@ export class Applier {
     const before = out.length;
     try {
       if (command.route !== "transaction") {
-        this.#rest = this.#engine.executor.execute(command, args, db, out);
-        this.#restOut = out;
-        this.#isRestRead = false;
+        this.#continuation = this.#engine.executor.execute(command, args, db, out);
+        this.#continuationOut = out;
+        this.#isContinuationRead = false;
       } else {
         applyTransaction(this.#engine.executor, args, out, (c, a) => origin.perform(c, a));
       }
@@ -346,9 +346,9 @@ export class Applier {
       this.#engine.quietTimeUpTo(batch.sealedAtMs),
     );
     if (typeof rest !== "function") return;
-    this.#rest = rest;
-    this.#isRestRead = true;
-    this.#restOut = out;
+    this.#continuation = rest;
+    this.#isContinuationRead = true;
+    this.#continuationOut = out;
   }
 }
 

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { broughtBy } from "../../engine/version.ts";
+import { introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { NodeId } from "../../raft/types.ts";
 
@@ -40,10 +40,10 @@ export class ClusterTime {
    * The offset from cluster time to the wall clock, observed after the wall clock jumped. It has been steady
    * since the monotonic time `#setAtMs`.
    */
-  #setAheadMs = 0;
-  #setAtMs = Number.POSITIVE_INFINITY;
+  #steppedOffsetMs = 0;
+  #steppedAtMs = Number.POSITIVE_INFINITY;
   /** How far this leader's wall clock is ahead of the voters' median; 0 if it is within tolerance. */
-  #wrongMs = 0;
+  #clockErrorMs = 0;
   /** How far each other member's wall clock is ahead of cluster time, as reported to this leader. */
   readonly #othersAheadMs = new Map<NodeId, number>();
 
@@ -62,16 +62,16 @@ export class ClusterTime {
     const passedMs = Math.max(0, monotonicMs - this.#monotonicMs);
     if (!this.#leads) return Math.floor(this.#timeMs + passedMs);
     const aheadMs = this.#timeMs + passedMs;
-    const offMs = this.#clock.wallMs() - this.#wrongMs - this.#engine.wallAheadMs - aheadMs;
-    let room = passedMs * limits.clusterTimeSlew;
+    const offMs = this.#clock.wallMs() - this.#clockErrorMs - this.#engine.wallAheadMs - aheadMs;
+    let maxSlewMs = passedMs * limits.clusterTimeSlew;
     if (Math.abs(offMs) > limits.wallClockOffMsMax) {
       reached("wall-clock-far-off");
-      if (this.#engine.version >= broughtBy.calendarDeadlines) room = 0;
+      if (this.#engine.version >= introducedIn.calendarDeadlines) maxSlewMs = 0;
     }
     // The wall clock has a resolution of 1 ms, so cluster time agrees with it while both show the same
     // millisecond.
     const missingMs = offMs > 0 ? offMs : Math.min(0, offMs + 0.999);
-    this.#timeMs = aheadMs + Math.max(-room, Math.min(room, missingMs));
+    this.#timeMs = aheadMs + Math.max(-maxSlewMs, Math.min(maxSlewMs, missingMs));
     this.#monotonicMs = monotonicMs;
     return Math.floor(this.#timeMs);
   }
@@ -82,23 +82,25 @@ export class ClusterTime {
    */
   correctedWallAheadMs(otherVoters: readonly NodeId[]): number | undefined {
     const { version, wallAheadMs } = this.#engine;
-    if (!this.#leads || version < broughtBy.calendarDeadlines) return undefined;
+    if (!this.#leads || version < introducedIn.calendarDeadlines) return undefined;
     this.estimate();
     const ownAheadMs = this.#clock.wallMs() - this.#timeMs;
     const medianMs = this.#medianAheadMs(ownAheadMs, otherVoters);
     const isWrong = Math.abs(ownAheadMs - medianMs) > limits.wallClockOffMsMax;
-    this.#wrongMs = isWrong ? ownAheadMs - medianMs : 0;
-    const aheadMs = ownAheadMs - this.#wrongMs;
+    this.#clockErrorMs = isWrong ? ownAheadMs - medianMs : 0;
+    const aheadMs = ownAheadMs - this.#clockErrorMs;
     if (Math.abs(aheadMs - wallAheadMs) <= limits.wallClockOffMsMax) {
-      this.#setAtMs = Number.POSITIVE_INFINITY;
+      this.#steppedAtMs = Number.POSITIVE_INFINITY;
       return undefined;
     }
-    const isThere = Math.abs(aheadMs - this.#setAheadMs) <= limits.wallClockUnsteadyMs;
-    if (!isThere || this.#setAtMs === Number.POSITIVE_INFINITY) {
-      this.#setAheadMs = aheadMs;
-      this.#setAtMs = this.#monotonicMs;
+    const isSteady = Math.abs(aheadMs - this.#steppedOffsetMs) <= limits.wallClockUnsteadyMs;
+    if (!isSteady || this.#steppedAtMs === Number.POSITIVE_INFINITY) {
+      this.#steppedOffsetMs = aheadMs;
+      this.#steppedAtMs = this.#monotonicMs;
     }
-    return this.#monotonicMs - this.#setAtMs >= limits.wallClockSteadyMs ? Math.round(aheadMs) : undefined;
+    return this.#monotonicMs - this.#steppedAtMs >= limits.wallClockSteadyMs
+      ? Math.round(aheadMs)
+      : undefined;
   }
 
   /**
@@ -130,8 +132,8 @@ export class ClusterTime {
     if (leads === this.#leads) return;
     this.#resetTo(this.estimate());
     this.#leads = leads;
-    this.#setAtMs = Number.POSITIVE_INFINITY;
-    this.#wrongMs = 0;
+    this.#steppedAtMs = Number.POSITIVE_INFINITY;
+    this.#clockErrorMs = 0;
     this.#othersAheadMs.clear();
   }
 

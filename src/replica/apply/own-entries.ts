@@ -2,7 +2,7 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeEntry } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
-import { broughtBy, encodeEngineVersion, engineVersionMax } from "../../engine/version.ts";
+import { encodeEngineVersion, engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId } from "../../raft/types.ts";
 import type { Consensus } from "../consensus/consensus.ts";
@@ -66,7 +66,7 @@ export class OwnEntries {
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
-    if (engine.version < broughtBy.applications || !mayWait || this.#logPresent())
+    if (engine.version < introducedIn.applications || !mayWait || this.#logPresent())
       this.#loggedTerm = consensus.term;
   }
 
@@ -85,8 +85,8 @@ export class OwnEntries {
   #logPresent(): boolean {
     const { time, consensus } = this.#parts;
     const present = this.#presentMembers;
-    const words = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
-    const entry = encodeEntry(time.estimate(), encodeArguments(words));
+    const args = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
+    const entry = encodeEntry(time.estimate(), encodeArguments(args));
     if (typeof consensus.propose(entryKinds.commands, entry) === "string") return false;
     this.#present = present;
     return true;
@@ -98,11 +98,11 @@ export class OwnEntries {
   raisesVersion(): boolean {
     const { engine } = this.#parts;
     if (engine.version === engineVersionMax || !this.#leads) return false;
-    const version = this.#versionOfAll;
+    const version = this.#commonVersion;
     if (version <= engine.version) return false;
     if (this.#mayWrite) {
-      const isTaken = this.#write(entryKinds.engineVersion, encodeEngineVersion(version));
-      if (isTaken) {
+      const isAppended = this.#write(entryKinds.engineVersion, encodeEngineVersion(version));
+      if (isAppended) {
         reached("engine-version-raised");
         this.proposedVersion = version;
       }
@@ -125,7 +125,7 @@ export class OwnEntries {
    * The highest engine version that all members support, including learners. Every release supports version
    * 1.
    */
-  get #versionOfAll(): number {
+  get #commonVersion(): number {
     const { consensus } = this.#parts;
     return consensus.configuration.members.reduce(
       (lowest, { id }) => Math.min(lowest, consensus.roster.engineVersionOf(id) ?? 1),

@@ -17,7 +17,7 @@ export class ConsensusLog {
 
   /** Logs a Raft message at debug level, except the frequent types that every read or write causes. */
   message(arrow: "→" | "←", other: NodeId, message: Message): void {
-    if (this.#logger.isDebugging !== true || withEveryCommand.has(message.type)) return;
+    if (this.#logger.isDebugging !== true || frequentMessageTypes.has(message.type)) return;
     this.#logger.debug(`${arrow} ${other} ${messageText(message)}`);
   }
 
@@ -43,7 +43,7 @@ export class ConsensusLog {
 const missingEntriesText =
   'this member has lost log entries that it had acknowledged and cannot be elected until a leader has sent them again: check that its disk honors fsync; if all remaining voters are running and none is elected, stop them, run "kvorum recover" on the one with the most complete log, and join the others with empty directories';
 
-const withEveryCommand: ReadonlySet<Message["type"]> = new Set([
+const frequentMessageTypes: ReadonlySet<Message["type"]> = new Set([
   "appendEntries",
   "appendReply",
   "readIndex",

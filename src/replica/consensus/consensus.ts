@@ -75,14 +75,14 @@ export class Consensus {
   #members: Configuration | undefined;
   /** The current voters other than this node. */
   otherVoters: readonly NodeId[] = [];
-  #isTurning = false;
+  #isProcessingReady = false;
   /** Whether the Raft output for the current input may be deferred to the end of the event loop iteration. */
-  #isGathering = false;
-  #hasGathered = false;
+  #mayDeferOutput = false;
+  #hasDeferredOutput = false;
   /** The term and leader that were last reported to the host. */
   #reportedTerm = 0;
   #reportedLeader: NodeId | undefined;
-  readonly #lines: ConsensusLog;
+  readonly #eventLog: ConsensusLog;
   #isStopped = false;
 
   constructor(parts: ConsensusParts, host: ConsensusHost, time: ClusterTime) {
@@ -90,7 +90,7 @@ export class Consensus {
     this.#parts = parts;
     this.#host = host;
     this.#time = time;
-    this.#lines = new ConsensusLog(logger);
+    this.#eventLog = new ConsensusLog(logger);
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
     this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
@@ -101,8 +101,8 @@ export class Consensus {
       install: (snapshot) => this.#snapshots.install(snapshot),
       onPersisted: (write) => {
         this.#node.persisted(write);
-        if (this.otherVoters.length > 0) this.#turnSoon();
-        else this.#turn();
+        if (this.otherVoters.length > 0) this.#deferReady();
+        else this.#processReady();
       },
       onFailed: (error) => this.#failed(error),
     });
@@ -148,7 +148,7 @@ export class Consensus {
 
   /** Executes the Raft output that was deferred to the end of this event loop iteration. */
   finishTurn(): void {
-    if (this.#hasGathered) this.#input(noInput);
+    if (this.#hasDeferredOutput) this.#input(noInput);
   }
 
   /** Stops permanently. Nothing is written, sent or decided afterwards. */
@@ -165,27 +165,27 @@ export class Consensus {
 
   /** Appends an entry if this node is the leader. Returns its index, or why it was rejected. */
   propose(kind: EntryKind, payload: Buffer): LogIndex | Refusal {
-    let answer: LogIndex | Refusal = "notLeader";
+    let result: LogIndex | Refusal = "notLeader";
     this.#input(() => {
-      answer = this.#node.propose(kind, payload);
+      result = this.#node.propose(kind, payload);
     });
-    return answer;
+    return result;
   }
 
   proposeChange(change: Change): LogIndex | Refusal {
-    let answer: LogIndex | Refusal = "notLeader";
+    let result: LogIndex | Refusal = "notLeader";
     this.#input(() => {
-      answer = this.#node.proposeChange(change);
+      result = this.#node.proposeChange(change);
     });
-    return answer;
+    return result;
   }
 
   transfer(to: NodeId): Refusal | undefined {
-    let answer: Refusal | undefined = "notLeader";
+    let result: Refusal | undefined = "notLeader";
     this.#input(() => {
-      answer = this.#node.transfer(to);
+      result = this.#node.transfer(to);
     });
-    return answer;
+    return result;
   }
 
   /** The voter to which this leader is transferring leadership; undefined if no transfer is running. */
@@ -286,28 +286,28 @@ export class Consensus {
 
   #input(put: () => void): void {
     if (this.#isStopped) return;
-    this.#passTime();
+    this.#advanceTicks();
     put();
-    if (!this.#isGathering) this.#turn();
+    if (!this.#mayDeferOutput) this.#processReady();
   }
 
   #gather(put: () => void): void {
-    this.#isGathering = true;
+    this.#mayDeferOutput = true;
     this.#input(put);
-    this.#isGathering = false;
-    this.#turnSoon();
+    this.#mayDeferOutput = false;
+    this.#deferReady();
   }
 
   /**
    * Defers the Raft output to the end of the event loop iteration. A change of term, leader or configuration
    * is processed immediately, because the host must know of it before it answers a client.
    */
-  #turnSoon(): void {
+  #deferReady(): void {
     const { term, leaderId, configuration } = this.#node;
     if (term !== this.#reportedTerm || leaderId !== this.#reportedLeader || configuration !== this.#members)
-      this.#turn();
-    else if (!this.#hasGathered && !this.#isStopped) {
-      this.#hasGathered = true;
+      this.#processReady();
+    else if (!this.#hasDeferredOutput && !this.#isStopped) {
+      this.#hasDeferredOutput = true;
       this.#host.turnSoon();
     }
   }
@@ -316,23 +316,23 @@ export class Consensus {
    * Advances the Raft core by all elapsed ticks before it sees an input, which may have been queued during a
    * stall (raft/README.md, duty 5).
    */
-  #passTime(): void {
+  #advanceTicks(): void {
     const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.roster.nowMs) / tickMs);
     if (elapsed <= 0) return;
     this.roster.nowMs += elapsed * tickMs;
     this.#node.tick(elapsed);
   }
 
-  #turn(): void {
-    if (this.#isTurning || this.#isStopped) return;
-    this.#isTurning = true;
+  #processReady(): void {
+    if (this.#isProcessingReady || this.#isStopped) return;
+    this.#isProcessingReady = true;
     for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready())
       this.#execute(ready);
-    this.#isTurning = false;
-    this.#hasGathered = false;
+    this.#isProcessingReady = false;
+    this.#hasDeferredOutput = false;
     this.#reportedTerm = this.#node.term;
     this.#reportedLeader = this.#node.leaderId;
-    this.#lines.missingEntries(this.#node.isMissingEntries);
+    this.#eventLog.missingEntries(this.#node.isMissingEntries);
     this.#updatePeers();
     this.#host.turned();
   }
@@ -363,7 +363,7 @@ export class Consensus {
   }
 
   #send(message: Message): void {
-    this.#lines.message("→", message.to, message);
+    this.#eventLog.message("→", message.to, message);
     if (message.type === "installSnapshot") {
       this.#snapshots.send(message);
       return;
@@ -392,7 +392,7 @@ export class Consensus {
   }
 
   #stepped(message: Message, timeMs: number): void {
-    this.#lines.message("←", message.from, message);
+    this.#eventLog.message("←", message.from, message);
     this.#node.step(message);
     if (message.from === this.#node.leaderId) this.#time.heard(timeMs);
   }
@@ -401,7 +401,7 @@ export class Consensus {
     const resume = (): void =>
       this.#input(() => {
         this.#node.loaded(load.to);
-        this.#turn();
+        this.#processReady();
         this.#view.forget(load.to);
       });
     // If reading the entries from disk fails, retry later. The log has reported the error, and `DiskUpkeep`
@@ -415,7 +415,7 @@ export class Consensus {
       this.#parts.failures.diverged(status.divergedAt);
       return;
     }
-    this.#lines.status(status, this.#node.term);
+    this.#eventLog.status(status, this.#node.term);
     this.roster.statusChanged(status);
     if (status.role !== "leader") this.#snapshots.sender.stopAll();
     this.#host.statusChanged(status);

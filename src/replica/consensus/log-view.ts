@@ -67,7 +67,7 @@ export class StoredLog implements LogView {
     const cached = this.#log.cached(from, bytesMax);
     if (cached !== undefined) return cached;
     for (const entries of this.#loaded.values()) {
-      if (entries[0]?.index === from) return this.#stillTrue(entries);
+      if (entries[0]?.index === from) return this.#validPrefix(entries);
     }
     return undefined;
   }
@@ -83,7 +83,7 @@ export class StoredLog implements LogView {
   }
 
   /** Returns the loaded entries up to the first one that has since been overwritten in the log. */
-  #stillTrue(entries: readonly Entry[]): readonly Entry[] | undefined {
+  #validPrefix(entries: readonly Entry[]): readonly Entry[] | undefined {
     const replaced = entries.findIndex(({ index, term }) => this.#log.termOf(index) !== term);
     if (replaced < 0) return entries;
     return replaced === 0 ? undefined : entries.slice(0, replaced);

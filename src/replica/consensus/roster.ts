@@ -18,7 +18,7 @@ export class Roster {
   readonly #config: Config;
   readonly #peers: Peers;
   /** When the last message from each member arrived, in monotonic ms. */
-  readonly #heardMs = new Map<NodeId, number>();
+  readonly #lastContactMs = new Map<NodeId, number>();
   /** Members that have refused a connection since their last message. */
   readonly #refused = new Set<NodeId>();
   /** The last leader other than this node. */
@@ -32,7 +32,7 @@ export class Roster {
   }
 
   heard(id: NodeId): void {
-    this.#heardMs.set(id, this.nowMs);
+    this.#lastContactMs.set(id, this.nowMs);
     if (this.#refused.size > 0) this.#refused.delete(id);
   }
 
@@ -46,7 +46,7 @@ export class Roster {
     // Followers hear regularly only from the leader, so a new leader restarts the timeouts of all other
     // members.
     for (const { id } of this.#node.configuration.members)
-      if (id !== this.#formerLeader) this.#heardMs.set(id, this.nowMs);
+      if (id !== this.#formerLeader) this.#lastContactMs.set(id, this.nowMs);
   }
 
   /**
@@ -55,10 +55,10 @@ export class Roster {
    */
   isAbsent(id: NodeId): boolean {
     if (id === this.#config.id) return false;
-    const silentMs = this.nowMs - (this.#heardMs.get(id) ?? Number.NEGATIVE_INFINITY);
+    const idleMs = this.nowMs - (this.#lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY);
     return (
       this.#refused.has(id) ||
-      silentMs >= this.#config.electionTicksMin * tickMs ||
+      idleMs >= this.#config.electionTicksMin * tickMs ||
       !this.#node.configuration.members.some((member) => member.id === id)
     );
   }

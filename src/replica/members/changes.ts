@@ -84,8 +84,8 @@ export class MembershipChanges {
 
   /** Resolves the change whose configuration entry has been applied. */
   placed(entry: EntryId): void {
-    for (const one of this.#proposed) if (isOf(one, entry)) one.resolve();
-    this.#proposed = this.#proposed.filter((one) => !isOf(one, entry));
+    for (const one of this.#proposed) if (isSameEntry(one, entry)) one.resolve();
+    this.#proposed = this.#proposed.filter((one) => !isSameEntry(one, entry));
   }
 
   /**
@@ -181,7 +181,7 @@ function syncsTooLate({ type, id }: Change, consensus: Consensus): KvorumError |
   );
 }
 
-function isOf(one: EntryId, entry: EntryId): boolean {
+function isSameEntry(one: EntryId, entry: EntryId): boolean {
   return one.index === entry.index && one.term === entry.term;
 }
 

@@ -25,7 +25,7 @@ interface Waiting {
  * and writes are numbered from 1.
  */
 export const noRound = 0;
-const askTicks = 2;
+const pollIntervalTicks = 2;
 
 /**
  * Implements the count for WAIT: the other members, including learners, that durably store all entries
@@ -37,7 +37,7 @@ export class Holders {
   readonly #waiting = new Set<Waiting>();
   /** The index of the last committed entry that each member has reported as durable. */
   readonly #held = new Map<NodeId, LogIndex>();
-  #ticksToAsk = 0;
+  #ticksToPoll = 0;
 
   constructor(parts: HoldersParts) {
     this.#parts = parts;
@@ -46,18 +46,18 @@ export class Holders {
   /** Starts a count. Calls `heard` immediately, and again whenever the count grows, until `end` is called. */
   count(heard: (others: number) => void): Count {
     const { index } = this.#parts.progress.applied;
-    const waiting: Waiting = { index, heard, others: this.#holding(index) };
-    if (this.#waiting.size === 0) this.#ticksToAsk = 0;
+    const waiting: Waiting = { index, heard, others: this.#countHolders(index) };
+    if (this.#waiting.size === 0) this.#ticksToPoll = 0;
     this.#waiting.add(waiting);
     heard(waiting.others);
-    this.#ask();
+    this.#poll();
     return { end: () => void this.#waiting.delete(waiting) };
   }
 
   /** Reports counts that have grown. */
   report(): void {
     for (const waiting of this.#waiting) {
-      const others = this.#holding(waiting.index);
+      const others = this.#countHolders(waiting.index);
       if (others <= waiting.others) continue;
       waiting.others = others;
       waiting.heard(others);
@@ -66,7 +66,7 @@ export class Holders {
 
   tick(): void {
     if (this.#waiting.size === 0) return;
-    this.#ask();
+    this.#poll();
     this.report();
   }
 
@@ -77,10 +77,10 @@ export class Holders {
     this.report();
   }
 
-  #ask(): void {
+  #poll(): void {
     const { consensus, condition } = this.#parts;
-    if (condition.hasFailed || consensus.leads || --this.#ticksToAsk > 0) return;
-    this.#ticksToAsk = askTicks;
+    if (condition.hasFailed || consensus.leads || --this.#ticksToPoll > 0) return;
+    this.#ticksToPoll = pollIntervalTicks;
     for (const to of this.#others(consensus)) consensus.send(this.#request(to));
   }
 
@@ -89,7 +89,7 @@ export class Holders {
     return { type: "logEndRequest", from: id, to, boot, round: noRound };
   }
 
-  #holding(index: LogIndex): number {
+  #countHolders(index: LogIndex): number {
     const { consensus, condition } = this.#parts;
     if (condition.hasFailed) return 0;
     const held = consensus.leads ? matchesOf(consensus) : this.#held;

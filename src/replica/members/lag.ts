@@ -11,7 +11,7 @@ export interface Lag {
 }
 
 /** A sample of the end of the log. It is recorded only if the log has grown since the previous sample. */
-interface Mark {
+interface LogSample {
   readonly index: LogIndex;
   /** Total payload bytes up to this entry. */
   readonly bytes: number;
@@ -29,18 +29,18 @@ interface Mark {
  *              old                now
  */
 export class LagHistory {
-  #marks: Mark[] = [];
+  #marks: LogSample[] = [];
   /** The first sample. Nothing is known about the time before it. */
-  #first: Mark | undefined;
+  #first: LogSample | undefined;
   #sampledMs = 0;
 
   /** Records the end of the log, and the payload bytes appended since it was opened. */
   sample(nowMs: number, index: LogIndex, bytes: number): void {
     this.#first ??= { index, bytes, sinceMs: nowMs, atMs: nowMs };
     const last = this.#marks.at(-1) ?? this.#first;
-    if (index < last.index) this.#cut(index);
+    if (index < last.index) this.#truncate(index);
     if (index > last.index) this.#marks.push({ index, bytes, sinceMs: this.#sampledMs, atMs: nowMs });
-    if (this.#marks.length > limits.lagMarks) this.#thin(nowMs);
+    if (this.#marks.length > limits.lagMarks) this.#compact(nowMs);
     this.#sampledMs = nowMs;
   }
 
@@ -71,14 +71,14 @@ export class LagHistory {
   }
 
   /** Drops the marks after `index`, where the log was truncated. */
-  #cut(index: LogIndex): void {
+  #truncate(index: LogIndex): void {
     this.#marks.length = this.#markAfter(index);
     if (this.#first!.index > index) this.#first = undefined;
   }
 
   /** Merges marks that are close together relative to their age. If that is not enough, drops the oldest. */
-  #thin(nowMs: number): void {
-    const kept: Mark[] = [];
+  #compact(nowMs: number): void {
+    const kept: LogSample[] = [];
     for (const mark of this.#marks) {
       const before = kept.at(-1);
       const isClose = before !== undefined && mark.atMs - before.sinceMs <= (nowMs - mark.atMs) * coarseness;

@@ -39,9 +39,9 @@ export class QuorumRounds {
   #round = 0;
   /** Index of the configuration whose voters were asked. */
   #configurationIndex: LogIndex = 0;
-  #answers = new Map<NodeId, { lastIndex: LogIndex; heldIndex: LogIndex }>();
+  #replies = new Map<NodeId, { lastIndex: LogIndex; heldIndex: LogIndex }>();
   /** The read batches that wait for the current round. */
-  #asking: Batch[] = [];
+  #roundReads: Batch[] = [];
 
   constructor(own: () => OwnState, send: (message: PeerMessage) => void) {
     this.#own = own;
@@ -54,24 +54,24 @@ export class QuorumRounds {
   }
 
   /**
-   * Starts a polling round if a read is waiting, or if `isHoldWanted` says that a write is waiting for its
+   * Starts a polling round if a read is waiting, or if `isWriteWaiting` says that a write is waiting for its
    * quorum. Unanswered reads from earlier rounds join it.
    */
-  begin(isHoldWanted: boolean): void {
+  begin(isWriteWaiting: boolean): void {
     for (const batch of this.#reads) if (batch.isDone) this.#reads.delete(batch);
-    if (this.#reads.size === 0 && !isHoldWanted) return;
+    if (this.#reads.size === 0 && !isWriteWaiting) return;
     const { id, boot, voters, lastIndex, heldIndex, configurationIndex, knownConfigurationIndex } =
       this.#own();
     this.#round++;
     this.#configurationIndex = configurationIndex;
-    this.#answers = new Map();
-    this.#asking = [];
+    this.#replies = new Map();
+    this.#roundReads = [];
     if (knownConfigurationIndex !== configurationIndex) {
       reached("round-waits-for-members");
       return;
     }
-    this.#asking = [...this.#reads];
-    if (voters.includes(id)) this.#answers.set(id, { lastIndex, heldIndex });
+    this.#roundReads = [...this.#reads];
+    if (voters.includes(id)) this.#replies.set(id, { lastIndex, heldIndex });
     for (const to of voters) {
       if (to !== id) this.#send({ type: "logEndRequest", from: id, to, boot, round: this.#round });
     }
@@ -98,25 +98,25 @@ export class QuorumRounds {
       reached("round-spoiled-by-newer-members");
       return false;
     }
-    this.#answers.set(from, { lastIndex, heldIndex });
+    this.#replies.set(from, { lastIndex, heldIndex });
     return this.#resolveReads();
   }
 
   /** Returns the highest index that at least `count` voters hold, according to the replies of this round. */
   heldBy(count: number): LogIndex {
-    const held = [...this.#answers.values()].map(({ heldIndex }) => heldIndex).sort((a, b) => b - a);
+    const held = [...this.#replies.values()].map(({ heldIndex }) => heldIndex).sort((a, b) => b - a);
     return held[count - 1] ?? 0;
   }
 
   #resolveReads(): boolean {
     let highest = 0;
-    for (const { lastIndex } of this.#answers.values()) highest = Math.max(highest, lastIndex);
+    for (const { lastIndex } of this.#replies.values()) highest = Math.max(highest, lastIndex);
     const majority = Math.floor(this.#own().voters.length / 2) + 1;
-    const complete = this.#asking.filter(
-      (batch) => this.#answers.size >= Math.max(batch.readQuorum, majority),
+    const complete = this.#roundReads.filter(
+      (batch) => this.#replies.size >= Math.max(batch.readQuorum, majority),
     );
     for (const batch of complete) batch.readIndex = Math.min(batch.readIndex, highest);
-    this.#asking = this.#asking.filter((batch) => !complete.includes(batch));
+    this.#roundReads = this.#roundReads.filter((batch) => !complete.includes(batch));
     return complete.length > 0;
   }
 }

@@ -44,7 +44,7 @@ export class Reads {
   /**
    * Cluster time (the clock of the log), cached for this event loop iteration; valid while `#isTimeFresh`.
    */
-  #turnMs = 0;
+  #cachedTimeMs = 0;
   #isTimeFresh = false;
 
   constructor(parts: ReadsParts) {
@@ -65,7 +65,7 @@ export class Reads {
     if (origin.isWaiting || !(this.isAtOnce || isStale))
       return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#enqueue(request);
     if (readsAllKeys(engine, command, db)) return this.#submitLong(request);
-    let estimate = this.#turnMs;
+    let estimate = this.#cachedTimeMs;
     if (this.hasFailed) estimate = engine.now;
     else if (isStale) estimate = engine.quietTimeUpTo(estimate);
     if (command.route !== "read") {
@@ -89,7 +89,7 @@ export class Reads {
   refreshTime(): void {
     if (this.#isTimeFresh) return;
     this.#isTimeFresh = true;
-    this.#turnMs = this.#parts.time.estimate();
+    this.#cachedTimeMs = this.#parts.time.estimate();
     this.#parts.clock.nextTurn(() => {
       this.#isTimeFresh = false;
     });
@@ -148,7 +148,7 @@ export class Reads {
 
   get #isOverdue(): boolean {
     const { engine } = this.#parts;
-    return !this.hasFailed && engine.now < this.#turnMs && engine.isDue(this.#turnMs);
+    return !this.hasFailed && engine.now < this.#cachedTimeMs && engine.isDue(this.#cachedTimeMs);
   }
 
   #queueBarrier(request: Request): Verdict {
@@ -157,12 +157,12 @@ export class Reads {
     if (this.hasFailed || queue.isFull) return this.#enqueue(request);
     const barrier = new Barrier(origin);
     this.#barriers.set(origin, barrier);
-    this.#enqueue({ ...request, ...shortRead, origin: barrier });
+    this.#enqueue({ ...request, ...barrierRead, origin: barrier });
     return queue.later(origin);
   }
 }
 
-const shortRead: Pick<Request, "command" | "args"> = {
+const barrierRead: Pick<Request, "command" | "args"> = {
   command: commandNamed("dbsize")!,
   args: encodeArguments([Buffer.from("DBSIZE")]),
 };

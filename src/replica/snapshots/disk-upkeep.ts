@@ -31,7 +31,7 @@ export class DiskUpkeep {
   readonly #parts: DiskUpkeepParts;
   #isRepairing = false;
   #checkedSpaceMs = Number.NEGATIVE_INFINITY;
-  #handedOverMs = Number.NEGATIVE_INFINITY;
+  #lastTransferMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: DiskUpkeepParts) {
     this.#parts = parts;
@@ -67,10 +67,10 @@ export class DiskUpkeep {
     if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
     const { recordBytes, residentBytes } = engine;
     // On a full disk, a snapshot frees space if it is smaller than the log that it replaces.
-    const isWorthIt = snapshotter.isShort
+    const isSnapshotDue = snapshotter.isShort
       ? log.bytesFreedBy(member.appliedIndex) > recordBytes
       : this.#bytesSinceSave(log) > Math.max(snapshotLogBytes, residentBytes);
-    if (isWorthIt) persistence.save(false).catch(() => {});
+    if (isSnapshotDue) persistence.save(false).catch(() => {});
   }
 
   /** Replaces a damaged snapshot or log segment with a new snapshot. If that fails, transfers leadership. */
@@ -84,7 +84,7 @@ export class DiskUpkeep {
       logger.error(
         `cannot replace damaged files: ${(error as Error).message}; trying again in ${limits.snapshotRetryMs / 1000} s`,
       );
-      this.#handOver();
+      this.#transferLeadership();
       await pause(clock, limits.snapshotRetryMs);
     }
     this.#isRepairing = false;
@@ -112,17 +112,17 @@ export class DiskUpkeep {
       this.#checkedSpaceMs = nowMs;
       log.retrySpare();
     }
-    this.#handOver();
+    this.#transferLeadership();
   }
 
   /** Transfers leadership, at most once per `limits.fullLeaderRetryMs`. */
-  #handOver(): void {
+  #transferLeadership(): void {
     const { clock, member } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (!member.leads || member.consensus.isAlone || nowMs < this.#handedOverMs + limits.fullLeaderRetryMs)
+    if (!member.leads || member.consensus.isAlone || nowMs < this.#lastTransferMs + limits.fullLeaderRetryMs)
       return;
     reached("full-leader-hands-over");
-    this.#handedOverMs = nowMs;
+    this.#lastTransferMs = nowMs;
     member.transferLeadership().catch(() => {});
   }
 }

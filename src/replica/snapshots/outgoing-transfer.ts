@@ -32,7 +32,7 @@ export interface OutgoingTransferParts {
 }
 
 /** An unacknowledged chunk that has not been retransmitted, so its round-trip time can be measured. */
-interface SentPiece {
+interface SentChunk {
   readonly end: number;
   readonly sentMs: number;
   readonly buffer: Buffer;
@@ -52,14 +52,14 @@ export class OutgoingTransfer {
   #confirmed = 0;
   #next = 0;
   #highest = 0;
-  #sent = new Fifo<SentPiece>();
+  #sent = new Fifo<SentChunk>();
   /**
    * Buffers of acknowledged chunks. They are reused so that memory use does not depend on garbage collection
    * timing.
    */
   readonly #freeBuffers: Buffer[] = [];
   /** Total duration of the timeouts since the receiver last replied. */
-  #silentMs = 0;
+  #idleMs = 0;
   #timer: Timer | undefined;
   #isSending = false;
   #isOver = false;
@@ -82,7 +82,7 @@ export class OutgoingTransfer {
   progressed({ transfer, received, hasFailed }: SnapshotProgress): void {
     if (transfer !== this.#parts.number || this.#snapshot === undefined || this.#isOver) return;
     const { bytes } = this.#snapshot;
-    this.#silentMs = 0;
+    this.#idleMs = 0;
     if (hasFailed) this.end(this.#highest >= bytes ? "rejected" : "abandoned");
     else if (received >= bytes) this.end("done");
     else if (received > this.#confirmed) this.#advanceTo(received);
@@ -105,16 +105,16 @@ export class OutgoingTransfer {
     this.#confirmed = received;
     this.#next = Math.max(this.#next, received);
     for (
-      let piece = this.#sent.peek();
-      piece !== undefined && piece.end <= received;
-      piece = this.#sent.peek()
+      let chunk = this.#sent.peek();
+      chunk !== undefined && chunk.end <= received;
+      chunk = this.#sent.peek()
     ) {
       this.#sent.shift();
-      this.#window.confirmed(nowMs - piece.sentMs, bytesMax);
+      this.#window.confirmed(nowMs - chunk.sentMs, bytesMax);
       // Retain at most one window of buffers, so that memory use falls when concurrent transfers shrink the
       // window.
-      const heldBytes = this.#next - piece.end + this.#freeBuffers.length * piece.buffer.length;
-      if (heldBytes < this.#window.bytes) this.#freeBuffers.push(piece.buffer);
+      const heldBytes = this.#next - chunk.end + this.#freeBuffers.length * chunk.buffer.length;
+      if (heldBytes < this.#window.bytes) this.#freeBuffers.push(chunk.buffer);
     }
     this.#stopTimer();
     if (this.#next > received) this.#startTimer();
@@ -135,7 +135,7 @@ export class OutgoingTransfer {
     if (this.#isSending) return;
     this.#isSending = true;
     try {
-      while (this.#isWindowOpen) await this.#sendPiece();
+      while (this.#isWindowOpen) await this.#sendChunk();
     } catch (readError) {
       this.end({ readError });
     }
@@ -147,7 +147,7 @@ export class OutgoingTransfer {
     return this.#next - this.#confirmed + this.#parts.pieceBytes <= this.#window.bytes;
   }
 
-  async #sendPiece(): Promise<void> {
+  async #sendChunk(): Promise<void> {
     const { install, number, pieceBytes, clock, peers } = this.#parts;
     const snapshot = this.#snapshot!;
     const waitMs = this.#parts.reserve(pieceBytes);
@@ -179,9 +179,9 @@ export class OutgoingTransfer {
     const { timeoutMs } = this.#window;
     this.#timer = this.#parts.clock.after(timeoutMs, () => {
       reached("snapshot-piece-sent-again");
-      this.#silentMs += timeoutMs;
+      this.#idleMs += timeoutMs;
       this.#window.timedOut();
-      if (this.#silentMs >= limits.snapshotSilenceMsMax) this.end("abandoned");
+      if (this.#idleMs >= limits.snapshotSilenceMsMax) this.end("abandoned");
       else this.#rewindTo(this.#confirmed);
     });
   }

@@ -37,7 +37,7 @@ export async function loadNewest(
   store: SnapshotStore,
   clock: Clock,
   logger: Logger,
-  onProgress: (part: number) => void,
+  onProgress: (fraction: number) => void,
 ): Promise<Loaded> {
   let damage: Error | undefined;
   for (const meta of store.all) {
@@ -45,7 +45,7 @@ export async function loadNewest(
       await load(engine, store, meta, clock, onProgress);
       return { base: meta, ...(damage && { damage }) };
     } catch (error) {
-      if (!isOfSnapshot(error)) throw error;
+      if (!isSnapshotDamage(error)) throw error;
       reached("snapshot-damaged");
       logger.error(`${error.message}; loading the snapshot before it and more of the log instead`);
       damage ??= error;
@@ -56,7 +56,7 @@ export async function loadNewest(
 }
 
 /** Whether an error means that the snapshot is damaged or unreadable. */
-function isOfSnapshot(error: unknown): error is Error {
+function isSnapshotDamage(error: unknown): error is Error {
   if (error instanceof DiskError) return true;
   return error instanceof KvorumError && error.code === "ERR" && !isNewer(error.message);
 }
@@ -66,15 +66,15 @@ async function load(
   store: SnapshotStore,
   meta: SnapshotMeta,
   clock: Clock,
-  onProgress: (part: number) => void,
+  onProgress: (fraction: number) => void,
 ): Promise<void> {
   beginState(engine, meta);
-  const turns = new TimeSlices(clock);
+  const slices = new TimeSlices(clock);
   await store.read(
     meta,
     async (chunk) => {
-      for (const _ of loadSteps(engine, chunk)) if (turns.isOver) await turns.next();
-      if (turns.isOver) await turns.next();
+      for (const _ of loadSteps(engine, chunk)) if (slices.isOver) await slices.next();
+      if (slices.isOver) await slices.next();
     },
     onProgress,
   );
@@ -122,7 +122,7 @@ export async function replay(
   to: number,
   applier: Applier,
   clock: Clock,
-  onProgress: (part: number) => void,
+  onProgress: (fraction: number) => void,
 ): Promise<void> {
   async function nextTurn(): Promise<void> {
     await yieldToEventLoop(clock);
@@ -159,12 +159,12 @@ function refuseUnknown({ kind, index }: Entry): void {
 const unknownKinds: readonly EntryKind[] = [entryKinds.system];
 
 /** Returns a callback that logs the progress of a long load every few seconds. */
-export function progressLogger(logger: Logger, clock: Clock, what: string): (part: number) => void {
+export function progressLogger(logger: Logger, clock: Clock, what: string): (fraction: number) => void {
   let loggedMs = clock.monotonicMs();
-  return (part) => {
+  return (fraction) => {
     if (clock.monotonicMs() - loggedMs < logIntervalMs) return;
     loggedMs = clock.monotonicMs();
-    logger.info(`${what}: ${Math.floor(part * 100)} %`);
+    logger.info(`${what}: ${Math.floor(fraction * 100)} %`);
   };
 }
 

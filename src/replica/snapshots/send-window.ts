@@ -16,25 +16,25 @@ export class SendWindow {
   bytes: number;
   /** Time without progress after which unacknowledged chunks are considered lost. */
   timeoutMs: number = timeoutMsMin;
-  readonly #pieceBytes: number;
+  readonly #chunkBytes: number;
   #shortestMs = Number.POSITIVE_INFINITY;
 
   constructor(pieceBytes: number) {
-    this.#pieceBytes = pieceBytes;
+    this.#chunkBytes = pieceBytes;
     this.bytes = pieceBytes;
   }
 
   /** Adjusts the window after a chunk that was sent only once is acknowledged. `bytesMax` caps the window. */
   confirmed(roundTripMs: number, bytesMax: number): void {
     this.#shortestMs = Math.min(this.#shortestMs, roundTripMs);
-    const step = roundTripMs <= this.#shortestMs + queueMsMax ? this.#pieceBytes / 2 : -this.#pieceBytes / 2;
-    this.bytes = Math.max(this.#pieceBytes, Math.min(this.bytes + step, bytesMax));
+    const step = roundTripMs <= this.#shortestMs + queueMsMax ? this.#chunkBytes / 2 : -this.#chunkBytes / 2;
+    this.bytes = Math.max(this.#chunkBytes, Math.min(this.bytes + step, bytesMax));
     this.timeoutMs = Math.max(timeoutMsMin, Math.min(3 * roundTripMs, timeoutMsMax));
   }
 
   /** Resets the window after a timeout, and doubles the timeout because the link may just be slow. */
   timedOut(): void {
-    this.bytes = this.#pieceBytes;
+    this.bytes = this.#chunkBytes;
     this.timeoutMs = Math.min(2 * this.timeoutMs, timeoutMsMax);
   }
 }

@@ -18,7 +18,7 @@ export interface SnapshotReceiverParts {
 }
 
 /** A snapshot that is being received. */
-interface Arrival {
+interface IncomingTransfer {
   /** The header of the first chunk that arrived, which identifies the transfer. */
   readonly first: Pick<SnapshotPiece, "from" | "to" | "transfer" | "install" | "totalBytes">;
   /** Number of bytes written or queued, from the start of the file. */
@@ -45,7 +45,7 @@ interface Arrival {
 export class SnapshotReceiver {
   readonly #parts: SnapshotReceiverParts;
   readonly #onComplete: (install: InstallSnapshot) => void;
-  #arrival: Arrival | undefined;
+  #arrival: IncomingTransfer | undefined;
   /**
    * Whether a disk operation is running for the current transfer. Chunks of other transfers are dropped
    * meanwhile, and their sender retransmits them.
@@ -63,24 +63,24 @@ export class SnapshotReceiver {
    * Handles a snapshot chunk. It is dropped if its term is lower than this node's `term`, because its sender
    * is no longer the leader.
    */
-  received(piece: SnapshotPiece, term: number): void {
-    const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, piece);
-    const mayBegin = !this.#isBusy && !(this.#arrival !== undefined && isEarlier(piece, this.#arrival.first));
-    if (this.#isHeld || this.#isClosed || piece.install.term < term || !(isCurrent || mayBegin)) {
+  received(chunk: SnapshotPiece, term: number): void {
+    const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, chunk);
+    const mayBegin = !this.#isBusy && !(this.#arrival !== undefined && isEarlier(chunk, this.#arrival.first));
+    if (this.#isHeld || this.#isClosed || chunk.install.term < term || !(isCurrent || mayBegin)) {
       reached("snapshot-piece-left-out");
       return;
     }
     const previous = isCurrent ? undefined : this.#arrival;
-    if (!isCurrent) this.#arrival = arrivalOf(piece);
+    if (!isCurrent) this.#arrival = newIncomingTransfer(chunk);
     const arrival = this.#arrival!;
     if (arrival.hasFailed) {
       this.#reply(arrival);
       return;
     }
     const isFull = arrival.accepted - arrival.confirmed > limits.snapshotWindowBytes;
-    if (piece.offset === arrival.accepted && arrival.meta === undefined && !isFull) {
-      arrival.queue.push(piece.bytes);
-      arrival.accepted += piece.bytes.length;
+    if (chunk.offset === arrival.accepted && arrival.meta === undefined && !isFull) {
+      arrival.queue.push(chunk.bytes);
+      arrival.accepted += chunk.bytes.length;
     } else {
       reached("snapshot-piece-out-of-order");
       // The chunk is not accepted, so report the current offset. This also keeps the sender from timing out
@@ -109,7 +109,7 @@ export class SnapshotReceiver {
   }
 
   /** Writes the queued chunks to disk. `previous` is an unfinished transfer that this one replaces. */
-  async #store(arrival: Arrival, previous: Arrival | undefined): Promise<void> {
+  async #store(arrival: IncomingTransfer, previous: IncomingTransfer | undefined): Promise<void> {
     this.#isBusy = true;
     try {
       if (previous !== undefined) reached("snapshot-of-another-transfer");
@@ -122,7 +122,7 @@ export class SnapshotReceiver {
     this.#isBusy = false;
   }
 
-  async #writeQueue(arrival: Arrival, file: ReceivedSnapshot): Promise<void> {
+  async #writeQueue(arrival: IncomingTransfer, file: ReceivedSnapshot): Promise<void> {
     const { install, totalBytes } = arrival.first;
     await file.write(...arrival.queue.splice(0, limits.logGroupPartsMax));
     if (file.bytes >= totalBytes) {
@@ -143,15 +143,15 @@ export class SnapshotReceiver {
       throw new KvorumError("ERR", `it ends at entry ${meta.index} instead of ${snapshot.index}`);
   }
 
-  #reply({ first: { from, to, transfer }, confirmed: received, hasFailed }: Arrival): void {
+  #reply({ first: { from, to, transfer }, confirmed: received, hasFailed }: IncomingTransfer): void {
     if (this.#isClosed) return;
     this.#parts.peers.send({ type: "snapshotProgress", from: to, to: from, transfer, received, hasFailed });
   }
 
-  async #failed(arrival: Arrival, error: unknown): Promise<void> {
+  async #failed(arrival: IncomingTransfer, error: unknown): Promise<void> {
     reached("snapshot-not-taken");
-    const why = error instanceof Error ? error.message : String(error);
-    this.#parts.logger.error(`receiving a snapshot from ${arrival.first.from} failed: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    this.#parts.logger.error(`receiving a snapshot from ${arrival.first.from} failed: ${reason}`);
     await arrival.file?.drop();
     arrival.file = undefined;
     arrival.queue = [];
@@ -160,15 +160,15 @@ export class SnapshotReceiver {
   }
 }
 
-function arrivalOf({ bytes: _, ...first }: SnapshotPiece): Arrival {
+function newIncomingTransfer({ bytes: _, ...first }: SnapshotPiece): IncomingTransfer {
   return { first, accepted: 0, confirmed: 0, queue: [], file: undefined, meta: undefined, hasFailed: false };
 }
 
 /** Whether two chunks belong to the same transfer. Transfer IDs are unique within a leader's term. */
-function isSameTransfer(a: Arrival["first"], b: Arrival["first"]): boolean {
+function isSameTransfer(a: IncomingTransfer["first"], b: IncomingTransfer["first"]): boolean {
   return a.install.term === b.install.term && a.transfer === b.transfer;
 }
 
-function isEarlier(a: Arrival["first"], b: Arrival["first"]): boolean {
+function isEarlier(a: IncomingTransfer["first"], b: IncomingTransfer["first"]): boolean {
   return a.install.term === b.install.term ? a.transfer < b.transfer : a.install.term < b.install.term;
 }

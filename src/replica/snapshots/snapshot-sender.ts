@@ -1,7 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
-import { broughtBy } from "../../engine/version.ts";
+import { introducedIn } from "../../engine/version.ts";
 import type { HeldSnapshot } from "../../log/snapshots/held-snapshot.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
@@ -43,9 +43,9 @@ export class SnapshotSender {
   /** Snapshots that are being verified because a receiver rejected them. */
   readonly #suspects = new Set<SnapshotMeta>();
   /** The ID of the most recent transfer. */
-  #number = 0;
+  #lastTransferId = 0;
   /** When the rate limit allows the next chunk, in monotonic ms. */
-  #nextPieceMs = Number.NEGATIVE_INFINITY;
+  #nextChunkMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: SnapshotSenderParts, onEnd: (to: NodeId, isDone: boolean) => void) {
     this.#parts = parts;
@@ -68,7 +68,7 @@ export class SnapshotSender {
       clock,
       peers,
       install,
-      number: ++this.#number,
+      number: ++this.#lastTransferId,
       hold: () => this.#hold(meta),
       windowBytesMax: () => this.#windowBytesFor(to),
       reserve: (bytes) => this.#reserve(bytes),
@@ -108,14 +108,14 @@ export class SnapshotSender {
    */
   #windowBytesFor(to: NodeId): number {
     const version = this.#parts.peers.engineVersionOf?.(to) ?? 1;
-    return version < broughtBy.containment ? 0 : limits.snapshotWindowBytes / this.#transfers.size;
+    return version < introducedIn.containment ? 0 : limits.snapshotWindowBytes / this.#transfers.size;
   }
 
   #reserve(bytes: number): number {
     const { clock, bytesPerSecond } = this.#parts;
     const nowMs = clock.monotonicMs();
-    const startMs = Math.max(this.#nextPieceMs, nowMs - burstMs);
-    this.#nextPieceMs = startMs + (bytes / bytesPerSecond) * 1000;
+    const startMs = Math.max(this.#nextChunkMs, nowMs - burstMs);
+    this.#nextChunkMs = startMs + (bytes / bytesPerSecond) * 1000;
     return startMs - nowMs;
   }
 

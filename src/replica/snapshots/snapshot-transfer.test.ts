@@ -4,8 +4,8 @@ import { SimDisk } from "../../../sim/disk/disk.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { directory, fixedRandom, HandClock } from "../../../test/support/log/harness.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { Image } from "../../engine/snapshot/image.ts";
-import { broughtBy, engineVersionMax } from "../../engine/version.ts";
+import { SnapshotImage } from "../../engine/snapshot/image.ts";
+import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type SnapshotMeta, snapshotFormat } from "../../log/snapshots/snapshot-file.ts";
 import type { PeerMessage, SnapshotPiece } from "../../peers/message.ts";
@@ -134,7 +134,7 @@ function opened(disk: SimDisk, nodeId: string, ofCluster: string): Promise<DataD
 async function save({ snapshots }: DataDirectory, index: number): Promise<void> {
   const client = new EngineClient();
   for (let i = 0; i < 200; i++) client.run("SET", `key:${i}`, `value ${i} ${"x".repeat(30)}`);
-  const image = new Image(client.engine);
+  const image = new SnapshotImage(client.engine);
   const writer = await snapshots.create(metaOf(client.engine, index));
   writer.isUnthrottled = true;
   for (let goesOn = true; goesOn; ) {
@@ -163,7 +163,7 @@ function metaOf({ keyspaces, revision, now, version }: Engine, index: number): S
 
 test("a member of an older release gets one piece at a time, and the snapshot is verified and adopted", async () => {
   const pair = await Pair.open();
-  pair.memberVersion = broughtBy.containment - 1;
+  pair.memberVersion = introducedIn.containment - 1;
   const install = pair.install(7);
   pair.sender.send(install);
   for (let pieces = 0; pair.ends.length === 0; ) {

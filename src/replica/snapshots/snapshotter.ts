@@ -2,7 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { Image } from "../../engine/snapshot/image.ts";
+import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import type { SnapshotWriter } from "../../log/snapshots/unfinished-snapshot.ts";
@@ -24,7 +24,7 @@ export interface SnapshotterParts {
   readonly hashKey: readonly [number, number];
   /**
    * Resolves when the state check (background hashing of the data) has closed its point-in-time view of the
-   * engine (`Image`), of which only one can exist. Returns undefined if it has none open.
+   * engine (`SnapshotImage`), of which only one can exist. Returns undefined if it has none open.
    */
   readonly awaitImage: () => Promise<unknown> | undefined;
 }
@@ -32,7 +32,7 @@ export interface SnapshotterParts {
 /**
  * Takes snapshots, one at a time, while writes continue, and deletes the log entries that they cover.
  *
- * A point-in-time view (`Image`) is opened between two entries. A bounded part of it is serialized per event
+ * A point-in-time view (`SnapshotImage`) is opened between two entries. A bounded part of it is serialized per event
  * loop iteration and written to the file at a throttled rate. Records are copied just before their first
  * change and buffered in memory. If the buffer grows too large, new writes are delayed until the disk has
  * caught up.
@@ -42,10 +42,10 @@ export class Snapshotter {
   lastSaveOk = true;
   /** When the last snapshot failed, in monotonic ms. */
   failedMs: number = Number.NEGATIVE_INFINITY;
-  #isShort = false;
+  #isLowOnSpace = false;
   readonly #parts: SnapshotterParts;
   /** Whether the current snapshot is written without throttling. */
-  #hurries = false;
+  #isUnthrottled = false;
   #current: Promise<void> = Promise.resolve();
   #isAborted = false;
   /**
@@ -60,11 +60,11 @@ export class Snapshotter {
 
   /** Whether the disk is almost full. Only the newest snapshot and the log after it are kept then. */
   get isShort(): boolean {
-    return this.#isShort;
+    return this.#isLowOnSpace;
   }
 
   set isShort(isShort: boolean) {
-    this.#isShort = isShort;
+    this.#isLowOnSpace = isShort;
     // Allow an immediate retry after a failed snapshot: it can now borrow the log's reserved disk space and
     // may succeed.
     if (isShort) this.failedMs = Number.NEGATIVE_INFINITY;
@@ -77,7 +77,7 @@ export class Snapshotter {
 
   /** Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. */
   save(hurries: boolean): Promise<void> {
-    this.#hurries ||= hurries;
+    this.#isUnthrottled ||= hurries;
     if (!this.isSaving) {
       this.isSaving = true;
       this.#current = this.#save();
@@ -107,25 +107,25 @@ export class Snapshotter {
 
   async #save(): Promise<void> {
     const { logger } = this.#parts;
-    const wasShort = this.isShort;
+    const wasLowOnSpace = this.isShort;
     try {
-      await this.#writeWithLoan();
+      await this.#writeUsingReserve();
       this.lastSaveOk = true;
       await this.dropLog();
     } catch (error) {
       this.lastSaveOk = false;
       // No backoff if the disk became full meanwhile, because the next attempt can borrow space from the log.
-      if (this.isShort === wasShort) this.failedMs = this.#parts.clock.monotonicMs();
+      if (this.isShort === wasLowOnSpace) this.failedMs = this.#parts.clock.monotonicMs();
       logger.error(`the snapshot failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
     } finally {
       this.isSaving = false;
-      this.#hurries = false;
+      this.#isUnthrottled = false;
     }
   }
 
   /** Writes a snapshot. On a full disk it borrows the log's reserved space for its first bytes. */
-  async #writeWithLoan(): Promise<void> {
+  async #writeUsingReserve(): Promise<void> {
     if (!this.isShort) return this.#write();
     const { log, engine } = this.#parts;
     try {
@@ -180,7 +180,7 @@ export class Snapshotter {
       await yieldToEventLoop(clock);
     const startMs = clock.monotonicMs();
     const meta = this.#meta();
-    const image = new Image(engine);
+    const image = new SnapshotImage(engine);
     let writer: SnapshotWriter | undefined;
     try {
       writer = await store.create(meta);
@@ -198,7 +198,7 @@ export class Snapshotter {
     }
   }
 
-  async #fill(image: Image, writer: SnapshotWriter): Promise<void> {
+  async #fill(image: SnapshotImage, writer: SnapshotWriter): Promise<void> {
     const { member, clock } = this.#parts;
     for (let hasMore = true; hasMore; ) {
       this.#throwIfAborted();
@@ -209,7 +209,7 @@ export class Snapshotter {
       }
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) {
         member.hold(image.pendingBytes > limits.imagePendingBytesMax);
-        writer.isUnthrottled = this.#hurries;
+        writer.isUnthrottled = this.#isUnthrottled;
         await writer.write(chunk);
       }
       member.hold(image.pendingBytes > limits.imagePendingBytesMax);

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
-import { Image } from "../../engine/snapshot/image.ts";
+import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { replaceWithBackup } from "../../log/check/restore.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
@@ -27,11 +27,11 @@ export interface SurvivorParts {
   readonly random: Random;
   readonly directory: string;
   /** Called with the progress of reading the directory, 0 to 1. */
-  readonly onProgress?: (part: number) => void;
+  readonly onProgress?: (fraction: number) => void;
 }
 
 /** Describes the data directory of a surviving member, and the members of its old cluster. */
-export interface SurvivorFacts {
+export interface SurvivorInfo {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly members: readonly Member[];
@@ -62,7 +62,7 @@ const stateFile = "recovery.kvorum";
  * IDs continue above any that the lost members could have assigned.
  */
 export class Survivor {
-  readonly facts: SurvivorFacts;
+  readonly facts: SurvivorInfo;
   readonly #parts: SurvivorParts;
   readonly #release: () => Promise<void>;
   /** The state to write to recovery.kvorum; undefined if that file is already complete. */
@@ -70,7 +70,7 @@ export class Survivor {
 
   private constructor(
     parts: SurvivorParts,
-    facts: SurvivorFacts,
+    facts: SurvivorInfo,
     release: () => Promise<void>,
     state: State | undefined,
   ) {
@@ -102,7 +102,7 @@ export class Survivor {
     const lock = await disk.lock(directory);
     try {
       const meta = await verifySnapshot(disk, join(directory, stateFile), onProgress);
-      return new Survivor(parts, factsOf(nodeId, meta), () => lock.release(), undefined);
+      return new Survivor(parts, survivorInfoOf(nodeId, meta), () => lock.release(), undefined);
     } catch (error) {
       await lock.release();
       throw error;
@@ -126,7 +126,7 @@ export class Survivor {
           "ERR",
           `${nodeId} is the only voter already: start it, there is nothing to recover`,
         );
-      const facts: SurvivorFacts = { ...factsOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
+      const facts: SurvivorInfo = { ...survivorInfoOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
       return new Survivor(parts, facts, () => directory.close(), { engine, meta });
     } catch (error) {
       await directory.close();
@@ -137,14 +137,14 @@ export class Survivor {
   /**
    * Makes the node the only voter of a new cluster. Resolves with the header of its snapshot when everything is on the disk.
    */
-  async bootstrap(onProgress: (part: number) => void = () => {}): Promise<SnapshotMeta> {
+  async bootstrap(onProgress: (fraction: number) => void = () => {}): Promise<SnapshotMeta> {
     const { disk, directory } = this.#parts;
     const file = join(directory, stateFile);
     if (this.#state !== undefined) await writeState(this.#parts, this.#state);
-    const state = await verifySnapshot(disk, file, (part) => onProgress(part / 2));
+    const state = await verifySnapshot(disk, file, (fraction) => onProgress(fraction / 2));
     const options = { ...this.#parts, file, nodeId: this.facts.nodeId };
-    const meta = await replaceWithBackup(options, state, { isRecovering: true }, (part) =>
-      onProgress((1 + part) / 2),
+    const meta = await replaceWithBackup(options, state, { isRecovering: true }, (fraction) =>
+      onProgress((1 + fraction) / 2),
     );
     await removeIfExists(disk, file);
     return meta;
@@ -172,7 +172,7 @@ async function readAll(
 ): Promise<{ meta: SnapshotMeta; hasLostEntries: boolean }> {
   const { clock, onProgress = () => {} } = parts;
   const { snapshots, identity } = directory;
-  const loading = (part: number): void => onProgress(part / 2);
+  const loading = (fraction: number): void => onProgress(fraction / 2);
   const { base, damage } = await loadNewest(engine, snapshots, clock, silentLogger, loading);
   const options = { fsync: "always", base, onStable() {}, onFailed() {} } as const;
   const log = await directory.openLog(options).catch((error) => {
@@ -180,7 +180,7 @@ async function readAll(
   });
   try {
     const applier = new Applier(engine, clock, directory.skipped);
-    await replay(log, base, log.lastIndex, applier, clock, (part) => onProgress((1 + part) / 2));
+    await replay(log, base, log.lastIndex, applier, clock, (fraction) => onProgress((1 + fraction) / 2));
     const configuration =
       configurationsOf(log).at(-1)?.configuration ?? base.configuration ?? firstOf(identity);
     const { lastIndex: index } = log;
@@ -218,7 +218,7 @@ function writtenMsOf({ timeMs, wallAheadMs = 0 }: Pick<SnapshotMeta, "timeMs" | 
   return timeMs > 0 ? timeMs + wallAheadMs : 0;
 }
 
-function factsOf(nodeId: string, meta: SnapshotMeta): SurvivorFacts {
+function survivorInfoOf(nodeId: string, meta: SnapshotMeta): SurvivorInfo {
   const { clusterId, index, term, configuration } = meta;
   const timeMs = writtenMsOf(meta);
   const keys = meta.keys.reduce((sum, count) => sum + count, 0);
@@ -234,7 +234,7 @@ async function writeState({ disk, directory, clock }: SurvivorParts, { engine, m
     const writer = new SnapshotFileWriter(file, clock);
     writer.isUnthrottled = true;
     await writer.begin(meta);
-    const image = new Image(engine);
+    const image = new SnapshotImage(engine);
     try {
       for (let hasMore = true; hasMore; ) {
         hasMore = image.next(limits.imageRecordsPerTurn);

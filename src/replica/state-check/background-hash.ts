@@ -2,7 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
-import { ImageHash } from "./image-hash.ts";
+import { SnapshotImageHash } from "./image-hash.ts";
 
 export interface BackgroundHashParts {
   readonly engine: Engine;
@@ -26,7 +26,7 @@ export class BackgroundHash {
   /** Why hashing failed; undefined if it succeeded, is still running or was stopped with `cancel`. */
   failure: string | undefined;
   readonly #parts: BackgroundHashParts;
-  readonly #hash: ImageHash;
+  readonly #hash: SnapshotImageHash;
   #resolve: (hash: string) => void = () => {};
   #timer: Timer | undefined;
   #isUrgent = false;
@@ -34,12 +34,12 @@ export class BackgroundHash {
   #revision: number;
 
   /**
-   * Must be called between two log entries, while the engine has no other point-in-time view (`Image`) open.
+   * Must be called between two log entries, while the engine has no other point-in-time view (`SnapshotImage`) open.
    */
   constructor(parts: BackgroundHashParts) {
     this.#parts = parts;
     this.#revision = parts.engine.revision;
-    this.#hash = new ImageHash(parts.engine);
+    this.#hash = new SnapshotImageHash(parts.engine);
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -119,7 +119,7 @@ export class BackgroundHash {
 }
 
 /**
- * Maximum calls of `ImageHash.step` per time slice, so that a slice ends even if the clock does not advance.
+ * Maximum calls of `SnapshotImageHash.step` per time slice, so that a slice ends even if the clock does not advance.
  */
 const stepsPerSliceMax = 100;
 /**

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { Engine } from "../../engine/engine.ts";
 import { loadChunk } from "../../engine/snapshot/chunk.ts";
-import { Image } from "../../engine/snapshot/image.ts";
+import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { reloadFault } from "../../engine/snapshot/reload.ts";
-import { ImageHash } from "./image-hash.ts";
+import { SnapshotImageHash } from "./image-hash.ts";
 
 type Line = readonly (string | number)[];
 
 function hashOf(engine: Engine, betweenSteps: (step: number) => void = () => {}): string {
-  const hash = new ImageHash(engine);
+  const hash = new SnapshotImageHash(engine);
   for (let step = 0; ; step++) {
     const result = hash.step();
     if (result !== undefined) {
@@ -71,7 +71,7 @@ test("a member that loaded a snapshot has the same hash", () => {
   // Leaves the nodes of the trees partly filled, unlike after loading.
   for (const i of numbers) if (i % 3 > 0) client.run("ZREM", "zset", i);
   const { engine } = client;
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   while (image.next(1000));
@@ -83,7 +83,7 @@ test("a member that loaded a snapshot has the same hash", () => {
 
 test("a running hash neither blocks DEBUG RELOAD nor keeps flushed keys counted toward maxmemory", () => {
   const [hashed, other] = [filled(), filled()];
-  new ImageHash(hashed.engine);
+  new SnapshotImageHash(hashed.engine);
   for (const client of [hashed, other]) client.run("FLUSHALL");
   assert.ok(hashed.engine.residentBytes <= other.engine.residentBytes);
   assert.equal(reloadFault(hashed.engine), "");

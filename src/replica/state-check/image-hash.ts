@@ -9,7 +9,7 @@ import {
   rowsKind,
   sessionsKind,
 } from "../../engine/snapshot/chunk.ts";
-import { Image } from "../../engine/snapshot/image.ts";
+import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { readSession } from "../../engine/state/sessions/session-chunk.ts";
 import { crc32 } from "../../platform/crc32.ts";
 import { stateMetaOf } from "../snapshots/state-meta.ts";
@@ -21,8 +21,8 @@ import { stateMetaOf } from "../snapshots/state-meta.ts";
  * Record order and chunk boundaries differ between members. Each record, session, reply and large collection
  * therefore gets its own CRC-32, and the results are summed. The hash detects faults, not attacks.
  */
-export class ImageHash {
-  readonly image: Image;
+export class SnapshotImageHash {
+  readonly image: SnapshotImage;
   readonly #steps: Iterator<void>;
   #sum = 0;
   #rowsCrc = 0;
@@ -32,7 +32,7 @@ export class ImageHash {
 
   constructor(engine: Engine) {
     this.#add(crcOfText(JSON.stringify(stateMetaOf(engine))));
-    this.image = new Image(engine, { isBackground: true });
+    this.image = new SnapshotImage(engine, { isBackground: true });
     this.#steps = this.#run();
   }
 

@@ -17,8 +17,8 @@ export function giveBack(waiting: Arguments, reply: Buffer): Arguments | undefin
   decoder.next();
   const { value } = decoder;
   if (!Array.isArray(value)) return undefined;
-  const [key, ...taken] = value as [Buffer, ...unknown[]];
+  const [key, ...popped] = value as [Buffer, ...unknown[]];
   return encodeArguments(
-    restore(key, taken, waiting).map((word) => (typeof word === "string" ? Buffer.from(word) : word)),
+    restore(key, popped, waiting).map((arg) => (typeof arg === "string" ? Buffer.from(arg) : arg)),
   );
 }

@@ -5,7 +5,7 @@ import { underReplicated } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
 import type { Batch } from "../write/batch.ts";
 
-interface KeptReply {
+interface BufferedReply {
   readonly origin: Origin;
   readonly batch: Batch;
   /** Index of the log entry that unblocked the client. */
@@ -21,7 +21,7 @@ interface KeptReply {
 export class KeptReplies {
   readonly #progress: ApplyProgress;
   readonly #quorums: Quorums;
-  #kept: KeptReply[] = [];
+  #kept: BufferedReply[] = [];
 
   constructor(progress: ApplyProgress, quorums: Quorums) {
     this.#quorums = quorums;
@@ -38,7 +38,7 @@ export class KeptReplies {
    */
   mayAnswer(batch: Batch): boolean {
     return (
-      isFree(batch) &&
+      areEarlierRepliesSent(batch) &&
       (batch.writeQuorum === 0 ||
         !this.#quorums.isBeyond(batch.writeQuorum) ||
         this.#isHeld(batch, this.#applyingIndex))
@@ -58,15 +58,15 @@ export class KeptReplies {
   }
 
   /** Writes the replies that are ready. Those buffered before `lateMs`, in monotonic ms, become errors. */
-  release(lateMs: number): void {
+  release(cutoffMs: number): void {
     if (this.#kept.length === 0) return;
     const kept = this.#kept;
     this.#kept = [];
     for (const each of kept) {
       const { origin, batch, index, reply, sinceMs } = each;
-      const isLate = sinceMs < lateMs;
+      const isLate = sinceMs < cutoffMs;
       if (origin.isGone) continue;
-      if (!isLate && !(isFree(batch) && this.#isHeld(batch, index))) {
+      if (!isLate && !(areEarlierRepliesSent(batch) && this.#isHeld(batch, index))) {
         this.#kept.push(each);
         continue;
       }
@@ -78,6 +78,6 @@ export class KeptReplies {
 }
 
 /** Whether the commands before the blocked one have been answered. */
-function isFree({ replies, isDone }: Batch): boolean {
+function areEarlierRepliesSent({ replies, isDone }: Batch): boolean {
   return replies === undefined || isDone;
 }

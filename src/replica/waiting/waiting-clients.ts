@@ -35,7 +35,7 @@ interface Client {
 }
 
 /** A blocking command to resubmit, because the leader removed it while it considered this node down. */
-interface Again {
+interface Resubmission {
   readonly origin: Origin;
   readonly db: number;
   readonly args: Arguments;
@@ -67,7 +67,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   /** Internal writes rejected with CLUSTERDOWN or NOREPLICAS. The next tick resubmits them. */
   readonly #retries: Call[] = [];
   readonly #log: CallTarget = { submit: ({ args, db, origin }) => this.#parts.offer(args, db, origin) };
-  #again: Again[] = [];
+  #resubmissions: Resubmission[] = [];
   /** Receives a reply that cannot be written to its client now. */
   readonly #out = new ReplyWriter();
 
@@ -75,20 +75,20 @@ export class WaitingClients implements Callers, WaitingCommands {
    * The `KVORUM WAIT <node> 0` prefix with which a blocking command is logged. 0 means no absolute deadline
    * yet.
    */
-  readonly #waitForEver: Arguments;
+  readonly #waitPrefix: Arguments;
   /** The reused result of `entryOf`, and its buffer, which fits typical commands. */
   readonly #entry = new Arguments();
   readonly #entryBytes = Buffer.alloc(1_024);
 
   constructor(parts: WaitingClientsParts) {
     this.#parts = parts;
-    this.#waitForEver = command(["KVORUM", "WAIT", parts.id, 0]);
+    this.#waitPrefix = command(["KVORUM", "WAIT", parts.id, 0]);
     parts.engine.waiters.callers = this;
   }
 
   /** Returns the form in which a blocking command is logged. The result is valid until the next call. */
   entryOf(args: Arguments): Arguments {
-    const head = this.#waitForEver;
+    const head = this.#waitPrefix;
     const headFrom = firstBulk(head);
     const from = firstBulk(args);
     const size = countBytesMax + head.to - headFrom + args.to - from;
@@ -169,7 +169,11 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
     // The leader considered this node down. Block the command again, invisibly to the client.
     const whole = session === 0 ? args : command(["SESSION", "ID", session, sequence, 1], args);
-    this.#again.push({ origin, db, args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole) });
+    this.#resubmissions.push({
+      origin,
+      db,
+      args: command(["KVORUM", "WAIT", this.#parts.id, deadline], whole),
+    });
     this.#blockAgain();
   }
 
@@ -258,7 +262,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   tick(): void {
     this.#removeAbandoned();
     for (const write of this.#retries.splice(0)) write.submit();
-    if (this.#again.length > 0) this.#blockAgain();
+    if (this.#resubmissions.length > 0) this.#blockAgain();
   }
 
   // Internal writes
@@ -272,7 +276,7 @@ export class WaitingClients implements Callers, WaitingCommands {
   #removeAbandoned(): void {
     if (this.#abandoned.size === 0 || this.#isRemoving) return;
     this.#isRemoving = true;
-    const ids = [...this.#abandoned].slice(0, removedTogether);
+    const ids = [...this.#abandoned].slice(0, removalsPerEntryMax);
     this.#write(command(["KVORUM", "UNBLOCK", "GONE", ...ids]), 0, (reply) => {
       this.#isRemoving = false;
       for (const id of ids) if (this.#parts.engine.waiters.find(id) === undefined) this.#abandoned.delete(id);
@@ -281,10 +285,10 @@ export class WaitingClients implements Callers, WaitingCommands {
   }
 
   #blockAgain(): void {
-    const again = this.#again.splice(0);
+    const again = this.#resubmissions.splice(0);
     for (const each of again) {
       const { origin, db, args } = each;
-      if (!origin.isGone && this.#parts.offer(args, db, origin) === FULL) this.#again.push(each);
+      if (!origin.isGone && this.#parts.offer(args, db, origin) === FULL) this.#resubmissions.push(each);
     }
   }
 
@@ -292,10 +296,10 @@ export class WaitingClients implements Callers, WaitingCommands {
    * Submits an internal write, and calls `done` once it is applied or may have been. CLUSTERDOWN and
    * NOREPLICAS errors are retried if `isRepeated`, and passed to `done` otherwise.
    */
-  #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, isRepeated = true): void {
+  #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, retriesOnError = true): void {
     const write: Call = new Call(this.#log, args, { db }, (reply) => {
       const code = reply instanceof ReplyError ? reply.code : "";
-      if (isRepeated && (code === "CLUSTERDOWN" || code === "NOREPLICAS")) this.#retries.push(write);
+      if (retriesOnError && (code === "CLUSTERDOWN" || code === "NOREPLICAS")) this.#retries.push(write);
       else done(reply);
     });
     write.submit();
@@ -304,16 +308,16 @@ export class WaitingClients implements Callers, WaitingCommands {
 
 /** Encodes a command from the arguments `head`, followed by those of `rest`. */
 function command(head: readonly (string | number)[], rest?: Arguments): Arguments {
-  const words: Buffer[] = head.map((word) => Buffer.from(String(word)));
+  const buffers: Buffer[] = head.map((arg) => Buffer.from(String(arg)));
   for (let i = 0; i < (rest?.count ?? 0); i++)
-    words.push(rest!.bytes.subarray(rest!.start[i]!, rest!.end[i]!));
-  return encodeArguments(words);
+    buffers.push(rest!.bytes.subarray(rest!.start[i]!, rest!.end[i]!));
+  return encodeArguments(buffers);
 }
 
 /** Maximum length of the RESP line with the number of arguments. */
 const countBytesMax = 16;
 /** Maximum number of waiters that one entry removes. Removing this many takes a few milliseconds. */
-const removedTogether = 1_000;
+const removalsPerEntryMax = 1_000;
 /** Maximum number of memory pages that a command allocates when it moves one element or blocks. */
 export const pagesPerWait = 2;
 

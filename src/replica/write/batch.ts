@@ -12,7 +12,7 @@ const none: Buffer = Buffer.alloc(0);
  * Placeholder in a batch's replies for a command that has blocked. The real reply is written when it
  * unblocks.
  */
-export const comesLater: Buffer = Buffer.alloc(0);
+export const deferredReply: Buffer = Buffer.alloc(0);
 
 /**
  * Commands that become one log entry, in execution order. The writes form the entry's payload. Reads keep
@@ -116,7 +116,7 @@ export class Batch {
     return this.#slab.length + this.#readBytes;
   }
 
-  addWrite(args: Arguments, db: number, origin: Origin, pages: number = pagesAtMost(args)): void {
+  addWrite(args: Arguments, db: number, origin: Origin, pages: number = maxPagesOf(args)): void {
     this.#add(origin, this.#slab.length - batchNumberBytesMax);
     this.pages += pages;
     this.#slab.add(db, args);
@@ -158,7 +158,7 @@ export class Batch {
   /** Finishes the payload. No items may be added afterwards. */
   seal(): void {
     if (this.isReadOnly) this.#slab.discard();
-    else this.payload = beginningAt(batchNumberBytesMax, this.#slab.end());
+    else this.payload = shiftStart(batchNumberBytesMax, this.#slab.end());
   }
 
   /**
@@ -171,7 +171,7 @@ export class Batch {
     this.session = session;
     this.sequence = sequence;
     this.#shift = 1 + to - from;
-    this.payload = beginningAt(-this.#shift, this.payload);
+    this.payload = shiftStart(-this.#shift, this.payload);
     this.payload.fill(0, 0, batchHeaderBytes + 1);
     bytes.copy(this.payload, batchHeaderBytes + 1, from, to);
   }
@@ -180,7 +180,7 @@ export class Batch {
    * Removes the session ID and sequence number again, after a failed proposal that no other node has seen.
    */
   forgetNumber(): void {
-    this.payload = beginningAt(this.#shift, this.payload);
+    this.payload = shiftStart(this.#shift, this.payload);
     this.payload.fill(0, 0, batchHeaderBytes);
     this.session = 0;
     this.sequence = 0;
@@ -203,8 +203,8 @@ export class Batch {
    * Returns the offset of an item's database and command: in `payload` for a write, in `reads` for a read.
    */
   offsetOf(item: number): number {
-    const place = this.#offsets[item]!;
-    return place < 0 ? ~place : place + this.#shift;
+    const storedOffset = this.#offsets[item]!;
+    return storedOffset < 0 ? ~storedOffset : storedOffset + this.#shift;
   }
 
   get reads(): Buffer {
@@ -223,7 +223,7 @@ export class Batch {
 }
 
 /** Returns a view of the same memory whose start is moved by `offset`. */
-function beginningAt(offset: number, { buffer, byteOffset, length }: Buffer): Buffer {
+function shiftStart(offset: number, { buffer, byteOffset, length }: Buffer): Buffer {
   return Buffer.from(buffer, byteOffset + offset, length - offset);
 }
 
@@ -296,7 +296,7 @@ const slabBytes = 1_048_576;
  * For a larger command it assumes one key per eight bytes, the minimum for a key and its value within a
  * transaction.
  */
-function pagesAtMost(args: Arguments): number {
+function maxPagesOf(args: Arguments): number {
   return args.count <= 3 || isShortNumbered(args) ? 1 : (args.to - args.from) >>> 3;
 }
 

@@ -2,7 +2,7 @@
  * Maximum number of event loop iterations by which a log entry is delayed to collect more writes. That is a
  * few tenths of a millisecond, less than an fsync on a fast disk.
  */
-const turnsMax = 12;
+const delayIterationsMax = 12;
 /** Maximum number of entries that are proposed without delay after a delay collected too few writes. */
 const backoffMax = 64;
 
@@ -23,7 +23,7 @@ export class Gathering {
    */
   #expected = 0;
   #answered = 0;
-  #turns = 0;
+  #delayIterations = 0;
   /**
    * Number of entries left to propose without delay. `#backoff` is the length of the next backoff, in
    * entries.
@@ -39,21 +39,21 @@ export class Gathering {
 
   /** Whether an entry with `writes` writes should be proposed now. */
   isOver(writes: number): boolean {
-    return writes >= this.#expected || this.#turns >= turnsMax || this.#backoffLeft > 0;
+    return writes >= this.#expected || this.#delayIterations >= delayIterationsMax || this.#backoffLeft > 0;
   }
 
   /** Records that the entry was delayed by one event loop iteration. */
   passTurn(): void {
-    this.#turns++;
+    this.#delayIterations++;
   }
 
   /** Records that an entry with `writes` writes is being proposed. */
   left(writes: number): void {
     if (this.#backoffLeft > 0) this.#backoffLeft--;
-    else if (this.#turns > 0) this.#adjustBackoff(writes);
+    else if (this.#delayIterations > 0) this.#adjustBackoff(writes);
     this.#answered = 0;
     this.#expected = 0;
-    this.#turns = 0;
+    this.#delayIterations = 0;
   }
 
   /**

@@ -137,10 +137,10 @@ class LongWrite implements Origin {
 
   #offerCommand(): void {
     const { id, longest, quorum, pages } = this.#parts;
-    const words = Array.from({ length: this.#args.count }, (_, i) =>
+    const commandArgs = Array.from({ length: this.#args.count }, (_, i) =>
       i === longest ? Buffer.alloc(0) : this.#args.copyOf(i),
     );
-    const args = encodeArguments([...buffersOf("KVORUM", "JOIN", id, String(longest)), ...words]);
+    const args = encodeArguments([...buffersOf("KVORUM", "JOIN", id, String(longest)), ...commandArgs]);
     if (this.#queue.addWrite(args, this.#db, this.#origin, quorum, pages) === FULL) {
       this.#queue.later(this);
       return;

@@ -5,7 +5,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Batch } from "./batch.ts";
 
 /** Time after which a message that the leader has not acknowledged is sent again. */
-const repeatMs = 150;
+const resendMs = 150;
 /** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
@@ -43,7 +43,7 @@ export class Numbering {
   #delivered = 0;
   #term = 0;
   /** When the unacknowledged message to the leader was sent; 0 if there is none. */
-  #askedMs = 0;
+  #sentMs = 0;
   #usedMs = 0;
 
   constructor(label: string, ttlMs: number, clock: Clock) {
@@ -59,7 +59,7 @@ export class Numbering {
 
   /** Whether a message to the leader is unacknowledged and not yet due to be resent. */
   get isWaiting(): boolean {
-    return this.#askedMs > 0 && this.#clock.monotonicMs() - this.#askedMs < repeatMs;
+    return this.#sentMs > 0 && this.#clock.monotonicMs() - this.#sentMs < resendMs;
   }
 
   /** Whether the next batch has to wait for a new session: there is none, or it may expire soon. */
@@ -83,7 +83,7 @@ export class Numbering {
     if (!this.isIdle) reached("forwarded-to-next-leader");
     this.#term = term;
     this.#delivered = 0;
-    this.#askedMs = 0;
+    this.#sentMs = 0;
   }
 
   /** Gives a batch the next sequence number. The number is consumed only when `begin` is called. */
@@ -105,14 +105,14 @@ export class Numbering {
 
   /** Records that a message was sent to a remote leader. */
   asked(): void {
-    this.#askedMs = this.#clock.monotonicMs();
+    this.#sentMs = this.#clock.monotonicMs();
   }
 
   /** Handles the leader's reply to a forwarded batch. Returns whether the next batch may be sent. */
   answered({ session, sequence, refusal }: ForwardReply): boolean {
     if (session === 0 || session !== this.#session || this.next?.sequence !== sequence) return false;
     if (refusal !== undefined) return false;
-    this.#askedMs = 0;
+    this.#sentMs = 0;
     this.#delivered++;
     return true;
   }
@@ -136,7 +136,7 @@ export class Numbering {
     if (label !== this.label || !this.isIdle) return;
     this.#session = session;
     this.#next = 1;
-    this.#askedMs = 0;
+    this.#sentMs = 0;
     this.#usedMs = this.#clock.monotonicMs();
   }
 
@@ -147,7 +147,7 @@ export class Numbering {
   drop(): readonly Batch[] {
     this.#session = 0;
     this.#delivered = 0;
-    this.#askedMs = 0;
+    this.#sentMs = 0;
     return this.#inFlight.splice(0);
   }
 }

@@ -62,7 +62,7 @@ export class Proposer {
   #runsSoon = false;
   #isProposing = false;
   /** Whether `run` is already scheduled for the next event loop iteration because of a group commit delay. */
-  #passesTurn = false;
+  #isDelayScheduled = false;
 
   constructor(parts: ProposerParts) {
     this.#parts = parts;
@@ -98,7 +98,8 @@ export class Proposer {
       open.isTick = true;
     }
     if (open.isReadOnly) this.#parts.host.readsSealed(this.#seal());
-    else if (!this.#consensus.leads || (this.#consensus.isLogIdle && !this.#gathers(open))) this.#seal();
+    else if (!this.#consensus.leads || (this.#consensus.isLogIdle && !this.#delaysForGroupCommit(open)))
+      this.#seal();
   }
 
   /** Records that a batch with `writes` writes was answered. */
@@ -121,12 +122,12 @@ export class Proposer {
   }
 
   /** Whether to delay the open batch by another event loop iteration. If so, `run` is called again then. */
-  #gathers({ writes, isTick }: Batch): boolean {
+  #delaysForGroupCommit({ writes, isTick }: Batch): boolean {
     if (isTick || this.#gathering.isOver(writes)) return false;
-    if (this.#passesTurn) return true;
-    this.#passesTurn = true;
+    if (this.#isDelayScheduled) return true;
+    this.#isDelayScheduled = true;
     this.#parts.clock.nextTurn(() => {
-      this.#passesTurn = false;
+      this.#isDelayScheduled = false;
       this.#gathering.passTurn();
       this.run();
       this.#parts.host.proposed();
@@ -162,14 +163,14 @@ export class Proposer {
     const isDirect = this.#consensus.isAlone && this.numbering.isIdle;
     if (!isDirect && !this.#deliverAll()) return;
     for (let batch = queue.unproposed; batch !== undefined; batch = queue.unproposed)
-      if (isDirect ? !this.#appendAlone(batch) : !this.#deliverNew(batch)) return;
+      if (isDirect ? !this.#appendUnnumbered(batch) : !this.#deliverNew(batch)) return;
   }
 
   /**
    * Appends a batch without a sequence number. A sole voter cannot lose leadership, so the batch is never
    * sent twice.
    */
-  #appendAlone(batch: Batch): boolean {
+  #appendUnnumbered(batch: Batch): boolean {
     if (!this.#consensus.leads) return false;
     const { term } = this.#consensus;
     this.#parts.ownEntries.beginTerm();
@@ -260,9 +261,9 @@ export class Proposer {
     const isRefused = this.#parts.quorums.isOutOfReach(voters);
     if (isRefused) reached("refused-by-number");
     this.#parts.ownEntries.beginTerm();
-    const taken = isRefused ? Buffer.from(withoutCommands(payload)) : payload;
-    writeBatchTime(taken, this.#parts.time.estimate());
-    return this.#consensus.propose(isRefused ? entryKinds.time : kind, taken);
+    const entryPayload = isRefused ? Buffer.from(withoutCommands(payload)) : payload;
+    writeBatchTime(entryPayload, this.#parts.time.estimate());
+    return this.#consensus.propose(isRefused ? entryKinds.time : kind, entryPayload);
   }
 }
 

@@ -55,9 +55,9 @@ export class VersionGate {
     const { members } = configuration;
     const older = members.find(({ id }) => (roster.engineVersionOf(id) ?? version) < version);
     if (older !== undefined) return olderMember(what, older.id);
-    const silent = members.find(({ id }) => roster.engineVersionOf(id) === undefined);
-    if (this.#mayWaitFor(silent?.id ?? "")) return undefined;
-    return silent === undefined ? versionNotRaised(what) : releaseUnknown(what, silent.id);
+    const unreported = members.find(({ id }) => roster.engineVersionOf(id) === undefined);
+    if (this.#mayWaitFor(unreported?.id ?? "")) return undefined;
+    return unreported === undefined ? versionNotRaised(what) : releaseUnknown(what, unreported.id);
   }
 
   #mayWaitFor(missing: string): boolean {

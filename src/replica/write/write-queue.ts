@@ -7,7 +7,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Verdict, type WriteTracer } from "../contract.ts";
 import { noLeader, notCaughtUp, tooFewAnswers, underReplicated, unknownInTime } from "../errors.ts";
-import { Batch, comesLater, Slab } from "./batch.ts";
+import { Batch, deferredReply, Slab } from "./batch.ts";
 
 /**
  * The commands that this node has accepted and not answered yet, in order:
@@ -220,7 +220,7 @@ export class WriteQueue {
   }
 
   /** Answers all commands with an error, in order: `error` if they were proposed, `others` if not. */
-  failAll(error: string, others: string): void {
+  failAll(error: string, unproposedError: string): void {
     const failed = [...this.#sealed.splice(0), this.open];
     this.#sealedBytes = 0;
     this.#sealedPages = 0;
@@ -228,7 +228,7 @@ export class WriteQueue {
     for (const batch of failed) {
       batch.isDone = true;
       if (batch.isApplied && batch.replies?.length === batch.count) deliver(batch, error);
-      else settleAll(batch, batch.isProposed ? error : others);
+      else settleAll(batch, batch.isProposed ? error : unproposedError);
     }
     this.drain();
   }
@@ -277,7 +277,7 @@ function deliver(batch: Batch, error: string | undefined): void {
 function answer(batch: Batch, item: number, error: string | undefined): void {
   const origin = batch.origins[item]!;
   const reply = batch.replies![item]!;
-  if (origin.isGone || reply === comesLater) return;
+  if (origin.isGone || reply === deferredReply) return;
   if (error !== undefined && !batch.isRead(item)) origin.out.error(error);
   else origin.out.raw(reply);
   origin.answered();

@@ -3,7 +3,7 @@ import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
-import { broughtBy, engineVersionMax } from "../../engine/version.ts";
+import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
@@ -75,7 +75,7 @@ export class Writes {
     // The engine version (the version of the rules for applying entries) is not the newest, so some members
     // may run an older release.
     if (this.#engine.version < engineVersionMax) {
-      if (this.#engine.version < broughtBy.longArguments) longest = 0;
+      if (this.#engine.version < introducedIn.longArguments) longest = 0;
       const refusal = this.#refusalWhileUpgrading(command, args);
       if (refusal !== "") {
         if (refusal === undefined || origin.isWaiting) return this.#queue.later(origin);
@@ -118,7 +118,7 @@ export class Writes {
     let longest = 0;
     for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
     if (longest <= elementBytesMax && bytes <= itemBytesMax) return "";
-    return this.#versionGate.refusalUntil(broughtBy.longArguments, `${fullName} of ${bytes} bytes`);
+    return this.#versionGate.refusalUntil(introducedIn.longArguments, `${fullName} of ${bytes} bytes`);
   }
 
   /**

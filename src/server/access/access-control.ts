@@ -30,7 +30,7 @@ export class AccessControl {
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
   /** The value of the store's ACL change counter when the users were last loaded. */
-  #seen = -1;
+  #loadedChangeCount = -1;
   /** Whether the user "default" has stored ACL rules. If so, `requirepass` is no longer its password. */
   #isDefaultChanged = false;
   /** Whether every user has unrestricted permissions. */
@@ -65,14 +65,14 @@ export class AccessControl {
    * loaded.
    */
   get isOpen(): boolean {
-    return this.#isOpen && this.#server.replica.store.users.changes === this.#seen;
+    return this.#isOpen && this.#server.replica.store.users.changes === this.#loadedChangeCount;
   }
 
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
     const { users } = this.#server.replica.store;
-    if (users.changes !== this.#seen) {
-      this.#seen = users.changes;
+    if (users.changes !== this.#loadedChangeCount) {
+      this.#loadedChangeCount = users.changes;
       const rows = users.all();
       const isRole = ([name]: (typeof rows)[number]): boolean => name.startsWith(roleMark);
       this.#roles = new Map(
@@ -219,13 +219,13 @@ export class AccessControl {
     if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
-    const words = args.copiesOf();
-    words.splice(
+    const prefixedArgs = args.copiesOf();
+    prefixedArgs.splice(
       at,
       0,
       ...["KVORUM", isMemoryFull ? "FULL" : "AS", user].map((word) => Buffer.from(word, "latin1")),
     );
-    return encodeArguments(words);
+    return encodeArguments(prefixedArgs);
   }
 
   /**
@@ -274,7 +274,7 @@ export class AccessControl {
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
       if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
-      else if (this.#server.mustAuthenticate(client.state) && listens(client)) client.kill();
+      else if (this.#server.mustAuthenticate(client.state) && receivesPushes(client)) client.kill();
       else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
     }
     this.#restricted.clear();
@@ -286,7 +286,7 @@ function selectorsOf({ rules }: User): string {
 }
 
 /** Whether the client receives data without sending further commands. */
-function listens(client: ClientContext): boolean {
+function receivesPushes(client: ClientContext): boolean {
   const { isMonitor, isSubscribed, tracker } = client.state;
   return isMonitor || isSubscribed || tracker?.isOn === true || watchesKeys(client);
 }

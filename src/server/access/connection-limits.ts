@@ -25,8 +25,8 @@ export class ConnectionLimits<Client extends LimitedClient> {
 
   /** Whether another connection from this address's host is allowed. Counts the rejection if not. */
   allows(address: string): boolean {
-    const { maxclientsPerAddress: most } = this.#settings;
-    if (most === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < most) return true;
+    const { maxclientsPerAddress: limit } = this.#settings;
+    if (limit === 0 || (this.#byHost.get(hostOf(address)) ?? 0) < limit) return true;
     this.#stats.rejectedForAddress++;
     return false;
   }

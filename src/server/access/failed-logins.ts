@@ -17,7 +17,7 @@ export class FailedLogins {
    */
   delayMs(address: string, user: string, nowMs: number): number {
     const count = this.#failures.size === 0 ? 0 : this.#countOf(keyOf(address, user), nowMs);
-    return count < freeFailures ? 0 : Math.min(longestMs, 2 ** (count - freeFailures) * 100);
+    return count < freeFailures ? 0 : Math.min(maxDelayMs, 2 ** (count - freeFailures) * 100);
   }
 
   failed(address: string, user: string, nowMs: number): void {
@@ -37,7 +37,7 @@ export class FailedLogins {
 
   #countOf(key: string, nowMs: number): number {
     const before = this.#failures.get(key);
-    return before !== undefined && nowMs - before.atMs < forgottenAfterMs ? before.count : 0;
+    return before !== undefined && nowMs - before.atMs < failureExpiryMs ? before.count : 0;
   }
 }
 
@@ -55,5 +55,5 @@ const freeFailures = 5;
  * The maximum delay. It is long enough to hinder guessing, and short enough for a program that keeps retrying
  * an outdated password.
  */
-const longestMs = 1_000;
-const forgottenAfterMs = 60_000;
+const maxDelayMs = 1_000;
+const failureExpiryMs = 60_000;

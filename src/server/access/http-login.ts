@@ -49,10 +49,10 @@ export async function accessOf(
   stream: Stream,
 ): Promise<Access> {
   const name = await senderOf(server, request, stream);
-  return name === undefined ? "unknown" : rightsOf(server, name);
+  return name === undefined ? "unknown" : permissionOf(server, name);
 }
 
-function rightsOf({ access }: ServerContext, name: string): Access {
+function permissionOf({ access }: ServerContext, name: string): Access {
   const user = access.users.get(name);
   return user !== undefined && denialOf(user, info, request) === undefined ? "allowed" : "forbidden";
 }

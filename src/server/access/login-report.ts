@@ -5,7 +5,7 @@ import type { Logger } from "../../platform/logger.ts";
 export class LoginReport {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  #isQuiet = false;
+  #isThrottled = false;
   #unlogged = 0;
   #last = "";
 
@@ -15,21 +15,21 @@ export class LoginReport {
   }
 
   /** Records a failed login. `who` describes the user and the addresses for the log. */
-  failed(who: string): void {
-    this.#last = who;
+  failed(description: string): void {
+    this.#last = description;
     this.#unlogged++;
-    if (!this.#isQuiet) this.#log();
+    if (!this.#isThrottled) this.#log();
   }
 
   #log(): void {
-    this.#isQuiet = this.#unlogged > 0;
-    if (!this.#isQuiet) return;
+    this.#isThrottled = this.#unlogged > 0;
+    if (!this.#isThrottled) return;
     const what =
       this.#unlogged === 1 ? "a login has failed" : `${this.#unlogged} logins have failed, the last`;
     this.#logger.info(`${what}: ${this.#last}`);
     this.#unlogged = 0;
-    this.#clock.after(quietMs, () => this.#log());
+    this.#clock.after(logIntervalMs, () => this.#log());
   }
 }
 
-const quietMs = 60_000;
+const logIntervalMs = 60_000;

@@ -52,12 +52,13 @@ export class Logins {
 
   #checkNow(caller: Caller, name: string, password: Buffer): boolean | Promise<boolean> {
     const { access, stats } = this.#server;
-    if (password.length > limits.passwordBytesMax) return this.#note(caller, name, false);
-    if (!this.#needsHash(name)) return this.#note(caller, name, this.#isRight(caller, name, password));
+    if (password.length > limits.passwordBytesMax) return this.#recordResult(caller, name, false);
+    if (!this.#needsHash(name))
+      return this.#recordResult(caller, name, this.#checkUnhashed(caller, name, password));
     const rules = access.users.get(name)?.rules;
     const hashes = rules?.isOn ? [...rules.passwords] : [];
     return access.passwords.isRight(name, password, hashes, hostOf(caller.remoteAddress)).then(
-      (isRight) => this.#note(caller, name, isRight),
+      (isRight) => this.#recordResult(caller, name, isRight),
       (error: unknown) => {
         stats.busyLogins++;
         throw error;
@@ -69,7 +70,7 @@ export class Logins {
    * Checks the password of a user that has no stored hash. A client whose certificate matches a user cannot
    * switch to a different user that has no password.
    */
-  #isRight({ certifiedName }: Caller, name: string, password: Buffer): boolean {
+  #checkUnhashed({ certifiedName }: Caller, name: string, password: Buffer): boolean {
     const { access, settings } = this.#server;
     if (!access.users.has(name)) return false;
     if (!access.isSecured(name)) return (access.userNamedBy(certifiedName)?.name ?? name) === name;
@@ -77,7 +78,7 @@ export class Logins {
     return timingSafeEqual(digest(Buffer.from(settings.requirepass)), digest(password));
   }
 
-  #note({ remoteAddress, localAddress }: Caller, name: string, isRight: boolean): boolean {
+  #recordResult({ remoteAddress, localAddress }: Caller, name: string, isRight: boolean): boolean {
     const { access, clock, stats } = this.#server;
     if (isRight) {
       this.#failures.succeeded(remoteAddress, name);

@@ -9,7 +9,7 @@ import { FairQueue } from "./fair-queue.ts";
  */
 export class Passwords {
   /** The cache of verified passwords, stored as HMACs under a key that only this process knows. */
-  readonly #known: Set<string> = new Set();
+  readonly #verified: Set<string> = new Set();
   readonly #key: Buffer = randomBytes(32);
   readonly #queue = new FairQueue();
   /**
@@ -34,23 +34,23 @@ export class Passwords {
     hashes: Iterable<string>,
     host: string = thisNode,
   ): Promise<string | undefined> {
-    const quick = createHash("sha256").update(password).digest();
-    const markOf = (hash: string): string =>
-      createHmac("sha256", this.#key).update(quick).update(hash).digest("base64");
+    const sha256Digest = createHash("sha256").update(password).digest();
+    const cacheKeyOf = (hash: string): string =>
+      createHmac("sha256", this.#key).update(sha256Digest).update(hash).digest("base64");
     const slow: string[] = [];
     for (const hash of hashes) {
       if (!isSlow(hash)) {
-        if (timingSafeEqual(quick, Buffer.from(hash, "hex"))) return hash;
-      } else if (this.#known.has(markOf(hash))) return hash;
+        if (timingSafeEqual(sha256Digest, Buffer.from(hash, "hex"))) return hash;
+      } else if (this.#verified.has(cacheKeyOf(hash))) return hash;
       else slow.push(hash);
     }
     for (const hash of slow) {
       const [, salt, digest] = hash.split("-");
-      const mark = markOf(hash);
-      const found = await this.#digest(mark, host, password, Buffer.from(salt!, "hex"));
+      const cacheKey = cacheKeyOf(hash);
+      const found = await this.#digest(cacheKey, host, password, Buffer.from(salt!, "hex"));
       if (!timingSafeEqual(found, Buffer.from(digest!, "hex"))) continue;
-      if (this.#known.size >= limits.passwordsKnownMax) this.#known.clear();
-      this.#known.add(mark);
+      if (this.#verified.size >= limits.passwordsKnownMax) this.#verified.clear();
+      this.#verified.add(cacheKey);
       return hash;
     }
     return undefined;

@@ -27,21 +27,21 @@ export class PortGuard {
   enter(stream: Stream, isUnauthenticated: () => boolean): string {
     const { settings, clock, stats } = this.#server;
     const { remoteAddress } = stream;
-    const hasRoom = this.#limits.allows(remoteAddress);
-    if (!hasRoom || this.#clients.size >= settings.maxclients) {
+    const isWithinLimit = this.#limits.allows(remoteAddress);
+    if (!isWithinLimit || this.#clients.size >= settings.maxclients) {
       stats.rejectedClients++;
-      return `ERR max number of clients${hasRoom ? "" : " from your address"} reached`;
+      return `ERR max number of clients${isWithinLimit ? "" : " from your address"} reached`;
     }
     const state = { remoteAddress, connectedMs: clock.monotonicMs() };
-    const guest = { state, isUnauthenticated, timeOut: () => stream.destroy() };
-    this.#clients.set(stream, guest);
-    this.#limits.add(guest);
+    const client = { state, isUnauthenticated, timeOut: () => stream.destroy() };
+    this.#clients.set(stream, client);
+    this.#limits.add(client);
     return "";
   }
 
   leave(stream: Stream): void {
-    const guest = this.#clients.get(stream);
-    if (guest !== undefined) this.#limits.remove(guest);
+    const client = this.#clients.get(stream);
+    if (client !== undefined) this.#limits.remove(client);
     this.#clients.delete(stream);
   }
 

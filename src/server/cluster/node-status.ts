@@ -4,9 +4,9 @@ import { topologyOf } from "./topology.ts";
 
 /** HOST:PORT where clients reach the leader; "" if no leader is known. */
 export function leaderAddress(server: ServerContext): string {
-  const standing = topologyOf(server);
-  if (standing?.leader === undefined) return "";
-  const { leader, self } = standing;
+  const topology = topologyOf(server);
+  if (topology?.leader === undefined) return "";
+  const { leader, self } = topology;
   if (leader.client !== undefined) return formatAddress(leader.client);
   return leader === self ? server.address : "";
 }

@@ -164,10 +164,10 @@ function wrongRule(rule: string, problem: string): KvorumError {
  * Joins selectors that span several arguments, such as "(+get" and "~a*)". Returns an error for an unmatched
  * parenthesis.
  */
-function joinSelectors(words: readonly string[]): string[] | string {
+function joinSelectors(parts: readonly string[]): string[] | string {
   const rules: string[] = [];
   let open: string[] = [];
-  for (const word of words) {
+  for (const word of parts) {
     if (open.length === 0 && (!word.startsWith("(") || word.endsWith(")"))) rules.push(word);
     else {
       open.push(word);

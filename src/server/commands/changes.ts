@@ -30,7 +30,7 @@ function changes(client: ClientContext, args: Arguments): void {
   }
   const { range, since, timeoutMs } = request;
   let watch: Watch | undefined;
-  let told: ChangeBatch["changes"] = [];
+  let received: ChangeBatch["changes"] = [];
   let timer: Timer | undefined;
   const answer = (): void => {
     // Report the revision that the watch has reached, which may lag the store's. Otherwise the client would
@@ -38,8 +38,8 @@ function changes(client: ClientContext, args: Arguments): void {
     const known =
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
-    out.integer(told.at(-1)?.revision ?? known);
-    writeChanges(out, told);
+    out.integer(received.at(-1)?.revision ?? known);
+    writeChanges(out, received);
   };
   late.block(since === undefined ? 0 : timeoutMs, answer, () => {
     watch?.close();
@@ -52,7 +52,7 @@ function changes(client: ClientContext, args: Arguments): void {
           timer = longTimer(server.clock, timeoutMs, () => late.unblockFrom(answer));
       },
       changed(batch) {
-        told = batch.changes;
+        received = batch.changes;
         late.unblockFrom(answer);
         return true;
       },
@@ -82,16 +82,16 @@ function watchkeys(client: ClientContext, args: Arguments): void {
    * The ID of the watch while it is starting, then 0. If the client is unblocked meanwhile, the watch is
    * removed.
    */
-  let beginning = 0;
+  let startingId = 0;
   const interrupted = (): void => out.error("ERR the watch was ended before it began");
   // Block the client, because the database's history may first have to be enabled through a log entry.
-  late.block(0, interrupted, () => keyWatches.remove(beginning));
+  late.block(0, interrupted, () => keyWatches.remove(startingId));
   whenReached(client, request.since, interrupted, (from) => {
-    beginning = keyWatches.add(request.range, from, (begun) => {
+    startingId = keyWatches.add(request.range, from, (begun) => {
       const oldest = server.replica.store.history.firstKnown(state.db);
       const outcome =
         from > 0 && from < oldest ? { reason: "compacted" as const, next: from, oldest } : begun;
-      if (!("reason" in outcome)) beginning = 0;
+      if (!("reason" in outcome)) startingId = 0;
       late.unblockFrom(interrupted, () => answerWatch(out, outcome));
     });
   });
@@ -140,11 +140,11 @@ function parseWatchRequest(
   args: Arguments,
   takesTimeout: boolean,
 ): WatchRequest | string {
-  const words = parseKeyRange(args, 1);
-  if (words === undefined) return syntaxError;
+  const parsedRange = parseKeyRange(args, 1);
+  if (parsedRange === undefined) return syntaxError;
   let since: number | undefined;
   let timeoutMs = 0;
-  for (let at = words.next; at < args.count; at += 2) {
+  for (let at = parsedRange.next; at < args.count; at += 2) {
     const isTimeout = takesTimeout && args.is(at, "timeout");
     if (at + 1 === args.count || !(isTimeout || args.is(at, "since"))) return syntaxError;
     const number = integerAt(args, at + 1);
@@ -153,7 +153,7 @@ function parseWatchRequest(
     if (isTimeout) timeoutMs = Number(number);
     else since = Number(number);
   }
-  return { range: { db: state.db, ...words.range }, since, timeoutMs };
+  return { range: { db: state.db, ...parsedRange.range }, since, timeoutMs };
 }
 
 /**

@@ -21,7 +21,7 @@ export const debugHandlers: Readonly<Record<string, LocalHandler>> = {
     "debug|object": describe,
     "debug|pause-cron": ({ out }) => out.ok(),
     "debug|protocol": ({ out }, args) => writeExample(out, args.text(2).toLowerCase()),
-    "debug|quicklist-packed-threshold": takeThreshold,
+    "debug|quicklist-packed-threshold": setPackedThreshold,
     "debug|reload": reload,
     "debug|set-active-expire": ({ out }) => out.ok(),
   }),
@@ -77,12 +77,12 @@ function digestValues({ out, server, state }: ClientContext, args: Arguments): v
  * DEBUG OBJECT key. Tools read the encoding and `serializedlength`, which is the size of the DUMP payload.
  */
 function describe({ out, server, state }: ClientContext, args: Arguments): void {
-  const facts = server.replica.store.describe(state.db, args.copyOf(2));
-  if (facts === undefined) {
+  const keyInfo = server.replica.store.describe(state.db, args.copyOf(2));
+  if (keyInfo === undefined) {
     out.error("ERR no such key");
     return;
   }
-  const { place, encoding, dumpedBytes, idleSeconds } = facts;
+  const { place, encoding, dumpedBytes, idleSeconds } = keyInfo;
   const usedSeconds = Math.floor(server.clock.wallMs() / 1000) - idleSeconds;
   out.simple(
     `Value at:0x${place.toString(16)} refcount:1 encoding:${encoding} serializedlength:${dumpedBytes} ` +
@@ -109,7 +109,7 @@ function log({ out, server }: ClientContext, args: Arguments): void {
  * DEBUG QUICKLIST-PACKED-THRESHOLD size: validated and ignored, since large list elements have no separate
  * encoding here.
  */
-function takeThreshold({ out }: ClientContext, args: Arguments): void {
+function setPackedThreshold({ out }: ClientContext, args: Arguments): void {
   const threshold = bytes.parse(args.text(2), "config");
   if (typeof threshold === "number" && threshold <= 2 ** 32 - 2 ** 20) out.ok();
   else out.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb");

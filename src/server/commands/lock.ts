@@ -74,13 +74,13 @@ async function wait(client: ClientContext, name: Buffer, lease: Buffer, signal: 
   const end = await waitForLock(watches, queue, signal);
   if (end.reason === "done") return end.result;
   if (end.reason === "aborted") return call(["lock", "leave", name, lease]);
-  return end.reason === "refused" ? new ReplyError(end.message) : cutOff;
+  return end.reason === "refused" ? new ReplyError(end.message) : noLeader;
 }
 
 const tryLock = commandNamed("lock|try")!;
 const unblocked = new ReplyError(
   "UNBLOCKED the wait was ended: send LOCK ACQUIRE again, or give up with LOCK RELEASE",
 );
-const cutOff = new ReplyError(
+const noLeader = new ReplyError(
   "CLUSTERDOWN this member has no leader: the lease keeps its place, send LOCK ACQUIRE to another one",
 );

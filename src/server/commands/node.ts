@@ -27,21 +27,23 @@ function pfselftest({ out }: ClientContext): void {
 /** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: replies only if the node does not stop. */
 function shutdown(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
-  const words = new Set<string>();
+  const options = new Set<string>();
   for (let i = 1; i < args.count; i++) {
-    words.add(shutdownWords.find((word) => args.is(i, word)) ?? "unknown");
+    options.add(shutdownOptions.find((word) => args.is(i, word)) ?? "unknown");
   }
-  const isContradiction = words.has("abort") ? words.size > 1 : words.has("save") && words.has("nosave");
-  if (words.has("unknown") || isContradiction) {
+  const isContradiction = options.has("abort")
+    ? options.size > 1
+    : options.has("save") && options.has("nosave");
+  if (options.has("unknown") || isContradiction) {
     out.error(syntaxError);
-  } else if (words.has("abort")) {
+  } else if (options.has("abort")) {
     out.error("ERR No shutdown in progress.");
-  } else if (words.has("save") && !words.has("force") && server.replica.persistence === undefined) {
+  } else if (options.has("save") && !options.has("force") && server.replica.persistence === undefined) {
     out.error("ERR there is no disk to save to: SHUTDOWN NOSAVE stops without saving");
   } else {
     connection.closeWhenSent();
-    server.parts.requestShutdown({ saves: !words.has("nosave") });
+    server.parts.requestShutdown({ saves: !options.has("nosave") });
   }
 }
 
-const shutdownWords: readonly string[] = ["nosave", "save", "now", "force", "abort"];
+const shutdownOptions: readonly string[] = ["nosave", "save", "now", "force", "abort"];

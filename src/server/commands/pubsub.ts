@@ -33,7 +33,7 @@ export function subscribing(
   kind: TopicKind,
   hubOf: (client: ClientContext) => PubSubHub = ({ server }) => server.messages,
 ): LocalHandler {
-  return (client, args, { name: word }) => {
+  return (client, args, { name: commandName }) => {
     const { state, out } = client;
     const refusal = refusalOf(hubOf(client), kind, args);
     if (refusal !== "") {
@@ -44,7 +44,7 @@ export function subscribing(
     for (let i = 1; i < args.count; i++) {
       const name = args.text(i);
       state.subscriptions.add(kind, name);
-      confirm(client, kind, word, name);
+      confirm(client, kind, commandName, name);
     }
   };
 }
@@ -58,15 +58,15 @@ function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
 }
 
 function unsubscribing(kind: TopicKind): LocalHandler {
-  return (client, args, { name: word }) => {
+  return (client, args, { name: commandName }) => {
     const { subscriptions } = client.state;
     const isAll = args.count === 1;
     const names = isAll ? (subscriptions?.names(kind) ?? []) : textsFrom(args, 1);
     for (const name of names) {
       subscriptions?.remove(kind, name);
-      confirm(client, kind, word, name);
+      confirm(client, kind, commandName, name);
     }
-    if (names.length === 0) confirm(client, kind, word, undefined);
+    if (names.length === 0) confirm(client, kind, commandName, undefined);
   };
 }
 
@@ -78,7 +78,7 @@ function unsubscribing(kind: TopicKind): LocalHandler {
 function confirm(
   { out, state }: ClientContext,
   kind: TopicKind,
-  word: string,
+  commandName: string,
   name: string | undefined,
 ): void {
   const { muted } = out;
@@ -91,7 +91,7 @@ function confirm(
         : subscriptions.countOf("channel") + subscriptions.countOf("pattern");
   out.muted = false;
   out.push(3);
-  out.bulkText(word);
+  out.bulkText(commandName);
   if (name === undefined) out.null();
   else out.bulkText(name);
   out.integer(count);

@@ -113,11 +113,11 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   /** Whether a call of `flush` is scheduled for the end of this event loop iteration. */
   #isFlushing = false;
   /** Whether commands are being decoded and executed right now. */
-  #isWorking = false;
+  #isProcessing = false;
   /** Total execution time of the commands that were timed in this event loop iteration. */
   #spentMs = 0;
   /** The bytes read in this event loop iteration. With TLS they arrive in many small reads. */
-  #turnBytes = 0;
+  #iterationBytes = 0;
   readonly #send: (bytes: Buffer) => boolean;
 
   constructor(server: Server, port: Port, stream: Stream, id: number) {
@@ -160,18 +160,18 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     if (this.isClosing) return true;
     this.state.lastActiveMs = this.server.coarseMs;
     if (this.#input.kept.length === 0) {
-      const done = this.#work(buffer, 0, length);
-      if (done < length) this.#keep(buffer, done, length);
+      const done = this.#processInput(buffer, 0, length);
+      if (done < length) this.#bufferInput(buffer, done, length);
     } else {
-      this.#keep(buffer, 0, length);
-      this.#workKept();
+      this.#bufferInput(buffer, 0, length);
+      this.#processBufferedInput();
     }
     this.#flushSoon();
     if (this.isClosing) return true;
     if (this.#keepsReading) return this.#input.kept.length < limits.turnBytesMax;
     if (this.#waitsFor !== "nothing") return false;
-    this.#turnBytes += length;
-    if (this.#turnBytes < limits.turnBytesMax) return true;
+    this.#iterationBytes += length;
+    if (this.#iterationBytes < limits.turnBytesMax) return true;
     // More input is probably waiting. Serve the other connections first.
     this.#continueSoon();
     return false;
@@ -194,14 +194,14 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   ended(): void {
-    this.#become(ENDING);
+    this.#advanceTo(ENDING);
     this.#input.endDetection();
     this.#endWaiting();
     this.flush();
   }
 
   closed(error: Error | undefined): void {
-    this.#become(GONE);
+    this.#advanceTo(GONE);
     this.late.cancel();
     this.#input.clear();
     this.server.forget(this, error);
@@ -284,7 +284,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    */
   spent(ms: number): void {
     this.#spentMs += ms;
-    if (this.#spentMs >= limits.turnMsMax && this.#isWorking && this.#waitsFor === "nothing")
+    if (this.#spentMs >= limits.turnMsMax && this.#isProcessing && this.#waitsFor === "nothing")
       this.#continueSoon();
   }
 
@@ -294,7 +294,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    */
   flush(): void {
     this.#isFlushing = false;
-    this.#turnBytes = 0;
+    this.#iterationBytes = 0;
     this.sendReplies();
     this.count();
     this.state.keyWatches?.resume();
@@ -354,7 +354,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Closes immediately, discards pending replies, and logs the reason. */
   cutOff(reason: string): void {
-    this.#become(GONE);
+    this.#advanceTo(GONE);
     this.#input.clear();
     this.server.cutOff(this, reason);
   }
@@ -367,14 +367,14 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Executes no more commands, and closes once the pending replies are sent. */
   closeWhenSent(): void {
-    this.#become(CLOSING);
+    this.#advanceTo(CLOSING);
     this.#flushSoon();
   }
 
   /** Answers the commands that were received, then closes. */
   closeWhenAnswered(): void {
     this.#endWaiting();
-    this.#become(ENDING);
+    this.#advanceTo(ENDING);
     this.#input.endDetection();
     this.stream.pause();
     this.#flushSoon();
@@ -387,13 +387,13 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #endWaiting(): void {
     this.late.unblock();
     if (!this.#mayWait) return;
-    this.#become(CLOSING);
+    this.#advanceTo(CLOSING);
     this.server.replica.waiting.leave(this);
   }
 
   /** Closes the connection immediately, for CLIENT KILL. */
   kill(): void {
-    this.#become(GONE);
+    this.#advanceTo(GONE);
     this.stream.destroy();
     this.server.forget(this, undefined);
   }
@@ -424,8 +424,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return this.#lifecycle >= CLOSING;
   }
 
-  #become(life: LifecycleState): void {
-    if (life > this.#lifecycle) this.#lifecycle = life;
+  #advanceTo(nextState: LifecycleState): void {
+    if (nextState > this.#lifecycle) this.#lifecycle = nextState;
   }
 
   /**
@@ -465,13 +465,13 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * Executes as many of the commands in bytes [at, end) as possible now. Returns the offset of the first
    * unprocessed byte.
    */
-  #work(bytes: Buffer, at: number, end: number): number {
-    assert(!this.#isWorking, "the commands of a connection are not decoded reentrantly");
-    this.#isWorking = true;
+  #processInput(bytes: Buffer, at: number, end: number): number {
+    assert(!this.#isProcessing, "the commands of a connection are not decoded reentrantly");
+    this.#isProcessing = true;
     this.#spentMs = 0;
     refreshFastPath(this);
     const done = this.#executeAll(bytes, at, end);
-    this.#isWorking = false;
+    this.#isProcessing = false;
     return done;
   }
 
@@ -561,13 +561,13 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.closeWhenSent();
   }
 
-  #keep(buffer: Buffer, from: number, to: number): void {
+  #bufferInput(buffer: Buffer, from: number, to: number): void {
     if (this.#input.keep(buffer, from, to)) this.count();
   }
 
-  #workKept(): void {
+  #processBufferedInput(): void {
     const { bytes, start, end } = this.#input.kept;
-    const done = this.#work(bytes, start, end);
+    const done = this.#processInput(bytes, start, end);
     if (done > start) this.#input.kept.drop(done - start);
   }
 
@@ -593,7 +593,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #finish(): void {
     if (this.#lifecycle >= CLOSED) return;
     assert(!this.isWaiting, "a connection ends its stream only after its last reply");
-    this.#become(CLOSED);
+    this.#advanceTo(CLOSED);
     this.#writeToStream();
     this.stream.end();
     this.stream.resume();
@@ -613,7 +613,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
       return;
     }
     this.#waitsFor = "nothing";
-    if (this.#input.kept.length > 0) this.#workKept();
+    if (this.#input.kept.length > 0) this.#processBufferedInput();
     this.flush();
     if ((this.#waitsFor === "nothing" || this.#keepsReading) && this.#lifecycle === OPEN)
       this.stream.resume();

@@ -29,9 +29,9 @@ export function dispatch(connection: Connection, args: Arguments): boolean {
     request.db = connection.state.db;
     return connection.submit();
   }
-  const isTaken = admitAndRoute(connection, top, args);
+  const isAccepted = admitAndRoute(connection, top, args);
   refreshFastPath(connection);
-  return isTaken;
+  return isAccepted;
 }
 
 /**
@@ -74,15 +74,15 @@ function route(connection: Connection, command: Command, args: Arguments): boole
   if (state.transaction !== undefined && isQueued(command))
     return queueCommand(connection, state.transaction, command, args);
   if (command.route === "local") {
-    if (connection.isWaiting && server.mayQueue(command)) return queueBehindWrites(connection, command, args);
+    if (connection.isWaiting && server.mayQueue(command)) return queueAfterWrites(connection, command, args);
     return connection.local.performInOrder(command, args);
   }
   if (command.route === "transaction") return executeTransactionCommand(connection, command, args);
   // Over maxmemory, a script is still admitted, because it might only read or delete. Its commands that need
   // memory are rejected as it runs. With an eviction policy, keys are evicted for it now.
-  const carried =
+  const wrapped =
     command.wrappedCommandAt === undefined ? command : findCommand(args, command.wrappedCommandAt)!;
-  const isMemoryFull = isScript(carried) && server.admission.isOverMemory(carried, args);
+  const isMemoryFull = isScript(wrapped) && server.admission.isOverMemory(wrapped, args);
   const named = server.access.named(
     state.user,
     command,
@@ -99,16 +99,16 @@ function route(connection: Connection, command: Command, args: Arguments): boole
  * Queues a local command (PUBLISH) in the replication layer, which calls `Connection.perform` once the
  * client's earlier commands are answered.
  */
-function queueBehindWrites(connection: Connection, command: Command, args: Arguments): boolean {
+function queueAfterWrites(connection: Connection, command: Command, args: Arguments): boolean {
   const { request, state } = connection;
   const { readMode } = request;
   request.command = command;
   request.args = args;
   request.db = state.db;
   request.readMode = "stale";
-  const isTaken = connection.submit();
+  const isAccepted = connection.submit();
   request.readMode = readMode;
-  return isTaken;
+  return isAccepted;
 }
 
 function refuse(

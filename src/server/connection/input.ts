@@ -28,7 +28,7 @@ export class Input {
   decoder: RequestDecoder | TextDecoder | undefined;
   readonly #parts: InputParts;
   /** Detects the protocol of a connection that does not start with `*`, the first byte of a RESP command. */
-  #firstLines: BufferingDetector | undefined;
+  #detector: BufferingDetector | undefined;
 
   constructor(parts: InputParts) {
     this.#parts = parts;
@@ -57,15 +57,15 @@ export class Input {
         this.#selectProtocol(known);
         break;
       }
-      this.#firstLines ??= new BufferingDetector(isUnauthenticated, clock, () => this.endDetection());
-      const found = this.#firstLines.next(bytes, p, end);
+      this.#detector ??= new BufferingDetector(isUnauthenticated, clock, () => this.endDetection());
+      const found = this.#detector.next(bytes, p, end);
       if (found === undefined) break;
       if (found !== "ping") {
         this.#selectProtocol(found);
         break;
       }
       onPing();
-      p = this.#firstLines.position;
+      p = this.#detector.position;
     }
     return p;
   }
@@ -82,13 +82,13 @@ export class Input {
 
   /** Releases the buffer and timer of a closed connection. */
   clear(): void {
-    this.#firstLines?.cancel();
+    this.#detector?.cancel();
     this.kept.clear();
   }
 
   #selectProtocol(protocol: Protocol): void {
-    this.#firstLines?.cancel();
-    this.#firstLines = undefined;
+    this.#detector?.cancel();
+    this.#detector = undefined;
     if (protocol === "redis") {
       this.decoder = new RequestDecoder(this.#parts.isUnauthenticated);
       return;

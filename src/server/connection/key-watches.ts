@@ -109,9 +109,9 @@ class PushedWatch implements Watcher {
    * which the client could resume at another member.
    */
   sendProgress(): void {
-    const isQuiet = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
+    const isIdle = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
-    if (isQuiet) this.#all.client.push(encode(this.id, this.#watch!.upTo, []));
+    if (isIdle) this.#all.client.push(encode(this.id, this.#watch!.upTo, []));
   }
 
   close(): void {
@@ -125,12 +125,12 @@ class PushedWatch implements Watcher {
  * the same ID and key range share one encoding.
  */
 function messageFor(id: number, batch: ChangeBatch): PushMessage {
-  const made = messages.get(batch) ?? new Map<number, PushMessage>();
-  messages.set(batch, made);
-  const known = made.get(id);
+  const byWatchId = messages.get(batch) ?? new Map<number, PushMessage>();
+  messages.set(batch, byWatchId);
+  const known = byWatchId.get(id);
   if (known !== undefined) return known;
   const message = encode(id, batch.changes.at(-1)!.revision, batch.changes);
-  made.set(id, message);
+  byWatchId.set(id, message);
   return message;
 }
 

@@ -8,13 +8,13 @@ import type { ClientContext } from "../context.ts";
  * Returns the client's user if it has restricted permissions, otherwise undefined. Such a user may use only
  * the sessions (SESSION OPEN, for exactly-once writes) that it opened itself.
  */
-function limitedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
+function restrictedUser({ server: { access }, state: { user } }: ClientContext): string | undefined {
   return access.isOpen || access.users.get(user)?.isAll === true ? undefined : user;
 }
 
 /** Rewrites SESSION OPEN for the log to include the user's name, if the user has restricted permissions. */
 export function withSessionOwner(client: ClientContext, command: Command, args: Arguments): Arguments {
-  const user = command.session === "opens" ? limitedUser(client) : undefined;
+  const user = command.session === "opens" ? restrictedUser(client) : undefined;
   if (user === undefined) return args;
   const [kvorum, session, name] = ["KVORUM", "SESSION", user].map((word) => Buffer.from(word, "latin1"));
   return encodeArguments([kvorum!, session!, args.copyOf(2), name!]);
@@ -25,7 +25,7 @@ export function withSessionOwner(client: ClientContext, command: Command, args: 
  * before the command is logged is safe, because a session's owner never changes.
  */
 export function refusalOfSession(client: ClientContext, command: Command, args: Arguments): string {
-  const user = command.session === "names" ? limitedUser(client) : undefined;
+  const user = command.session === "names" ? restrictedUser(client) : undefined;
   const id = user === undefined ? undefined : integerAt(args, 2);
   if (id === undefined) return "";
   const { store } = client.server.replica;

@@ -25,7 +25,7 @@ export class ClientReplies extends ReplyWriter {
   ownReplyBytes = 0;
   #isInTransaction = false;
   /** Whether the running command's key accesses are excluded from LRU/LFU tracking (CLIENT NO-TOUCH). */
-  #mutesUses = false;
+  #mutesAccesses = false;
   /** The nesting depth of running commands, whose replies may be incomplete. */
   #depth = 0;
   /**
@@ -111,7 +111,7 @@ export class ClientReplies extends ReplyWriter {
   override begins(command: Command, args: Arguments): void {
     this.#depth++;
     const { tracker, noTouch } = this.#connection.state;
-    if (noTouch) this.#muteUses(true);
+    if (noTouch) this.#muteAccesses(true);
     if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
     // Monitors see a script before the commands that it runs.
     if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
@@ -123,7 +123,7 @@ export class ClientReplies extends ReplyWriter {
   override ends(command: Command, args: Arguments): void {
     this.#count(command);
     this.#depth--;
-    if (this.#mutesUses) this.#muteUses(false);
+    if (this.#mutesAccesses) this.#muteAccesses(false);
     if (this.#monitors.isActive) this.#show(command, args);
     if (this.#timing > 0) {
       const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
@@ -147,9 +147,9 @@ export class ClientReplies extends ReplyWriter {
     slice: (isGone?: boolean) => boolean,
   ): (isGone?: boolean) => boolean {
     const { clock } = this.#server;
-    const kept = args.copy();
+    const savedArgs = args.copy();
     this.#depth--;
-    if (this.#mutesUses) this.#muteUses(false);
+    if (this.#mutesAccesses) this.#muteAccesses(false);
     this.#isInSlices = true;
     let spentMs = clock.monotonicMs() - this.#startMs;
     return (isGone) => {
@@ -160,8 +160,8 @@ export class ClientReplies extends ReplyWriter {
       spentMs += clock.monotonicMs() - startMs;
       if (isDone) {
         this.#count(command);
-        this.#note(command, kept, spentMs);
-        this.#show(command, kept);
+        this.#recordDuration(command, savedArgs, spentMs);
+        this.#show(command, savedArgs);
         this.#isInSlices = false;
         if (this.#held.length > 0) this.#release();
       }
@@ -174,9 +174,9 @@ export class ClientReplies extends ReplyWriter {
    * written. Copies the arguments, since their buffer is reused.
    */
   endsLater(command: Command, args: Arguments): () => void {
-    const kept = args.copy();
+    const savedArgs = args.copy();
     this.#depth--;
-    if (this.#mutesUses) this.#muteUses(false);
+    if (this.#mutesAccesses) this.#muteAccesses(false);
     const { clock } = this.#server;
     const spentMs = clock.monotonicMs() - this.#startMs;
     return () => {
@@ -184,7 +184,7 @@ export class ClientReplies extends ReplyWriter {
       // Exclude the wait from the duration, because it blocks no other client. DEBUG SLEEP is the exception,
       // since it simulates a slow command.
       if (!command.fullName.startsWith("debug")) this.#startMs = clock.monotonicMs() - spentMs;
-      this.ends(command, kept);
+      this.ends(command, savedArgs);
     };
   }
 
@@ -214,15 +214,15 @@ export class ClientReplies extends ReplyWriter {
   override endsTransaction(item: Arguments): void {
     this.#isInTransaction = false;
     this.#stats.calls[execCommand.id]!++;
-    this.#note(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
+    this.#recordDuration(execCommand, item, this.#server.clock.monotonicMs() - this.#transactionStartMs);
     this.#show(execCommand, execAlone);
     if (this.#held.length > 0) this.#release();
   }
 
-  #muteUses(isMuted: boolean): void {
+  #muteAccesses(isMuted: boolean): void {
     // Keep access tracking off while an enclosing script is still running.
-    this.#mutesUses = isMuted || this.#depth > 0;
-    this.#server.replica.store.eviction.accesses.isMuted = this.#mutesUses;
+    this.#mutesAccesses = isMuted || this.#depth > 0;
+    this.#server.replica.store.eviction.accesses.isMuted = this.#mutesAccesses;
   }
 
   #show(command: Command, args: Arguments): void {
@@ -239,7 +239,7 @@ export class ClientReplies extends ReplyWriter {
     if (this.errors !== this.#errorsBefore) this.#stats.failed[id]!++;
   }
 
-  #note(command: Command, args: Arguments, spentMs: number): void {
+  #recordDuration(command: Command, args: Arguments, spentMs: number): void {
     this.#server.noteTime(this.#connection, command, args, spentMs, 1);
   }
 }

@@ -22,7 +22,7 @@ export class ReplyQueue {
   readonly #out: ReplyWriter;
   readonly #held: Fifo<HeldReply> = new Fifo();
   /** Number of replies that were outstanding and have been written, since the connection opened. */
-  #given = 0;
+  #writtenCount = 0;
 
   constructor(out: ReplyWriter) {
     this.#out = out;
@@ -47,8 +47,8 @@ export class ReplyQueue {
   answered(): void {
     assert(this.owed > 0, "only a command that awaits its reply is answered");
     this.owed--;
-    this.#given++;
-    for (let next = this.#held.peek(); next?.after === this.#given; next = this.#held.peek()) {
+    this.#writtenCount++;
+    for (let next = this.#held.peek(); next?.after === this.#writtenCount; next = this.#held.peek()) {
       this.#held.shift();
       this.heldBytes -= memoryOf(next);
       this.#out.raw(next.reply);
@@ -61,7 +61,7 @@ export class ReplyQueue {
    */
   hold(before: number): void {
     assert(this.owed > 0, "a reply is held only while earlier ones are outstanding");
-    const held = { after: this.#given + this.owed, reply: this.#out.cut(before) };
+    const held = { after: this.#writtenCount + this.owed, reply: this.#out.cut(before) };
     this.#held.push(held);
     this.heldBytes += memoryOf(held);
   }

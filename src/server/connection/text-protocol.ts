@@ -22,7 +22,7 @@ export class TextProtocol {
   readonly #connection: Connection;
   readonly #decoder: TextDecoder;
   /** Offset in the connection's reply buffer (`out`) of the RESP reply to translate next. */
-  #mark = 0;
+  #replyOffset = 0;
   /**
    * The command whose reply is pending. It is saved because the decoder may be at the next line when the
    * reply arrives.
@@ -45,11 +45,11 @@ export class TextProtocol {
     this.#hasHadLine = true;
     if (connection.isWaiting) return false;
     if (args.count === 0) {
-      this.#ownVerb();
+      this.#executeLocalVerb();
       return true;
     }
-    if (this.#isForLeader()) return true;
-    this.#mark = connection.out.length;
+    if (this.#redirectToLeader()) return true;
+    this.#replyOffset = connection.out.length;
     this.#verb = this.#decoder.verb;
     if (!dispatch(connection, this.#verb === "AUTH" ? this.#withUser(args) : args)) return false;
     if (connection.isWaiting) this.#awaitReply();
@@ -98,7 +98,7 @@ export class TextProtocol {
    * Replies NOT_LEADER to a write if another node leads, since the text protocol does not forward writes.
    * Returns whether it replied.
    */
-  #isForLeader(): boolean {
+  #redirectToLeader(): boolean {
     const { out, server, state } = this.#connection;
     const { verb } = this.#decoder;
     if ((verb !== "SET" && verb !== "DELETE") || !forwardsWrites(server)) return false;
@@ -111,17 +111,17 @@ export class TextProtocol {
   #awaitReply(): void {
     const { out } = this.#connection;
     // Send the replies from before this command: they need not wait for it.
-    if (out.length === this.#mark) this.#connection.sendReplies();
-    this.#mark = Math.min(this.#mark, out.length);
+    if (out.length === this.#replyOffset) this.#connection.sendReplies();
+    this.#replyOffset = Math.min(this.#replyOffset, out.length);
     this.#isTranslating = true;
   }
 
   #translate(): void {
     const { out } = this.#connection;
-    out.raw(textReply(this.#verb, out.cut(this.#mark)));
+    out.raw(textReply(this.#verb, out.cut(this.#replyOffset)));
   }
 
-  #ownVerb(): void {
+  #executeLocalVerb(): void {
     const { out, server, state } = this.#connection;
     const { verb } = this.#decoder;
     if (verb === "QUIT") {

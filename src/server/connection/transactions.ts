@@ -113,8 +113,8 @@ export function exec(connection: Connection, command: Command, args: Arguments):
       abort(connection, queued);
       return true;
     }
-    const number = command === execCommand ? [] : args.copiesOf(sessionPrefixLength);
-    if (!propose(connection, transaction, command, queued, number)) return false;
+    const sessionPrefix = command === execCommand ? [] : args.copiesOf(sessionPrefixLength);
+    if (!propose(connection, transaction, command, queued, sessionPrefix)) return false;
   }
   state.transaction = undefined;
   watched.clear();

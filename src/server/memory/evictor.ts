@@ -64,15 +64,15 @@ export class Evictor {
     this.#settings = settings;
     this.#budget = budget;
     this.#queue = new EvictionQueue(replica, () => this.#scheduleStep());
-    this.#followSettings();
+    this.#applySettings();
   }
 
   /** Must be called after the memory settings, `leaderEvicts` or `isCatchingUp` have changed. */
   reconfigure(): void {
-    this.#followSettings();
+    this.#applySettings();
     this.#creditBytes = 0;
     this.#backlogBytes = this.isOn ? Math.max(0, this.#overBytes) : 0;
-    this.#tighten();
+    this.#updateMemoryPressure();
     // This can run while a log entry is being applied, when clients must not submit commands. So waiting
     // clients are released in the next event loop iteration, and new writes wait until then too.
     this.isBehind = this.#held.size > 0;
@@ -147,14 +147,15 @@ export class Evictor {
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
-    this.#tighten();
+    this.#updateMemoryPressure();
     if (status !== undefined && status.leaderId === undefined) return;
     const queue = this.#queue;
     // After a failure, an empty command probes whether the log accepts commands again.
-    const isInDoubt = queue.outcome !== "applied";
-    if (queue.isFull || (isInDoubt && queue.isWaiting)) return;
-    const news = eviction.accesses.takeNews();
-    if (isInDoubt || (this.#members > 1 && news.length > 0)) queue.offer("used", 0, [news], 0);
+    const hasFailed = queue.outcome !== "applied";
+    if (queue.isFull || (hasFailed && queue.isWaiting)) return;
+    const accessReport = eviction.accesses.takeNews();
+    if (hasFailed || (this.#members > 1 && accessReport.length > 0))
+      queue.offer("used", 0, [accessReport], 0);
     this.#step();
   }
 
@@ -194,10 +195,10 @@ export class Evictor {
   #evictForWrites(): void {
     this.#trimHistory();
     const { comingBytes, goingBytes } = this.#queue;
-    const lackingBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
-    const freedBytes = lackingBytes > 0 ? this.#evict(lackingBytes) : 0;
+    const deficitBytes = this.#overBytes + Math.min(comingBytes, this.#windowBytes) - goingBytes;
+    const freedBytes = deficitBytes > 0 ? this.#evict(deficitBytes) : 0;
     // While memory is over the limit, new writes may use half of the freed bytes.
-    this.#creditBytes = Math.min(Math.max(freedBytes - lackingBytes, freedBytes / 2), this.#windowBytes / 4);
+    this.#creditBytes = Math.min(Math.max(freedBytes - deficitBytes, freedBytes / 2), this.#windowBytes / 4);
   }
 
   /**
@@ -219,7 +220,7 @@ export class Evictor {
     // empty the cache.
     if (eviction.hasGarbage) eviction.tidy();
     if (eviction.hasGarbage) return 0;
-    this.#tighten();
+    this.#updateMemoryPressure();
     const wanted = Math.min(bytes + this.#windowBytes / 4, this.#windowBytes, stepBytesMax);
     const victims = eviction.choose(wanted, limits.evictedPerCommand);
     const scope = Buffer.from(eviction.policy?.isVolatile ? "VOLATILE" : "ALLKEYS");
@@ -265,14 +266,14 @@ export class Evictor {
     }
     // Followers leave a small excess to the leader; otherwise all members would evict keys for the same
     // excess.
-    const lackingBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
-    const isAsked = leads || this.#held.size > 0;
-    if (isAsked && lackingBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
+    const deficitBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
+    const shouldEvict = leads || this.#held.size > 0;
+    if (shouldEvict && deficitBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
       this.#trimHistory();
-      this.#evict(lackingBytes);
+      this.#evict(deficitBytes);
       if (!this.#isExhausted) this.#scheduleStep();
     }
-    if (isAsked || queue.isWaiting) this.#pace(0);
+    if (shouldEvict || queue.isWaiting) this.#pace(0);
     else this.#release();
   }
 
@@ -286,14 +287,14 @@ export class Evictor {
   }
 
   /** Makes defragmentation more aggressive near the limit, and releases spare memory above it. */
-  #tighten(): void {
+  #updateMemoryPressure(): void {
     const { eviction } = this.#replica.store;
     const share = this.isOn ? this.#budget.countedBytes / this.#settings.maxmemoryBytes : 0;
     eviction.isTight = share > tightShare;
     if (share > 1 + limits.cacheWritesShare) eviction.dropSpares();
   }
 
-  #followSettings(): void {
+  #applySettings(): void {
     const { eviction } = this.#replica.store;
     const { maxmemoryPolicy, maxmemorySamples, lfuLogFactor, lfuDecayMinutes } = this.#settings;
     eviction.samples = maxmemorySamples;

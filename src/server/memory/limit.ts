@@ -15,8 +15,8 @@ export class MemoryLimit {
   /** The maxmemory value for which the credit was computed. CONFIG SET may change the limit. */
   #limitBytes = 0;
 
-  constructor(roomBytes: () => number) {
-    this.#freeBytes = roomBytes;
+  constructor(computeFreeBytes: () => number) {
+    this.#freeBytes = computeFreeBytes;
   }
 
   /** Whether the limit is exceeded, so that a command that may allocate memory has to be refused. */

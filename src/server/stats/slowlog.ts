@@ -58,11 +58,11 @@ export class SlowLog {
 /** The arguments to show. If there are too many, the last one says how many were omitted. */
 function shownArguments(args: Arguments, secret: Command["secret"]): string[] {
   const { count } = args;
-  const shown = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
+  const shownCount = count > limits.slowlogArguments ? limits.slowlogArguments - 1 : count;
   const words: string[] = [];
-  for (let i = 0; i < shown; i++)
+  for (let i = 0; i < shownCount; i++)
     words.push(isSecret(args, i, secret) ? "(redacted)" : shownArgument(args, i));
-  if (shown < count) words.push(`... (${count - shown} more arguments)`);
+  if (shownCount < count) words.push(`... (${count - shownCount} more arguments)`);
   return words;
 }
 

@@ -81,8 +81,8 @@ export class Stats {
   /** Counts an error reply under its first word, or under ERR if that word is too long or there are too many different ones. */
   noteError(text: string): void {
     const [word = ""] = text.slice(0, limits.errorCodeBytesMax + 1).split(" ", 1);
-    const hasRoom = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;
-    const code = hasRoom || this.errors.has(word) ? word : "ERR";
+    const isWithinLimits = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;
+    const code = isWithinLimits || this.errors.has(word) ? word : "ERR";
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
   }
 
@@ -150,8 +150,8 @@ class Rate {
 
   sample(nowMs: number, count: number): void {
     if (nowMs <= this.#lastMs) return;
-    const grown = Math.max(0, count - this.#lastCount);
-    this.#perSecond[this.#next] = (grown * 1000) / (nowMs - this.#lastMs);
+    const increase = Math.max(0, count - this.#lastCount);
+    this.#perSecond[this.#next] = (increase * 1000) / (nowMs - this.#lastMs);
     this.#next = (this.#next + 1) % rateSamples;
     this.#lastMs = nowMs;
     this.#lastCount = count;

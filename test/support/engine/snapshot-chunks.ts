@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { limits } from "../../../src/base/limits.ts";
 import { Engine } from "../../../src/engine/engine.ts";
-import { Image } from "../../../src/engine/snapshot/image.ts";
+import { SnapshotImage } from "../../../src/engine/snapshot/image.ts";
 import { EngineClient } from "./harness.ts";
 
 /** Serializes an engine's state into snapshot chunks, one buffer each. */
 export function chunksOf(engine: Engine): Buffer[] {
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   while (image.next(limits.imageRecordsPerTurn)) assert.equal(engine.image, image);
   const chunks: Buffer[] = [];
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));

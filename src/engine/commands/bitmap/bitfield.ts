@@ -113,11 +113,12 @@ function executeOperation(x: Execution, operation: Operation, value: EditedValue
 function nextNumber(operation: Operation, old: Int64): Int64 | undefined {
   const { kind, isSigned, width, given, overflow } = operation;
   const wanted = kind === "set" ? given : sumOf(old, given);
-  const most = largest(isSigned ? width - 1 : width);
-  const least = !isSigned ? 0 : typeof most === "number" ? -most - 1 : -most - 1n;
-  if (wanted <= most && wanted >= least) return wanted;
+  const maximum = largest(isSigned ? width - 1 : width);
+  const minimum = !isSigned ? 0 : typeof maximum === "number" ? -maximum - 1 : -maximum - 1n;
+  if (wanted <= maximum && wanted >= minimum) return wanted;
   if (overflow === "fail") return undefined;
-  if (overflow === "sat") return toInt64(BigInt(saturatesToMax(operation, wanted, most) ? most : least));
+  if (overflow === "sat")
+    return toInt64(BigInt(saturatesToMax(operation, wanted, maximum) ? maximum : minimum));
   return toInt64((isSigned ? BigInt.asIntN : BigInt.asUintN)(width, BigInt(wanted)));
 }
 
@@ -182,8 +183,8 @@ function readOperation(
   if (width === 0) return undefined;
   const bits = Math.abs(width);
   // The last bit of a written field must be within the maximum value length.
-  const most = kind === "get" ? readBitsMax : writtenBitsMax(x) - bits + 1;
-  const offset = readBitOffset(x, i + 2, most, bits);
+  const maximum = kind === "get" ? readBitsMax : writtenBitsMax(x) - bits + 1;
+  const offset = readBitOffset(x, i + 2, maximum, bits);
   if (offset === undefined) return undefined;
   const given = kind === "get" ? 0 : readInteger(x, i + 3);
   if (given === undefined) return undefined;

@@ -29,13 +29,13 @@ const HASH = 35;
  * Reads a bit offset from an argument. For fields of `width` bits, "#3" is the offset of the fourth field.
  * Replies with an error and returns undefined unless the offset is below `most`.
  */
-export function readBitOffset(x: Execution, index: number, most: number, width = 0): number | undefined {
+export function readBitOffset(x: Execution, index: number, limit: number, width = 0): number | undefined {
   const { bytes, start, end } = x.args;
   const first = start[index]!;
   const countsFields = width > 0 && first < end[index]! && bytes[first] === HASH;
   const number = parseInt64(bytes, countsFields ? first + 1 : first, end[index]!);
   const offset = number === undefined ? -1 : Number(number) * (countsFields ? width : 1);
-  if (offset >= 0 && offset < most) return offset;
+  if (offset >= 0 && offset < limit) return offset;
   x.out.error("ERR bit offset is not an integer or out of range");
   return undefined;
 }

@@ -56,12 +56,12 @@ function revoke(x: Execution): void {
   const id = readId(x);
   if (id === undefined) return;
   const { leases, keyspaces } = x.state;
-  const isThere = leases.read(id) !== undefined;
-  if (isThere) {
+  const exists = leases.read(id) !== undefined;
+  if (exists) {
     if (leases.keysOf(id, 1).length > 0) x.changed = true;
     addWork(x, leases.revoke(id, keyspaces) * stepsPerRevokedRow);
   }
-  x.out.integer(isThere ? 1 : 0);
+  x.out.integer(exists ? 1 : 0);
 }
 
 /**

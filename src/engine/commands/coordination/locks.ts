@@ -49,14 +49,14 @@ function join(x: Execution, claim: Claim): void {
   const { out } = x;
   const { queue, position, key } = claim;
   const token = claim.isAlive ? (queue[position]?.token ?? enqueue(x, claim)) : noLease;
-  const inFront = queue[(position < 0 ? queue.length : position) - 1];
+  const predecessor = queue[(position < 0 ? queue.length : position) - 1];
   if (typeof token === "string") out.error(token);
-  else if (inFront === undefined) out.integer(token);
+  else if (predecessor === undefined) out.integer(token);
   else {
     out.array(3);
     out.integer(x.state.revision);
     out.bulk(key, 0, key.length);
-    out.bulk(inFront.key, 0, inFront.key.length);
+    out.bulk(predecessor.key, 0, predecessor.key.length);
   }
 }
 
@@ -133,7 +133,7 @@ function withClaim(run: (x: Execution, claim: Claim) => void): Handler {
     const id = Buffer.alloc(8);
     viewOf(id).setBigInt64(0, lease);
     const isAlive = x.state.leases.read(id) !== undefined;
-    const position = queue.findIndex((place) => place.lease === lease);
+    const position = queue.findIndex((entry) => entry.lease === lease);
     run(x, { id, isAlive, key: queueKeyOf(name, lease), queue, position });
   };
 }

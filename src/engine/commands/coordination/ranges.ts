@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { writeKeyFacts } from "../../../protocol/key-state.ts";
+import { writeKeyStateFromRange } from "../../../protocol/key-state.ts";
 import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -127,7 +127,7 @@ function writeKey(
 ): void {
   if (answer === "full") scratch.array(2);
   scratch.bulk(key.bytes, key.from, key.to, key.view);
-  if (answer === "full") writeKeyFacts(scratch, kindNames[version.kind]!, version.value, version);
+  if (answer === "full") writeKeyStateFromRange(scratch, kindNames[version.kind]!, version.value, version);
   else if (answer === "values") {
     const { value } = version;
     if (version.kind === 0) scratch.bulk(value.bytes, value.from, value.to, value.view);
@@ -137,20 +137,20 @@ function writeKey(
 
 function readOptions(x: Execution): RangeOptions | undefined {
   const { args, out } = x;
-  const words = parseKeyRange(args, 1);
-  if (words === undefined) {
+  const parsed = parseKeyRange(args, 1);
+  if (parsed === undefined) {
     out.error("ERR syntax error: RANGE wants PREFIX prefix, or FROM key TO key");
     return undefined;
   }
   const options: RangeOptions = {
-    range: words.range,
+    range: parsed.range,
     isReversed: false,
     revision: 0,
     limit: Number.POSITIVE_INFINITY,
     answer: "values",
     withTotal: false,
   };
-  for (let i = words.next; i < args.count; i++) {
+  for (let i = parsed.next; i < args.count; i++) {
     const hasNext = i + 1 < args.count;
     if (args.is(i, "rev")) options.isReversed = true;
     else if (args.is(i, "keysonly")) options.answer = "keys";

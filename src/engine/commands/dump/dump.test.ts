@@ -7,13 +7,13 @@ import { payload } from "../../../../test/support/rdb/old-forms.ts";
 import { limits } from "../../../base/limits.ts";
 import { decodeDump, encodeDump } from "../../../rdb/dump.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
 let c: EngineClient;
 
 beforeEach(() => {
   c = new EngineClient();
-  c.engine.raiseVersion(broughtBy.collections);
+  c.engine.raiseVersion(introducedIn.collections);
 });
 
 function read(dump: Buffer): Value {

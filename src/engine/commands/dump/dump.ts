@@ -8,10 +8,10 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob, runsInSlices } from "../../executor/long/runner.ts";
-import { givesUp } from "../../executor/work.ts";
+import { abortIfOutOfWork } from "../../executor/work.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds } from "../../storage/trees/head.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -19,7 +19,7 @@ import { hasPassed } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
 import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
-import { DumpSize, dumpBytesMaxOf, giveValue, hasFieldDeadlines } from "./dumped-value.ts";
+import { DumpSize, dumpBytesMaxOf, emitValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
 
@@ -60,7 +60,7 @@ function dump(x: Execution): void {
       // Release 0.1.0 rounds integers near 2^53 (see `roundsIntegers`). That is reproduced only in a
       // transaction or script, whose reply can become replicated state and so must match on all members.
       value.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
-      giveValue(x, handle, value);
+      emitValue(x, handle, value);
     });
     x.out.bulk(payload, 0, payload.length);
   } catch (error) {
@@ -99,7 +99,7 @@ function restore(x: Execution): void {
   try {
     // The payload may be corrupt at its very end, so all of it is validated before the first change.
     check.begins(x);
-    if (x.state.version >= broughtBy.applications && isStreamDump(args.bytes, from, to)) {
+    if (x.state.version >= introducedIn.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
@@ -142,7 +142,7 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
  * release 0.1.0. See `Text.roundsLargeIntegers`.
  */
 function roundsIntegers({ state }: Execution): boolean {
-  return state.version < broughtBy.containment;
+  return state.version < introducedIn.containment;
 }
 
 /** Replaces the record `old` (0 if the key is absent) with the value that was just validated. */
@@ -161,7 +161,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
       return;
     }
     x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;
-    if (givesUp(x)) return;
+    if (abortIfOutOfWork(x)) return;
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));
   }

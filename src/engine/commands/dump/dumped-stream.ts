@@ -36,7 +36,7 @@ export function writeStream(x: Execution, out: Output, size: DumpSize): void {
   const { leaf } = tree;
   for (let i = 0; i < facts.length; i++) size.add(0);
   out.length(tree.count - stream.rowsBefore(blocksPart));
-  for (let isThere = stream.firstBlock(); isThere; leaf.forward(), isThere = stream.isAt(blocksPart)) {
+  for (let hasBlock = stream.firstBlock(); hasBlock; leaf.forward(), hasBlock = stream.isAt(blocksPart)) {
     leaf.readKey(leaf.at, key);
     leaf.readValue(leaf.at, value);
     size.addBytes(value.length);

@@ -24,23 +24,23 @@ const value = new Span();
  * Passes the value of the first key, whose record is `handle`, to `sink`. Throws KvorumError if it is too
  * large.
  */
-export function giveValue(x: Execution, handle: number, sink: ValueSink): void {
+export function emitValue(x: Execution, handle: number, sink: ValueSink): void {
   const { arena } = x.keyspace;
   size.begins(x);
   switch (kindOf(arena, handle)) {
     case kinds.list:
       list.open(x, 1);
-      giveItems(list, "list", sink);
+      emitItems(list, "list", sink);
       break;
     case kinds.set:
       set.open(x, 1);
-      giveItems(set, "set", sink);
+      emitItems(set, "set", sink);
       break;
     case kinds.hash:
-      giveFields(x, handle, sink);
+      emitFields(x, handle, sink);
       break;
     case kinds.zset:
-      giveMembers(x, sink);
+      emitMembers(x, sink);
       break;
     default: {
       const start = valueStart(arena, handle);
@@ -52,7 +52,7 @@ export function giveValue(x: Execution, handle: number, sink: ValueSink): void {
   sink.end();
 }
 
-function giveItems(from: List | MemberSet, kind: "list" | "set", sink: ValueSink): void {
+function emitItems(from: List | MemberSet, kind: "list" | "set", sink: ValueSink): void {
   sink.begin(kind, from.count, false);
   from.elements.seekRank(0);
   for (let left = from.count; left > 0; left--, from.next()) {
@@ -62,11 +62,11 @@ function giveItems(from: List | MemberSet, kind: "list" | "set", sink: ValueSink
   }
 }
 
-function giveFields(x: Execution, handle: number, sink: ValueSink): void {
+function emitFields(x: Execution, handle: number, sink: ValueSink): void {
   const hasDeadlines = hasFieldDeadlines(x, handle);
   hash.open(x, 1);
   sink.begin("hash", hash.count, hasDeadlines);
-  for (let isThere = hash.first(); isThere; isThere = hash.next()) {
+  for (let hasField = hash.first(); hasField; hasField = hash.next()) {
     hash.readField(element);
     hash.readValue(value);
     size.add(element.length + value.length);
@@ -80,11 +80,11 @@ function giveFields(x: Execution, handle: number, sink: ValueSink): void {
 export function hasFieldDeadlines(x: Execution, handle: number): boolean {
   if (!mayHaveFieldTtls(x.keyspace.arena, handle)) return false;
   hash.open(x, 1);
-  for (let isThere = hash.first(); isThere; isThere = hash.next()) if (hash.deadline !== 0) return true;
+  for (let hasField = hash.first(); hasField; hasField = hash.next()) if (hash.deadline !== 0) return true;
   return false;
 }
 
-function giveMembers(x: Execution, sink: ValueSink): void {
+function emitMembers(x: Execution, sink: ValueSink): void {
   sorted.open(x, 1);
   sink.begin("zset", sorted.count, false);
   sorted.forEach(0, sorted.count, false, (member, score) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { encodeDump } from "../../../rdb/dump.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
 const integers = ["9007199254740991", "-9007199254740991", "9007199254740947"];
 
@@ -20,9 +20,9 @@ function restored(version: number): string[] {
 }
 
 test("RESTORE keeps the last digit of integers near 2^53", () => {
-  assert.deepEqual(restored(broughtBy.containment), integers);
+  assert.deepEqual(restored(introducedIn.containment), integers);
 });
 
 test("RESTORE in old log entries still rounds integers near 2^53", () => {
-  assert.equal(restored(broughtBy.applications)[0], "9007199254740992");
+  assert.equal(restored(introducedIn.applications)[0], "9007199254740992");
 });

@@ -75,9 +75,9 @@ export class ValueCheck implements ValueSink {
 
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
   #count(bytes: number, more: number = 0): void {
-    const most = this.#kind === "string" ? this.#x.state.valueBytesMax : limits.elementBytesMax;
-    if (bytes > most)
-      throw new KvorumError("TOO_LARGE", `a value may have ${most} bytes, this one has ${bytes}`);
+    const limit = this.#kind === "string" ? this.#x.state.valueBytesMax : limits.elementBytesMax;
+    if (bytes > limit)
+      throw new KvorumError("TOO_LARGE", `a value may have ${limit} bytes, this one has ${bytes}`);
     this.#size.add(bytes + more);
     this.elements++;
     if (this.#kind !== "string") this.bytes += bytes + more;

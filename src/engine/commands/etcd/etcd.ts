@@ -51,7 +51,7 @@ type Service = (x: Execution, request: ProtobufReader, response: ProtobufWriter)
 const reader = new ProtobufReader();
 const writer = new ProtobufWriter();
 /** Maximum size in bytes of a response buffer that is retained for reuse. */
-const writerBytesKept = 1 << 20;
+const retainedBytesMax = 1 << 20;
 
 function replying(serve: Service): (x: Execution) => void {
   return (x) => {
@@ -68,7 +68,7 @@ function replying(serve: Service): (x: Execution) => void {
         out.error(`ETCD 3 kvorum: the request is damaged: ${error.message}`);
       else throw error;
     }
-    if (writer.buffer.length > writerBytesKept) writer.buffer = Buffer.allocUnsafeSlow(1024);
+    if (writer.buffer.length > retainedBytesMax) writer.buffer = Buffer.allocUnsafeSlow(1024);
   };
 }
 

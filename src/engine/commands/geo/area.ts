@@ -40,13 +40,13 @@ function distanceOfLatitudes(from: number, to: number): number {
 }
 
 /** The distance of a point from the center, or -1 if the point is outside the area. */
-export function distanceWithin({ center, radius, width, height }: Area, place: Point): number {
+export function distanceWithin({ center, radius, width, height }: Area, point: Point): number {
   if (radius === undefined) {
-    if (distanceOfLatitudes(place.latitude, center.latitude) > height / 2) return -1;
-    const beside = { longitude: center.longitude, latitude: place.latitude };
-    if (distanceOf(place, beside) > width / 2) return -1;
+    if (distanceOfLatitudes(point.latitude, center.latitude) > height / 2) return -1;
+    const beside = { longitude: center.longitude, latitude: point.latitude };
+    if (distanceOf(point, beside) > width / 2) return -1;
   }
-  const distance = distanceOf(center, place);
+  const distance = distanceOf(center, point);
   return radius !== undefined && distance > radius ? -1 : distance;
 }
 

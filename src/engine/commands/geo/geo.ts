@@ -42,9 +42,9 @@ function geoadd(x: Execution): void {
   }
   const scores = scoresFor(count);
   for (let i = 0; i < count; i++) {
-    const place = readPoint(x, first + i * 3);
-    if (place === undefined) return;
-    scores[i] = scoreOf(place);
+    const point = readPoint(x, first + i * 3);
+    if (point === undefined) return;
+    scores[i] = scoreOf(point);
   }
   addMembers(x, options, scores, first + 2, 3);
 }

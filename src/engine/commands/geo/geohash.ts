@@ -37,8 +37,8 @@ export function cellAt({ longitude, latitude }: Point, steps: number, limit: num
 }
 
 /** Encodes a point as a sorted set score. */
-export function scoreOf(place: Point): number {
-  return firstScore(cellAt(place, stepsMax));
+export function scoreOf(point: Point): number {
+  return firstScore(cellAt(point, stepsMax));
 }
 
 /** Returns the lowest score in a cell or, if `more` is 1, the first score after the cell. */

@@ -82,7 +82,7 @@ export class Search {
     const radius = isMember ? 3 : 4;
     // Redis does not validate the radius if the key is absent.
     if (isMember && this.#zset.count === 0) return radius + 2;
-    const isRead = isMember ? this.#readMember(2) : this.#readPlace(2);
+    const isRead = isMember ? this.#readMember(2) : this.#readCoordinates(2);
     return isRead && this.#readRadius(radius) ? radius + 2 : 0;
   }
 
@@ -141,7 +141,7 @@ export class Search {
     }
     if (left >= 2 && this.#from !== "member" && args.is(at, "fromlonlat")) {
       this.#from = "place";
-      return this.#readPlace(at + 1) ? at + 3 : 0;
+      return this.#readCoordinates(at + 1) ? at + 3 : 0;
     }
     if (left >= 2 && this.#by !== "box" && args.is(at, "byradius")) {
       this.#by = "radius";
@@ -162,7 +162,7 @@ export class Search {
     return true;
   }
 
-  #readPlace(at: number): boolean {
+  #readCoordinates(at: number): boolean {
     this.center = readPoint(this.#x, at);
     return this.center !== undefined;
   }

@@ -49,9 +49,9 @@ function search(x: Execution, form: SearchForm): void {
   }
   if (opened.count === 0) out.misses++;
   else out.hits++;
-  const asked = new Search(x, form, opened);
-  if (!asked.read(form)) return;
-  runJob(x, new SearchTask(x, (again) => search(again, form), key, asked));
+  const request = new Search(x, form, opened);
+  if (!request.read(form)) return;
+  runJob(x, new SearchTask(x, (again) => search(again, form), key, request));
 }
 
 /** The job of one geospatial search. */
@@ -64,7 +64,7 @@ class SearchTask implements RetryJob {
   readonly lookups: number;
   readonly elements: number;
   isReading = true;
-  readonly #asked: Search;
+  readonly #request: Search;
   readonly #zset = new SortedSet();
   readonly #parts: readonly Part[];
   readonly #found = new Matches();
@@ -73,7 +73,7 @@ class SearchTask implements RetryJob {
     this.handler = handler;
     this.firstKey = key;
     this.endKey = key + 1;
-    this.#asked = asked;
+    this.#request = asked;
     this.reopen(x);
     this.#parts = this.#zset.count === 0 ? [] : partsWithin(this.#zset, asked.area);
     this.lookups = this.#parts.reduce((sum, { from, to }) => sum + to - from, 0);
@@ -89,7 +89,7 @@ class SearchTask implements RetryJob {
 
   *steps(x: Execution, budget: Budget): Steps {
     const found = this.#found;
-    const { direction, count, storeKey } = this.#asked;
+    const { direction, count, storeKey } = this.#request;
     yield* this.#find(budget);
     this.isReading = false;
     const order = yield* found.byDistance(direction, budget);
@@ -100,8 +100,8 @@ class SearchTask implements RetryJob {
 
   /** Finds the members within the area. With ANY, stops at the requested count. */
   *#find(budget: Budget): Steps {
-    const { isAny, count } = this.#asked;
-    const { area } = this.#asked;
+    const { isAny, count } = this.#request;
+    const { area } = this.#request;
     const found = this.#found;
     const wanted = isAny ? count : Number.POSITIVE_INFINITY;
     for (const { from, to } of this.#parts) {
@@ -120,7 +120,7 @@ class SearchTask implements RetryJob {
   }
 
   *#store(x: Execution, order: Uint32Array, budget: Budget): Steps {
-    const { storeKey, storesDistance, unit } = this.#asked;
+    const { storeKey, storesDistance, unit } = this.#request;
     const found = this.#found;
     const stored = new ScoredMembers();
     yield* forEachIndex(order.length, budget, (i) => {
@@ -139,7 +139,7 @@ class SearchTask implements RetryJob {
 
   *#reply(x: Execution, order: Uint32Array, budget: Budget): Steps {
     const { out, command } = x;
-    const { hasDistance, hasHash, hasCoordinates, unit } = this.#asked;
+    const { hasDistance, hasHash, hasCoordinates, unit } = this.#request;
     const found = this.#found;
     const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasCoordinates);
     if (found.bytes + order.length * bytesPerMatch > limits.listingBytesMax) {
@@ -185,8 +185,8 @@ class Matches extends ScoredMembers {
     const halves = new Uint32Array(this.distances.buffer);
     const wordAt = (index: number, place: number): number =>
       place > 1 ? 0 : orderedHalf(halves[index * 2 + 1]!, halves[index * 2]!, place);
-    const things = direction === 0 ? unordered : { minWords: 2, wordAt };
-    return sortByWords(this.count, things, budget, direction < 0);
+    const sortKeys = direction === 0 ? unordered : { minWords: 2, wordAt };
+    return sortByWords(this.count, sortKeys, budget, direction < 0);
   }
 }
 

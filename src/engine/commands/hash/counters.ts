@@ -29,30 +29,30 @@ const value = new Span();
 function hincrby(x: Execution): void {
   const step = readInteger(x, 3);
   if (step === undefined || !openToWrite(x, hash)) return;
-  const isThere = findValue(x);
-  const old = isThere ? parseInt64(value.bytes, value.from, value.to) : 0;
+  const exists = findValue(x);
+  const old = exists ? parseInt64(value.bytes, value.from, value.to) : 0;
   if (old === undefined) {
     x.out.error("ERR hash value is not an integer");
     return;
   }
   const sum = sumOfIntegers(x, old, step);
   if (sum === undefined) return;
-  hash.set(field, value.set(digits, 0, writeInteger(sum)), isThere ? hash.deadline : 0);
+  hash.set(field, value.set(digits, 0, writeInteger(sum)), exists ? hash.deadline : 0);
   replyInteger(x, sum);
 }
 
 function hincrbyfloat(x: Execution): void {
   const step = readStep(x);
   if (step === undefined || !openToWrite(x, hash)) return;
-  const isThere = findValue(x);
-  const old = isThere ? readLongDouble(x, value.bytes, value.from, value.to) : zeroLongDouble;
+  const exists = findValue(x);
+  const old = exists ? readLongDouble(x, value.bytes, value.from, value.to) : zeroLongDouble;
   if (old === undefined) {
     x.out.error("ERR hash value is not a float");
     return;
   }
   const text = sumOfFloats(x, old, step);
   if (text === undefined) return;
-  hash.set(field, value.set(Buffer.from(text, "latin1"), 0, text.length), isThere ? hash.deadline : 0);
+  hash.set(field, value.set(Buffer.from(text, "latin1"), 0, text.length), exists ? hash.deadline : 0);
   x.out.bulkText(text);
 }
 

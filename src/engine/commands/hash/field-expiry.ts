@@ -54,12 +54,12 @@ function expire(x: Execution, unit: TimeUnit): void {
   const options = readFieldOptions(x, expireSyntax);
   if (options === undefined) return;
   const { first, end, condition } = options;
-  const isOver = hasPassed(x, deadline);
-  if (isOver) reportDeletion(x);
+  const isExpired = hasPassed(x, deadline);
+  if (isExpired) reportDeletion(x);
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;
   hash.hold();
-  for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isOver));
+  for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isExpired));
   hash.release();
 }
 
@@ -104,9 +104,9 @@ function replyTimes(x: Execution, { ms, isAbsolute }: TimeUnit): void {
   const sinceMs = isAbsolute ? 0 : x.now + wallAheadMs;
   x.out.array(x.args.count - first);
   for (let i = first; i < x.args.count; i++) {
-    const isThere = hash.find(readArgument(x, i, field));
-    const deadline = isThere ? hash.deadline : 0;
-    if (deadline === 0) x.out.integer(isThere ? noTtl : absent);
+    const exists = hash.find(readArgument(x, i, field));
+    const deadline = exists ? hash.deadline : 0;
+    if (deadline === 0) x.out.integer(exists ? noTtl : absent);
     else x.out.integer(Math.ceil((wallTimeOf(deadline, wallAheadMs) - sinceMs) / ms));
   }
 }

@@ -38,11 +38,11 @@ function hgetex(x: Execution): void {
   if (options === undefined) return;
   const { first, end, deadline, hasDeadlineWord: persists } = options;
   if (areTooLong(x, first, end)) return;
-  const isOver = deadline !== 0 && hasPassed(x, deadline);
-  if (isOver) reportDeletion(x);
+  const isExpired = deadline !== 0 && hasPassed(x, deadline);
+  if (isExpired) reportDeletion(x);
   else if (persists) setEvent(x, "hpersist");
   replyAndChange(x, first, end, () => {
-    if (isOver) hash.remove(field);
+    if (isExpired) hash.remove(field);
     else if (deadline !== 0 || (persists && hash.deadline !== 0)) hash.expire(field, deadline);
   });
 }
@@ -89,12 +89,12 @@ function hsetex(x: Execution): void {
   const allowed = isConditionMet(x, options);
   if (allowed) {
     hash.expect(x, first, end);
-    const isOver = deadline !== 0 && hasPassed(x, deadline);
+    const isExpired = deadline !== 0 && hasPassed(x, deadline);
     x.work += (end - first) * stepsPerDeadline;
     hash.hold();
-    setFields(x, isOver ? { ...options, deadline: 0 } : options);
-    if (deadline !== 0 && x.state.changes.isHeard) x.state.changes.also(isOver ? "hdel" : "hexpire");
-    if (isOver) for (let i = first; i < end; i += 2) hash.remove(readArgument(x, i, field));
+    setFields(x, isExpired ? { ...options, deadline: 0 } : options);
+    if (deadline !== 0 && x.state.changes.isHeard) x.state.changes.also(isExpired ? "hdel" : "hexpire");
+    if (isExpired) for (let i = first; i < end; i += 2) hash.remove(readArgument(x, i, field));
     hash.release();
   }
   x.out.integer(allowed ? 1 : 0);

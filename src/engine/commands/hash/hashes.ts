@@ -41,10 +41,11 @@ function hset(x: Execution): void {
 function overwrite(x: Execution, handle: number): boolean {
   const { args, keyspace } = x;
   const { arena } = keyspace;
-  const place = findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
+  const position = findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
   const length = args.lengthOf(3);
-  if (place <= 0 || lengthInPlace(arena, handle, place) !== length || length > listpackBytesMax) return false;
-  const offset = place - valueStart(arena, handle);
+  if (position <= 0 || lengthInPlace(arena, handle, position) !== length || length > listpackBytesMax)
+    return false;
+  const offset = position - valueStart(arena, handle);
   const size = valueLength(arena, handle);
   const moved = keyspace.touchCollection(handle, size, size);
   x.changed = true;
@@ -102,18 +103,19 @@ function hget(x: Execution): void {
   const { args, keyspace, out } = x;
   const { arena } = keyspace;
   const handle = readKey(x, 1);
-  const place = handle === 0 ? absent : findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
-  if (place === elsewhere) {
+  const position =
+    handle === 0 ? absent : findInPlace(arena, handle, args.bytes, args.start[2]!, args.end[2]!);
+  if (position === elsewhere) {
     if (openFound(x, handle)) replyValueOf(x, 2);
     return;
   }
-  if (place === absent) {
+  if (position === absent) {
     out.null();
     return;
   }
-  const length = lengthInPlace(arena, handle, place);
+  const length = lengthInPlace(arena, handle, position);
   x.work += length;
-  out.bulk(bytesOf(arena, handle), place, place + length, viewOfPage(arena, handle));
+  out.bulk(bytesOf(arena, handle), position, position + length, viewOfPage(arena, handle));
 }
 
 function hmget(x: Execution): void {
@@ -166,7 +168,7 @@ function hlen(x: Execution): void {
 
 function hstrlen(x: Execution): void {
   if (!openToRead(x, hash)) return;
-  const isThere = hash.find(readArgument(x, 2, field));
-  if (isThere) hash.readValue(value);
-  x.out.integer(isThere ? value.length : 0);
+  const exists = hash.find(readArgument(x, 2, field));
+  if (exists) hash.readValue(value);
+  x.out.integer(exists ? value.length : 0);
 }

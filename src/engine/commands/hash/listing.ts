@@ -56,10 +56,10 @@ function hgetall(x: Execution): void {
   }
   out.map(count);
   x.work += count * stepsPerElement;
-  if (writeAtOnce(out)) x.work += out.bulkBytes;
+  if (writeCompact(out)) x.work += out.bulkBytes;
   else {
-    for (let isThere = hash.first(); isThere; ) {
-      isThere = hash.take(part, value);
+    for (let hasField = hash.first(); hasField; ) {
+      hasField = hash.take(part, value);
       out.bulk(part.bytes, part.from, part.to, part.view);
       out.bulk(value.bytes, value.from, value.to, value.view);
       x.work += stepsPerElement + part.length + value.length;
@@ -72,7 +72,7 @@ function hgetall(x: Execution): void {
  * Fast path that copies all fields and values of a small hash straight from its compact encoding. Returns
  * false, and writes nothing, if it does not apply.
  */
-function writeAtOnce(out: ReplyWriter): boolean {
+function writeCompact(out: ReplyWriter): boolean {
   const { isTree, count, encoding, pack } = hash.elements;
   if (isTree || (encoding & timedEncoding) !== 0) return false;
   const end = pack.afterShortTexts(pack.first, count * 2);
@@ -122,7 +122,7 @@ function listFields(x: Execution, begin: Listing["begin"], write: Listing["write
  */
 function writeAll(x: Execution, start: number, write: Write): void {
   x.work += hash.count * stepsPerElement;
-  for (let isThere = hash.first(); isThere; isThere = hash.next()) {
+  for (let hasField = hash.first(); hasField; hasField = hash.next()) {
     write(x.out);
     x.work += part.length;
     if (isTooLong(x, start, advice)) return;

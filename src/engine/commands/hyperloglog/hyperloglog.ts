@@ -69,15 +69,15 @@ function addToDense(x: Execution, handle: number): void {
   let start = valueStart(arena, handle);
   let isChanged = false;
   for (let i = 2; i < args.count; i++) {
-    const place = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
-    if (rankOf(place) <= registerOf(bytes, start, indexOf(place))) continue;
+    const registerAndRank = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
+    if (rankOf(registerAndRank) <= registerOf(bytes, start, indexOf(registerAndRank))) continue;
     if (!isChanged) {
       const edited = growValue(x, handle, 0);
       bytes = bytesOf(arena, edited);
       start = valueStart(arena, edited);
       isChanged = true;
     }
-    setRegister(bytes, start, indexOf(place), rankOf(place));
+    setRegister(bytes, start, indexOf(registerAndRank), rankOf(registerAndRank));
   }
   if (isChanged) markChanged(bytes, start);
   x.out.integer(isChanged ? 1 : 0);
@@ -96,9 +96,9 @@ function addToSparse(x: Execution, handle: number): void {
   }
   let isChanged = handle === 0;
   for (let i = 2; i < args.count; i++) {
-    const place = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
-    const index = indexOf(place);
-    const rank = rankOf(place);
+    const registerAndRank = registerAndRankOf(elements, args.start[i]!, args.end[i]!);
+    const index = indexOf(registerAndRank);
+    const rank = rankOf(registerAndRank);
     if (isMany && rank <= highest[index]!) continue;
     if (!sketch.isDense) x.work += sketch.length >>> 1;
     const isRaised = sketch.raise(index, rank);
@@ -193,7 +193,7 @@ function countTogether(x: Execution): Int64 | undefined {
  */
 function gather(x: Execution): number {
   const { arena } = x.keyspace;
-  let denseOnes = 0;
+  let denseCount = 0;
   const seen = new Set<number>();
   highest.fill(0);
   for (let i = 1; i < x.args.count; i++) {
@@ -210,11 +210,11 @@ function gather(x: Execution): number {
       refuseCorrupted(x);
       return -1;
     }
-    if (isDense(bytes, start)) denseOnes++;
+    if (isDense(bytes, start)) denseCount++;
   }
   // If no key exists, nothing was charged above, but the caller still scans all registers.
   if (x.work === 0) addWork(x, stepsPerSketch / 2);
-  return denseOnes;
+  return denseCount;
 }
 
 /**
@@ -222,11 +222,11 @@ function gather(x: Execution): number {
  * destination.
  */
 function pfmerge(x: Execution): void {
-  const denseOnes = gather(x);
-  if (denseOnes < 0) return;
+  const denseCount = gather(x);
+  if (denseCount < 0) return;
   const handle = findString(x, 1) ?? 0;
   if (!loadSketch(x, handle, sketch)) return;
-  if (denseOnes > 0) {
+  if (denseCount > 0) {
     sketch.setAll(highest);
   } else {
     for (let i = 0; i < registerCount; i++) {

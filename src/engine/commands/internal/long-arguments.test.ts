@@ -5,7 +5,7 @@ import { limits } from "../../../base/limits.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { reservedBytes } from "../../state/long-arguments/joined-command.ts";
 import { engineVersionMax } from "../../version.ts";
@@ -89,14 +89,14 @@ test("ranges, history and leases include a key whose value arrived in parts", ()
 test("a snapshot contains the parts received so far, and the rest may follow", () => {
   const client = newest();
   client.run("SET", "k", "old");
-  let image: Image | undefined;
+  let image: SnapshotImage | undefined;
   let copy: Engine | undefined;
   const hashes: string[] = [];
   const reply = inParts(client, ["SET", "k", value], 2, () => {
     if (image !== undefined) return;
     const { engine } = client;
     hashes.push(stateHash(engine));
-    image = new Image(engine);
+    image = new SnapshotImage(engine);
     copy = new Engine([1, 2]);
     copy.beginLoading(engine.revision, engine.now, [1], engine.version);
   });

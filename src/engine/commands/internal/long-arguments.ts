@@ -24,8 +24,8 @@ const idBytesMax = 255;
 
 function part(x: Execution): void {
   const { args } = x;
-  const room = readCount(x, 3, 0, syntaxError);
-  if (room === undefined) return;
+  const reservedBytes = readCount(x, 3, 0, syntaxError);
+  if (reservedBytes === undefined) return;
   const total = readCount(x, 4, 0, syntaxError);
   if (total === undefined) return;
   const offset = readCount(x, 5, 0, syntaxError);
@@ -36,7 +36,7 @@ function part(x: Execution): void {
   }
   const bytes = args.bytes.subarray(args.start[6]!, args.end[6]!);
   x.work += bytes.length;
-  if (x.state.longArguments.add(args.text(2), room, total, offset, bytes)) x.out.ok();
+  if (x.state.longArguments.add(args.text(2), reservedBytes, total, offset, bytes)) x.out.ok();
   else x.out.error("BUSY too many long arguments are under way: this was not applied, try again");
 }
 

@@ -5,7 +5,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
-import { givesUp } from "../../executor/work.ts";
+import { abortIfOutOfWork } from "../../executor/work.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { countOf, isTree } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -99,7 +99,7 @@ function copyTrees(x: Execution, source: number, target: Keyspace, finish: typeo
   const count = isTree(keyspace.arena, source) ? countOf(keyspace.arena, source) : 0;
   const bytes = treeBytesOf(keyspace, source);
   x.work += count * stepsPerElement + bytes;
-  if (count > 0 && givesUp(x)) return;
+  if (count > 0 && abortIfOutOfWork(x)) return;
   const trees = new TreeCopy(keyspace, source, target);
   runJob(x, {
     isolation: "write",

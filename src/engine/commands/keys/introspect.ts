@@ -157,9 +157,9 @@ function bytesTakenBy(x: Execution, handle: number): number {
   // Ignore `briefFlag`, which selects a shorter record layout. It differs between cluster members, depending
   // on their release and on the snapshot that they started from.
   const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
-  const place = slotBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
+  const recordSlotBytes = slotBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);
-  return place + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
+  return recordSlotBytes + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);
 }
 
 /** The bytes that one key takes in the hash index: an 8-byte slot at the typical load factor. */

@@ -46,12 +46,12 @@ function keys(x: Execution): void {
  */
 function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
   for (;;) {
-    const isOver = walk.advance(limits.keysPerSlice);
+    const isFinished = walk.advance(limits.keysPerSlice);
     if (glob.gaveUp || walk.bytes + headerBytes > limits.outputBytesMax) {
       out.error(glob.gaveUp ? patternTooCostly : tooLarge);
       return;
     }
-    if (isOver) break;
+    if (isFinished) break;
     yield;
   }
   out.array(walk.count);
@@ -83,20 +83,20 @@ function randomkey(x: Execution): void {
  */
 function randomRecord(x: Execution): number {
   const { keyspace } = x;
-  const chance = draw(x);
+  const random = draw(x);
   x.work += stepsPerRandomKey;
   const found: number[] = [];
   const take = (handle: number): void => {
     if (!found.includes(handle)) found.push(handle);
   };
-  const next = keyspace.scan(chance >>> 1, sampleKeys, take);
+  const next = keyspace.scan(random >>> 1, sampleKeys, take);
   if (next === 0) keyspace.scan(0, sampleKeys, take);
   // All sampled keys may have expired, so scan more.
   if (found.length === 0) {
     x.work += Math.min(keyspace.records, limits.keysPerSlice) * stepsPerWalkedKey;
     keyspace.scan(0, limits.keysPerSlice, (handle) => found.push(handle));
   }
-  return found.length === 0 ? 0 : found[mix(chance) % found.length]!;
+  return found.length === 0 ? 0 : found[mix(random) % found.length]!;
 }
 
 const sampleKeys = 16;

@@ -34,7 +34,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
   // the next word to compare.
   const runs = [0, order.length, 0];
   while (runs.length > 0) {
-    const place = runs.pop()!;
+    const position = runs.pop()!;
     const to = runs.pop()!;
     const from = runs.pop()!;
     if (to - from <= insertionSortMax) {
@@ -43,7 +43,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
         const moving = order[i]!;
         let at = i;
         for (; at > from; at--) {
-          const compared = compare(items, order[at - 1]!, moving, place);
+          const compared = compare(items, order[at - 1]!, moving, position);
           if (budget.spend(Math.abs(compared) * 2 * stepsPerRadixWord)) yield;
           if (compared < 0) break;
           order[at] = order[at - 1]!;
@@ -51,11 +51,11 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
         order[at] = moving;
       }
     } else {
-      const first = items.wordAt(order[from]!, place);
+      const first = items.wordAt(order[from]!, position);
       let differing = 0;
       let isSorted = true;
       for (let i = from; i < to; i++) {
-        const word = items.wordAt(order[i]!, place);
+        const word = items.wordAt(order[i]!, position);
         words[i] = word;
         differing |= word ^ first;
         if (i > from && words[i - 1]! > word) isSorted = false;
@@ -66,7 +66,7 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
         const word = words[start]!;
         let end = start + 1;
         while (end < to && words[end] === word) end++;
-        if (end - start > 1 && (word !== 0 || place < items.minWords)) runs.push(start, end, place + 1);
+        if (end - start > 1 && (word !== 0 || position < items.minWords)) runs.push(start, end, position + 1);
         start = end;
       }
     }
@@ -96,23 +96,23 @@ function* sortRun(sorting: Sorting, from: number, to: number, differing: number,
   const { order2, words2 } = sorting;
   const bits = length < 4_096 ? 8 : 11;
   const mask = (1 << bits) - 1;
-  const places = new Uint32Array(mask + 1);
+  const bucketOffsets = new Uint32Array(mask + 1);
   for (let shift = 0; shift < 32; shift += bits) {
     if (((differing >>> shift) & mask) === 0) continue;
-    if (budget.spend(places.length * stepsPerRadixBucket)) yield;
-    places.fill(0);
-    for (let i = from; i < to; i++) places[(words[i]! >>> shift) & mask]!++;
+    if (budget.spend(bucketOffsets.length * stepsPerRadixBucket)) yield;
+    bucketOffsets.fill(0);
+    for (let i = from; i < to; i++) bucketOffsets[(words[i]! >>> shift) & mask]!++;
     let sum = 0;
     for (let digit = 0; digit <= mask; digit++) {
-      const count = places[digit]!;
-      places[digit] = sum;
+      const count = bucketOffsets[digit]!;
+      bucketOffsets[digit] = sum;
       sum += count;
     }
     for (let i = from; i < to; i++) {
       const word = words[i]!;
-      const place = places[(word >>> shift) & mask]!++;
-      words2[place] = word;
-      order2[place] = order[i]!;
+      const position = bucketOffsets[(word >>> shift) & mask]!++;
+      words2[position] = word;
+      order2[position] = order[i]!;
       if (budget.spend(stepsPerRadixMove)) yield;
     }
     words.set(words2.subarray(0, length), from);
@@ -125,11 +125,11 @@ function* sortRun(sorting: Sorting, from: number, to: number, differing: number,
  * after `other`.
  */
 function compare(items: SortKeys, one: number, other: number, from: number): number {
-  for (let place = from; ; place++) {
-    const word = items.wordAt(one, place);
-    const otherWord = items.wordAt(other, place);
-    if (word > otherWord) return place - from + 1;
-    if (word < otherWord || (word === 0 && place >= items.minWords)) return from - place - 1;
+  for (let position = from; ; position++) {
+    const word = items.wordAt(one, position);
+    const otherWord = items.wordAt(other, position);
+    if (word > otherWord) return position - from + 1;
+    if (word < otherWord || (word === 0 && position >= items.minWords)) return from - position - 1;
   }
 }
 

@@ -148,20 +148,20 @@ class SortTask implements RetryJob {
       found.read(chosen[Math.floor(i / parts)]!, into);
       return gets.length === 0 || gets[i % parts]!.read(x, into);
     };
-    const answers = chosen.length * parts;
+    const resultCount = chosen.length * parts;
     if (target > 0) {
       // Building the list cannot be aborted halfway, so check its size first. In a transaction, the work
       // limit already caps the size.
-      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(answers, read, budget))) {
+      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(resultCount, read, budget))) {
         x.out.error(tooManyBytes);
         return;
       }
-      yield* storeList(x, target, answers, (i, into) => read(i, into) || into.set(none, 0, 0), budget);
-      x.out.integer(answers);
+      yield* storeList(x, target, resultCount, (i, into) => read(i, into) || into.set(none, 0, 0), budget);
+      x.out.integer(resultCount);
       return;
     }
-    x.out.array(answers);
-    yield* forEachIndex(answers, budget, (i) => {
+    x.out.array(resultCount);
+    yield* forEachIndex(resultCount, budget, (i) => {
       if (read(i, span)) replySpan(x, span);
       else x.out.null();
       return stepsPerElement + span.length;
@@ -182,15 +182,15 @@ class SortTask implements RetryJob {
       found.add(span);
       x.work += stepsPerSortedElement + span.length;
       if (isUnsorted) continue;
-      const isThere = by === undefined || by.read(x, span);
-      if (isThere) x.work += span.length;
-      if (isThere && by !== undefined) this.#patternBytes += span.length;
+      const hasWeight = by === undefined || by.read(x, span);
+      if (hasWeight) x.work += span.length;
+      if (hasWeight && by !== undefined) this.#patternBytes += span.length;
       if (isAlpha) {
         // Without STORE, Redis compares C strings, which end at a zero byte. With STORE it compares all
         // bytes.
-        if (isThere && target === 0) cutAtZero(span);
-        this.#weights.add(isThere ? span : span.set(none, 0, 0), isThere ? 1 : 0);
-      } else if (isThere) {
+        if (hasWeight && target === 0) cutAtZero(span);
+        this.#weights.add(hasWeight ? span : span.set(none, 0, 0), hasWeight ? 1 : 0);
+      } else if (hasWeight) {
         const score = parseTextDouble(span.bytes, span.from, span.to);
         if (score === undefined) return false;
         this.#scores[index] = score;
@@ -208,13 +208,15 @@ class SortTask implements RetryJob {
     if (isAlpha)
       return {
         minWords: 1,
-        wordAt: (i, place) => (place === 0 ? weights.hashes[i]! : weights.wordAt(i, place - 1)),
+        wordAt: (i, position) => (position === 0 ? weights.hashes[i]! : weights.wordAt(i, position - 1)),
       };
     const halves = new Uint32Array(this.#scores.buffer);
     return {
       minWords: 2,
-      wordAt: (i, place) =>
-        place > 1 ? found.wordAt(i, place - 2) : orderedHalf(halves[i * 2 + 1]!, halves[i * 2]!, place),
+      wordAt: (i, position) =>
+        position > 1
+          ? found.wordAt(i, position - 2)
+          : orderedHalf(halves[i * 2 + 1]!, halves[i * 2]!, position),
     };
   }
 }

@@ -2,7 +2,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
-import { mostToPop, runJob } from "../../executor/long/runner.ts";
+import { cappedPopCount, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readCount, sameArguments } from "../shared/arguments.ts";
@@ -168,7 +168,7 @@ export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop)
       return true;
     }
     if (list.count === 0) continue;
-    take(x, end, mostToPop(x, most), key);
+    take(x, end, cappedPopCount(x, most), key);
     return true;
   }
   return false;

@@ -235,14 +235,14 @@ function sintercard(x: Execution): void {
  */
 function readLimit(x: Execution, first: number): number | undefined {
   const { args } = x;
-  let most = 0;
+  let limitValue = 0;
   for (let i = first; i < args.count; i += 2) {
     if (i + 1 === args.count || !args.is(i, "limit")) return rejectSyntax(x);
     const given = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
     if (given === undefined) return undefined;
-    most = given;
+    limitValue = given;
   }
-  return most === 0 ? Number.POSITIVE_INFINITY : most;
+  return limitValue === 0 ? Number.POSITIVE_INFINITY : limitValue;
 }
 
 /**

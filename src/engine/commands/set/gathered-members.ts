@@ -21,7 +21,7 @@ export class GatheredMembers {
   readonly #chunks: Buffer[] = [];
   readonly #views: DataView[] = [];
   /** Bytes used in the last chunk. */
-  #taken = 0;
+  #usedBytes = 0;
   /** The chunk of each member, and its start and end offsets there. */
   #chunkOf = new Uint16Array(64);
   #starts = new Uint32Array(64);
@@ -31,12 +31,12 @@ export class GatheredMembers {
   clear(): void {
     this.count = 0;
     this.bytes = 0;
-    this.#taken = 0;
-    if (this.#chunks.length > 1 || (this.#chunks[0]?.length ?? 0) > keptBytes) {
+    this.#usedBytes = 0;
+    if (this.#chunks.length > 1 || (this.#chunks[0]?.length ?? 0) > retainedBytesMax) {
       this.#chunks.length = 0;
       this.#views.length = 0;
     }
-    if (this.#starts.length <= membersKept) return;
+    if (this.#starts.length <= retainedMembersMax) return;
     this.hashes = new Int32Array(64);
     this.#chunkOf = new Uint16Array(64);
     this.#starts = new Uint32Array(64);
@@ -48,13 +48,13 @@ export class GatheredMembers {
     const { count } = this;
     if (count === this.#starts.length) this.#grow();
     let last = this.#chunks.length - 1;
-    if (last < 0 || this.#taken + length > this.#chunks[last]!.length) {
+    if (last < 0 || this.#usedBytes + length > this.#chunks[last]!.length) {
       this.#addChunk(length);
       last++;
     }
-    const start = this.#taken;
+    const start = this.#usedBytes;
     copyRange(bytes, view, from, to, this.#chunks[last]!, this.#views[last]!, start);
-    this.#taken = start + length;
+    this.#usedBytes = start + length;
     this.#chunkOf[count] = last;
     this.#starts[count] = start;
     this.#ends[count] = start + length;
@@ -82,8 +82,8 @@ export class GatheredMembers {
    * Returns the 32-bit word at position `place` of a member's radix sort key. It holds up to three bytes of
    * the member, and their count in the lowest byte, so comparing the words orders the members bytewise.
    */
-  wordAt(index: number, place: number): number {
-    const at = this.#starts[index]! + place * 3;
+  wordAt(index: number, position: number): number {
+    const at = this.#starts[index]! + position * 3;
     const left = this.#ends[index]! - at;
     const view = this.#views[this.#chunkOf[index]!]!;
     if (left > 3) return ((view.getUint32(at) & 0xffffff00) | 3) >>> 0;
@@ -103,7 +103,7 @@ export class GatheredMembers {
     const chunk = Buffer.allocUnsafeSlow(bytes);
     this.#chunks.push(chunk);
     this.#views.push(viewOf(chunk));
-    this.#taken = 0;
+    this.#usedBytes = 0;
   }
 
   #grow(): void {
@@ -136,13 +136,13 @@ class ByHash implements SortKeys {
     this.#members = members;
   }
 
-  wordAt(index: number, place: number): number {
-    return place === 0 ? this.#members.hashes[index]! >>> 0 : this.#members.wordAt(index, place - 1);
+  wordAt(index: number, position: number): number {
+    return position === 0 ? this.#members.hashes[index]! >>> 0 : this.#members.wordAt(index, position - 1);
   }
 }
 
 const firstChunkBytes = 16_384;
 const chunkBytes = 1_048_576;
 /** Maximum size in bytes of a chunk that `clear` retains for reuse by the next command. */
-const keptBytes = 65_536;
-const membersKept = 4_096;
+const retainedBytesMax = 65_536;
+const retainedMembersMax = 4_096;

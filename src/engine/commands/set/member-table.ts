@@ -8,7 +8,7 @@ export class MemberTable extends GatheredMembers {
 
   override clear(): void {
     super.clear();
-    if (this.#slots.length > slotsKept) this.#slots = new Int32Array(0);
+    if (this.#slots.length > retainedSlotsMax) this.#slots = new Int32Array(0);
     else this.#slots.fill(0);
   }
 
@@ -54,4 +54,4 @@ export class MemberTable extends GatheredMembers {
 }
 
 /** Maximum number of slots in a hash table that `clear` retains for reuse by the next command. */
-const slotsKept = 16_384;
+const retainedSlotsMax = 16_384;

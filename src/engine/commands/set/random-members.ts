@@ -120,16 +120,16 @@ function* replyRandomMembers(
   budget: Budget,
   opened: MemberSet,
   drawn: number,
-  areDifferent: boolean,
+  areDistinct: boolean,
 ): Steps {
   const { count } = opened;
   const reply = beginReply(x);
   x.out.array(drawn);
-  if (areDifferent && drawn === count) {
+  if (areDistinct && drawn === count) {
     yield* replyAll(budget, opened, reply);
     return;
   }
-  const ranks = areDifferent ? yield* drawDistinct(x, budget, drawn, count) : undefined;
+  const ranks = areDistinct ? yield* drawDistinct(x, budget, drawn, count) : undefined;
   for (let i = 0; i < drawn; i++) {
     if (budget.spendOnElement()) yield;
     if (!reply.write(opened.readAt(ranks?.[i] ?? drawBelow(x, count), member))) return;
@@ -138,7 +138,7 @@ function* replyRandomMembers(
 
 /** Writes all members. Returns false if they are too long for a reply. */
 function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Steps<boolean> {
-  for (let isThere = opened.first(); isThere; isThere = opened.next()) {
+  for (let hasMember = opened.first(); hasMember; hasMember = opened.next()) {
     if (budget.spendOnElement()) yield;
     if (!reply.write(opened.read(member))) return false;
   }

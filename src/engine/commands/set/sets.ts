@@ -84,9 +84,9 @@ function smove(x: Execution): void {
     wrongType(x);
     return;
   }
-  const isThere = set.has(readArgument(x, 3, member));
-  x.out.integer(isThere ? 1 : 0);
-  if (!isThere || sameArguments(x, 1, 2)) return;
+  const isMember = set.has(readArgument(x, 3, member));
+  x.out.integer(isMember ? 1 : 0);
+  if (!isMember || sameArguments(x, 1, 2)) return;
   set.elements.remove();
   setEvent(x, "sadd");
   target.add(member);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
 function repeat<T>(count: number, make: (i: number) => T): T[] {
   return Array.from({ length: count }, (_, i) => make(i));
@@ -63,10 +63,10 @@ for (const [line, prepare, count] of cases) {
   test(`${line.slice(0, 30)} counts its work from engine version 8 on`, () => {
     const words = line.split(" ");
     const client = new EngineClient();
-    client.engine.raiseVersion(broughtBy.applications);
+    client.engine.raiseVersion(introducedIn.applications);
     prepare(client);
     assert.ok(fits(client, words, count), "old log entries keep their result");
-    client.engine.raiseVersion(broughtBy.containment);
+    client.engine.raiseVersion(introducedIn.containment);
     assert.ok(fits(client, words, 3));
     assert.ok(!fits(client, words, count));
   });

@@ -16,10 +16,10 @@ export function readInteger(x: Execution, index: number): Int64 | undefined {
  * Reads an argument as an integer of at least `least`. Otherwise replies with `error` and returns undefined.
  * Numbers beyond 2^53 lose precision, which is harmless since no collection is that large.
  */
-export function readCount(x: Execution, index: number, least: number, error: string): number | undefined {
+export function readCount(x: Execution, index: number, minimum: number, error: string): number | undefined {
   const { args } = x;
   const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
-  if (value !== undefined && value >= least) return Number(value);
+  if (value !== undefined && value >= minimum) return Number(value);
   x.out.error(error);
   return undefined;
 }

@@ -1,7 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { givesUp } from "../../executor/work.ts";
+import { abortIfOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -40,7 +40,7 @@ export class ElementReply {
     this.#bytes += bytes;
     if (this.#bytes > limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + bytes;
-    if (givesUp(x, this.#start)) return false;
+    if (abortIfOutOfWork(x, this.#start)) return false;
     replySpan(x, element);
     return true;
   }
@@ -52,10 +52,10 @@ export class ElementReply {
   writeMany(elements: Elements, count: number): void {
     for (let left = count; left > 0 && elements.isAtElement; ) {
       const { pack } = elements;
-      const near = Math.min(left, pack.count - pack.slot);
-      left -= near;
-      if (this.#writeAtOnce(pack, near)) continue;
-      for (let i = 0; i < near; i++, pack.forward()) {
+      const countInPack = Math.min(left, pack.count - pack.slot);
+      left -= countInPack;
+      if (this.#copyFromPack(pack, countInPack)) continue;
+      for (let i = 0; i < countInPack; i++, pack.forward()) {
         pack.readKey(pack.at, present);
         if (!this.write(present)) return;
       }
@@ -68,7 +68,7 @@ export class ElementReply {
    * finds the exact element that exceeds it: all members must stop at the same one, but their leaf boundaries
    * differ.
    */
-  #writeAtOnce(pack: Pack, count: number): boolean {
+  #copyFromPack(pack: Pack, count: number): boolean {
     const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;
     if (end === 0) return false;
     const x = this.#x;
@@ -105,7 +105,7 @@ export const bulkBytes = 16;
  * exceeded its work limit. If so, replaces the reply with an error and returns true.
  */
 export function isTooLong(x: Execution, start: number, advice: string): boolean {
-  if (x.out.bulkBytes <= limits.listingBytesMax) return givesUp(x, start);
+  if (x.out.bulkBytes <= limits.listingBytesMax) return abortIfOutOfWork(x, start);
   x.out.truncate(start);
   refuseLength(x, advice);
   return true;

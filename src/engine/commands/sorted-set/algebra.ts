@@ -271,14 +271,14 @@ function* eachMember(
 ): Gathering {
   for (const source of sources) {
     for (let rank = 0; rank < source.count; ) {
-      let goesOn = true;
+      let shouldContinue = true;
       walked.open(keyspace, source.handle);
       const isAtEnd = walked.forEach(rank, source.count, (found, score) => {
         rank++;
-        goesOn = visit(found, score, source);
-        return goesOn && !budget.spend(stepsToLookUp(found, lookups));
+        shouldContinue = visit(found, score, source);
+        return shouldContinue && !budget.spend(stepsToLookUp(found, lookups));
       });
-      if (!goesOn) return;
+      if (!shouldContinue) return;
       if (!isAtEnd) yield;
     }
   }

@@ -42,8 +42,8 @@ function partOf(from: number, to: number): Part {
  * Reads the minimum and maximum score. A leading "(" makes a bound exclusive. Replies with an error and
  * returns undefined if one is invalid.
  */
-export function readScores(x: Execution, least: number, highest: number): Bounds | undefined {
-  const [min, max] = [readScore(x, least), readScore(x, highest)];
+export function readScores(x: Execution, minIndex: number, maxIndex: number): Bounds | undefined {
+  const [min, max] = [readScore(x, minIndex), readScore(x, maxIndex)];
   if (min === undefined || max === undefined) {
     x.out.error("ERR min or max is not a float");
     return undefined;

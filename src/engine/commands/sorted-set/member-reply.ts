@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { givesUp } from "../../executor/work.ts";
+import { abortIfOutOfWork } from "../../executor/work.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { scoreOf } from "../../storage/trees/scores.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -51,7 +51,7 @@ export class MemberReply {
     this.#bytes += to - from + framingBytes;
     if (this.#bytes > limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + to - from + (this.#hasScores ? stepsPerScore : 0);
-    if (givesUp(x, this.#start)) return false;
+    if (abortIfOutOfWork(x, this.#start)) return false;
     if (this.#isNested) out.array(2);
     out.bulk(bytes, from, to, view);
     if (this.#hasScores) out.double(formatDouble(score));

@@ -1,7 +1,7 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
-import { mostToPop, runJob } from "../../executor/long/runner.ts";
+import { cappedPopCount, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument, readCount } from "../shared/arguments.ts";
@@ -85,7 +85,7 @@ export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: Memb
       return true;
     }
     if (zset.count === 0) continue;
-    take(x, { most: mostToPop(x, most), isMax, isNested: true, key });
+    take(x, { most: cappedPopCount(x, most), isMax, isNested: true, key });
     return true;
   }
   return false;

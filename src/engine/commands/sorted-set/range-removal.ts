@@ -17,15 +17,15 @@ export function* removeMembers(x: Execution, zset: SortedSet, rank: number, coun
   const { elements } = zset;
   for (let left = count; left > 0; ) {
     if (left < count) yield;
-    const some = Math.max(
+    const batchCount = Math.max(
       1,
       elements.countWithin(rank, Math.min(left, limits.elementsPerSlice), bytesPerSlice),
     );
     const { bytes } = elements;
-    zset.removeRange(rank, some);
+    zset.removeRange(rank, batchCount);
     // Removing a member also hashes it, to find it in the member index.
-    x.work += stepsOfChanges(some) + (bytes - elements.bytes) * stepsPerHashedByte;
-    left -= some;
+    x.work += stepsOfChanges(batchCount) + (bytes - elements.bytes) * stepsPerHashedByte;
+    left -= batchCount;
   }
 }
 
@@ -36,9 +36,9 @@ const bytesPerSlice = 262_144;
  * Removes `count` elements of a list, starting at index `rank`. This is the list version of `removeMembers`.
  */
 export function* removeElements(list: List, rank: number, count: number): Steps {
-  const most = count === list.count ? count : limits.elementsPerSlice;
-  for (let left = count; left > 0; left -= most) {
+  const batchSize = count === list.count ? count : limits.elementsPerSlice;
+  for (let left = count; left > 0; left -= batchSize) {
     if (left < count) yield;
-    list.remove(rank, Math.min(left, most));
+    list.remove(rank, Math.min(left, batchSize));
   }
 }

@@ -77,15 +77,15 @@ function* removeBetween(x: Execution, opened: SortedSet, from: number, to: numbe
 }
 
 function range(x: Execution, order: Order | undefined, isReversed: boolean): void {
-  const asked = readRange(x, 1, order, isReversed, false);
-  if (asked === undefined || !openToRead(x, zset)) return;
-  const { from, to } = partOf(asked);
+  const request = readRange(x, 1, order, isReversed, false);
+  if (request === undefined || !openToRead(x, zset)) return;
+  const { from, to } = partOf(request);
   if (runsRangeInSlices(x, zset.elements, from, to - from)) {
-    replyMembersInSlices(x, zset.elements, { from, to }, asked.isReversed, asked.hasScores);
+    replyMembersInSlices(x, zset.elements, { from, to }, request.isReversed, request.hasScores);
     return;
   }
-  reply.begin(x, to - from, asked.hasScores);
-  zset.forEach(from, to, asked.isReversed, (member, score) => reply.write(member, score));
+  reply.begin(x, to - from, request.hasScores);
+  zset.forEach(from, to, request.isReversed, (member, score) => reply.write(member, score));
 }
 
 /** Returns the ranks that a range request selects, after applying LIMIT. */
@@ -99,15 +99,15 @@ function partOf({ bounds, isReversed, offset, limit }: Range): Part {
 }
 
 function zrangestore(x: Execution): void {
-  const asked = readRange(x, 2, undefined, false, true);
-  if (asked === undefined) return;
+  const request = readRange(x, 2, undefined, false, true);
+  if (request === undefined) return;
   if (!zset.open(x, 2)) {
     wrongType(x);
     return;
   }
   if (zset.count === 0) x.out.misses++;
   else x.out.hits++;
-  const part = partOf(asked);
+  const part = partOf(request);
   const { from, to } = part;
   const source = new SortedSet();
   source.open(x, 2);

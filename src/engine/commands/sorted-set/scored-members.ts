@@ -9,7 +9,7 @@ export class ScoredMembers extends MemberTable {
 
   override clear(): void {
     super.clear();
-    if (this.scores.length > scoresKept) this.scores = new Float64Array(64);
+    if (this.scores.length > retainedScoresMax) this.scores = new Float64Array(64);
   }
 
   /**
@@ -17,7 +17,7 @@ export class ScoredMembers extends MemberTable {
    * result to continue iterating.
    */
   addScored(member: Span, score: number, hash: number = 0): true {
-    this.#makeRoom();
+    this.#ensureCapacity();
     this.scores[this.count] = score;
     this.add(member, hash);
     return true;
@@ -27,7 +27,7 @@ export class ScoredMembers extends MemberTable {
    * Adds a member with a score. If the member is present, combines its old and new scores with `aggregate`.
    */
   merge(member: Span, hash: number, score: number, aggregate: (old: number, other: number) => number): void {
-    this.#makeRoom();
+    this.#ensureCapacity();
     const before = this.count;
     const index = this.addNew(member, hash);
     this.scores[index] = index < before ? aggregate(this.scores[index]!, score) : score;
@@ -38,7 +38,7 @@ export class ScoredMembers extends MemberTable {
     return sortByWords(this.count, new ByScore(this), budget);
   }
 
-  #makeRoom(): void {
+  #ensureCapacity(): void {
     if (this.count < this.scores.length) return;
     const grown = new Float64Array(this.count * 2);
     grown.set(this.scores);
@@ -61,9 +61,9 @@ class ByScore implements SortKeys {
     this.#halves = new Uint32Array(members.scores.buffer);
   }
 
-  wordAt(index: number, place: number): number {
-    if (place > 1) return this.#members.wordAt(index, place - 2);
-    return orderedHalf(this.#halves[index * 2 + 1]!, this.#halves[index * 2]!, place);
+  wordAt(index: number, position: number): number {
+    if (position > 1) return this.#members.wordAt(index, position - 2);
+    return orderedHalf(this.#halves[index * 2 + 1]!, this.#halves[index * 2]!, position);
   }
 }
 
@@ -71,13 +71,13 @@ class ByScore implements SortKeys {
  * Returns the high (`place` 0) or low (`place` 1) 32-bit word of a double, transformed so that comparing the
  * words as unsigned integers orders the doubles.
  */
-export function orderedHalf(high: number, low: number, place: number): number {
+export function orderedHalf(high: number, low: number, position: number): number {
   const isNegative = high >= signBit && !(high === signBit && low === 0);
-  if (place === 1) return (isNegative ? ~low : low) >>> 0;
+  if (position === 1) return (isNegative ? ~low : low) >>> 0;
   return (isNegative ? ~high : high | signBit) >>> 0;
 }
 
 const signBit = 0x80000000;
 
 /** Maximum length of a `scores` array that `clear` retains for reuse by the next command. */
-const scoresKept = 16_384;
+const retainedScoresMax = 16_384;

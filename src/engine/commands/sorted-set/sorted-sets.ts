@@ -80,12 +80,12 @@ function addPairs(x: Execution, first: number, options: number): void {
 }
 
 /** Scratch array for the parsed scores of the running command. */
-let kept = new Float64Array(64);
+let scratchScores = new Float64Array(64);
 
 /** Returns an array for `count` scores, which is valid until the next command. */
 export function scoresFor(count: number): Float64Array {
-  if (count > kept.length) kept = new Float64Array(count);
-  return kept;
+  if (count > scratchScores.length) scratchScores = new Float64Array(count);
+  return scratchScores;
 }
 
 /** Reads an argument as a double. Replies with an error and returns undefined on invalid input. */

@@ -204,18 +204,18 @@ const replyBulkBytesMax: number = (limits.outputBytesMax * 8) / 6;
 function xautoclaim(x: Execution): void {
   const { out, now, scratch } = x;
   if (!readIdle(x) || !readEnd(x, 5, next, "start")) return;
-  const most = readAutoclaimOptions(x);
-  if (most === undefined || !openGroup(x)) return;
+  const maxCount = readAutoclaimOptions(x);
+  if (maxCount === undefined || !openGroup(x)) return;
   Object.assign(claim, { deliveredAt: now, deliveries: -1, isForced: false });
   beginClaim(x);
   const deleted: StreamId[] = [];
-  const lookedMax = Math.min(most * 10, limits.claimedMax);
-  const countMax = Math.min(most, limits.deliveredMax);
-  let [count, looked, bytes] = [0, 0, 0];
+  const examinedMax = Math.min(maxCount * 10, limits.claimedMax);
+  const countMax = Math.min(maxCount, limits.deliveredMax);
+  let [count, examined, bytes] = [0, 0, 0];
   // The reply begins with the next cursor, which is only known at the end.
   scratch.truncate(0);
-  let isThere = seekPending();
-  for (; isThere && looked < lookedMax && count + deleted.length < countMax; looked++) {
+  let hasPending = seekPending();
+  for (; hasPending && examined < examinedMax && count + deleted.length < countMax; examined++) {
     if (bytes > limits.deliveredBytesMax || isOutOfWork(x)) break;
     x.work += stepsPerChange;
     if (!walk.find(stream, next)) {
@@ -227,10 +227,10 @@ function xautoclaim(x: Execution): void {
       bytes += taken;
       x.work += taken;
     }
-    isThere = next.forward() && seekPending();
+    hasPending = next.forward() && seekPending();
   }
   out.array(3);
-  replyId(out, isThere ? next : next.fill(0));
+  replyId(out, hasPending ? next : next.fill(0));
   out.array(count);
   out.raw(scratch.buffer.subarray(0, scratch.length));
   scratch.truncate(0);
@@ -261,7 +261,7 @@ function seekPending(): boolean {
  */
 function readAutoclaimOptions(x: Execution): number | undefined {
   const { args, out } = x;
-  let most = 100;
+  let maxCount = 100;
   claim.isIdOnly = false;
   for (let i = 6; i < args.count; i++) {
     if (i + 1 < args.count && args.is(i, "count")) {
@@ -270,14 +270,14 @@ function readAutoclaimOptions(x: Execution): number | undefined {
         out.error("ERR COUNT must be > 0");
         return undefined;
       }
-      most = Number(value);
+      maxCount = Number(value);
     } else if (args.is(i, "justid")) claim.isIdOnly = true;
     else {
       out.error(syntaxError);
       return undefined;
     }
   }
-  return most;
+  return maxCount;
 }
 
 /** The largest COUNT that XAUTOCLAIM accepts, as in Redis. */

@@ -110,8 +110,8 @@ function replyForEachId(x: Execution, each: (id: StreamId, groups: readonly Read
   const { out } = x;
   const { firstId, ids: count } = request;
   // If the stream, or the group of XACKDEL, does not exist, Redis does not validate the ids.
-  const isThere = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
-  const ids = isThere ? readIds(x, firstId, firstId + count) : [];
+  const targetExists = stream.exists && (x.command.name === "xdelex" || group.find(stream, name));
+  const ids = targetExists ? readIds(x, firstId, firstId + count) : [];
   if (ids === undefined) return;
   const groups = request.references === "keepref" ? [] : readGroups(stream);
   if (groups.length > 0 && !admitLookups(x, groups.length * count)) return;

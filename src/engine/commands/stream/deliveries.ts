@@ -108,9 +108,9 @@ function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>)
  */
 function withGroupFirst({ args }: Execution, group: number): Arguments {
   if (group === groupAt) return args;
-  const words = args.copiesOf();
-  const option = words.splice(group - 1, 3);
-  return encodeArguments([words[0]!, ...option, ...words.slice(1)]);
+  const argv = args.copiesOf();
+  const option = argv.splice(group - 1, 3);
+  return encodeArguments([argv[0]!, ...option, ...argv.slice(1)]);
 }
 
 /**
@@ -285,8 +285,8 @@ discardingWriter.muted = true;
 function redeliver(x: Execution, from: StreamId, most: number): void {
   const present: number[] = [];
   replyCollected(x.out, collectPendingIds(from, most), (place) => present.push(place));
-  for (const place of present) {
-    pending.find(stream, group.number, id.read(idsView, place * streamIdBytes));
+  for (const position of present) {
+    pending.find(stream, group.number, id.read(idsView, position * streamIdBytes));
     pending.deliveredAt = x.now;
     pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
     pending.write(stream, consumer.number);
@@ -312,13 +312,13 @@ function collectPendingIds(from: StreamId, most: number): number {
  */
 function replyCollected(out: ReplyWriter, count: number, found: (place: number) => void): number {
   let bytes = 0;
-  let isThere = false;
+  let isFound = false;
   out.array(count);
   for (let i = 0; i < count; i++) {
     id.read(idsView, i * streamIdBytes);
     // Pending entries are often consecutive, so try the next entry before searching.
-    isThere = (isThere && walk.next() && walk.id.compare(id) === 0) || walk.find(stream, id);
-    if (isThere) {
+    isFound = (isFound && walk.next() && walk.id.compare(id) === 0) || walk.find(stream, id);
+    if (isFound) {
       bytes += replyEntry(out, walk.block);
       found(i);
     } else {
@@ -346,8 +346,8 @@ function collectId(place: number, which: StreamId): void {
 
 function xack(x: Execution): void {
   if (!openToWrite(x, stream)) return;
-  const isThere = group.find(stream, readArgument(x, 2, groupName));
-  const acknowledged = isThere ? readIds(x, 3) : [];
+  const isFound = group.find(stream, readArgument(x, 2, groupName));
+  const acknowledged = isFound ? readIds(x, 3) : [];
   if (acknowledged === undefined) return;
   let count = 0;
   for (const each of acknowledged) {

@@ -65,14 +65,14 @@ function setId(x: Execution): void {
 
 function destroy(x: Execution): void {
   if (!openStream(x, false)) return;
-  const isThere = group.find(stream, name);
-  if (isThere) {
+  const groupExists = group.find(stream, name);
+  if (groupExists) {
     stream.touch();
     x.work += removeGroup(stream, group, name) * stepsPerChange;
     stream.save();
     stream.wakeWaiters();
   }
-  x.out.integer(isThere ? 1 : 0);
+  x.out.integer(groupExists ? 1 : 0);
 }
 
 function createConsumer(x: Execution): void {

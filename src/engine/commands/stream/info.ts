@@ -133,13 +133,13 @@ function forEachConsumer(visit: () => void): void {
 function info(x: Execution): void {
   const { args, out } = x;
   if (!open(x)) return;
-  const most = args.count === 3 ? undefined : readFullCount(x);
-  if (args.count > 3 && most === undefined) return;
+  const maxCount = args.count === 3 ? undefined : readFullCount(x);
+  if (args.count > 3 && maxCount === undefined) return;
   const { length, lastId, deletedId, added } = stream.facts;
   const blocks = rowsOf(blocksPart);
   const start = out.length;
   listed = 0;
-  out.map(most === undefined ? 10 : 9);
+  out.map(maxCount === undefined ? 10 : 9);
   out.bulkText("length");
   out.integer(length);
   out.bulkText("radix-tree-keys");
@@ -154,8 +154,8 @@ function info(x: Execution): void {
   replyInteger(x, added);
   out.bulkText("recorded-first-entry-id");
   replyId(out, firstId);
-  if (most === undefined) replyEnds(x);
-  else replyAll(x, most);
+  if (maxCount === undefined) replyEnds(x);
+  else replyAll(x, maxCount);
   if (isTooLong(x, start, "use COUNT") || listed <= limits.streamListingMax) return;
   out.truncate(start);
   out.error(
@@ -181,15 +181,15 @@ function mayList(x: Execution): boolean {
  */
 function readFullCount(x: Execution): number | undefined {
   const { args } = x;
-  const isRight = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));
-  if (!isRight) {
+  const isValid = args.is(3, "full") && (args.count === 4 || (args.count === 6 && args.is(4, "count")));
+  if (!isValid) {
     refuseSyntax(x);
     return undefined;
   }
-  const most = args.count === 4 ? defaultFullCount : readInteger(x, 5);
-  if (most === undefined) return undefined;
-  if (most === 0) return Number.POSITIVE_INFINITY;
-  return most < 0 ? defaultFullCount : Number(most);
+  const maxCount = args.count === 4 ? defaultFullCount : readInteger(x, 5);
+  if (maxCount === undefined) return undefined;
+  if (maxCount === 0) return Number.POSITIVE_INFINITY;
+  return maxCount < 0 ? defaultFullCount : Number(maxCount);
 }
 
 const defaultFullCount = 10;
@@ -216,9 +216,9 @@ function replyAll(x: Execution, most: number): void {
   const start = out.length;
   let count = 0;
   for (
-    let isThere = walk.seek(lookupCursor, least);
-    isThere && count < most && mayList(x);
-    isThere = walk.next(), count++
+    let isFound = walk.seek(lookupCursor, least);
+    isFound && count < most && mayList(x);
+    isFound = walk.next(), count++
   )
     x.work += replyEntry(out, walk.block);
   out.enclose(start, count);
@@ -263,14 +263,14 @@ function replyPending(x: Execution, owner: number, most: number): void {
   const isOfGroup = owner === group.number;
   let count = 0;
   least.fill(0);
-  for (let isThere = seekPending(owner, least); isThere && count < most && mayList(x); count++) {
+  for (let isFound = seekPending(owner, least); isFound && count < most && mayList(x); count++) {
     pending.find(lookupCursor, group.number, id);
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
     if (isOfGroup) replyNameOf(x, lookupCursor, pending.consumer);
     out.integer(pending.deliveredAt + x.state.wallAheadMs);
     replyInteger(x, pending.deliveries);
-    isThere = id.forward() && seekPending(owner, id);
+    isFound = id.forward() && seekPending(owner, id);
   }
   out.enclose(start, count);
 }

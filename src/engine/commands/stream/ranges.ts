@@ -56,8 +56,8 @@ function readCountOption(x: Execution): number | undefined {
 function replyRange(x: Execution, isReversed: boolean, most: number): void {
   const { out } = x;
   const start = out.length;
-  const isThere = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
-  const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isThere ? most : 0, count: 0 };
+  const isFound = isReversed ? walk.seekBack(stream, last) : walk.seek(stream, first);
+  const rest: Rest = { walk, isReversed, end: isReversed ? first : last, most: isFound ? most : 0, count: 0 };
   const isDone = replySome(x, rest, elementsBeforeSlices(x));
   if (isTooLong(x, start, advice)) return;
   if (isDone) out.enclose(start, rest.count);

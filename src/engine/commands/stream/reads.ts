@@ -55,8 +55,8 @@ function serve(x: Execution, key: number): boolean {
  * as new.
  */
 function withIds({ args }: Execution, firstId: number, after: readonly StreamId[]): Arguments {
-  const words = args.copiesOf(firstId);
-  return encodeArguments([...words, ...after.map((id) => Buffer.from(String(id)))]);
+  const leadingArgs = args.copiesOf(firstId);
+  return encodeArguments([...leadingArgs, ...after.map((id) => Buffer.from(String(id)))]);
 }
 
 /**

@@ -128,13 +128,13 @@ export function readLongDouble(
   // A number whose exponent is out of range is fully computed before it is rejected, so it is charged the
   // maximum work. Rejected input that ends with a digit is assumed to be such a number.
   const isOutOfRange = value === undefined && to > from && bytes[to - 1]! >= 48 && bytes[to - 1]! <= 57;
-  const places = isOutOfRange ? placesMax : value?.mantissa ? Math.abs(value.exponent) : 0;
-  const size = Math.min(places, placesMax) + 4 * Math.min(to - from, placesMax);
+  const places = isOutOfRange ? exponentMax : value?.mantissa ? Math.abs(value.exponent) : 0;
+  const size = Math.min(places, exponentMax) + 4 * Math.min(to - from, exponentMax);
   if (size > ordinarySize) addWork(x, size * stepsPerParsedFloatBit);
   return value;
 }
 
-const placesMax = 16_384;
+const exponentMax = 16_384;
 /**
  * Threshold for a number's size, measured as its absolute binary exponent plus 4 per character. Up to this
  * size, the command's base cost covers parsing it.

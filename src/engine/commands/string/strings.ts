@@ -37,9 +37,9 @@ function mget(x: Execution): void {
     bytes += length;
     if (length <= limits.wholeArgumentBytesMax) copied += length;
   }
-  const most = Math.min(limits.mgetBytesMax, x.state.valueBytesMax);
-  if (bytes > most) {
-    x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${most}`);
+  const limit = Math.min(limits.mgetBytesMax, x.state.valueBytesMax);
+  if (bytes > limit) {
+    x.out.error(`TOO_LARGE MGET would answer ${bytes} bytes, it may answer ${limit}`);
     return;
   }
   x.out.expects(copied + bulkHeaderBytes * count);
@@ -99,6 +99,6 @@ function getrange(x: Execution): void {
  * Converts an offset of GETRANGE to a position in a value of `size` bytes. A negative offset counts from the
  * end.
  */
-function absoluteOffset(place: Int64, size: number): number {
-  return Math.max(0, Number(place) + (place < 0 ? size : 0));
+function absoluteOffset(offset: Int64, size: number): number {
+  return Math.max(0, Number(offset) + (offset < 0 ? size : 0));
 }

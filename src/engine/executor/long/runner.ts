@@ -5,7 +5,7 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { setEvent } from "../events.ts";
 import type { Execution } from "../execution.ts";
-import { givesUp } from "../work.ts";
+import { abortIfOutOfWork } from "../work.ts";
 import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 import { runInSlices } from "./slices.ts";
@@ -23,7 +23,7 @@ export function runJob<Opened extends Collection | undefined = undefined>(
   // A sliced read does not block other commands, so the lookup limit does not apply to it.
   if (job.lookups !== undefined && (!isSliced || x.command.isWrite) && refusesLookups(x, job.lookups)) return;
   if (isSliced) runInSlices(x, job);
-  else runAtOnce(x, job);
+  else runToCompletion(x, job);
 }
 
 /** Whether `runJob` would slice a job of this size. For handlers that have a faster, unsliced path. */
@@ -45,7 +45,7 @@ export function elementsBeforeSlices(x: Execution): number {
 }
 
 /** Caps the COUNT of BLMPOP and BZMPOP, which never run in slices. */
-export function mostToPop({ command }: Execution, wanted: number): number {
+export function cappedPopCount({ command }: Execution, wanted: number): number {
   return wanted > limits.waitingPopMax && command.flags.includes("blocking") ? limits.waitingPopMax : wanted;
 }
 
@@ -56,7 +56,7 @@ export function mostToPop({ command }: Execution, wanted: number): number {
 export function admitLookups(x: Execution, lookups: number): boolean {
   if (refusesLookups(x, lookups)) return false;
   x.work += lookups * stepsPerLookup;
-  return !givesUp(x);
+  return !abortIfOutOfWork(x);
 }
 
 /** Whether `elements` with `bytes` in total are too much for one event loop iteration. */
@@ -86,7 +86,7 @@ function isLargeJob({ elements, bytes = 0, collection, from }: Job<Collection | 
 }
 
 /** Runs a job to completion. No other command executes at a yield; only the work limits are checked there. */
-function runAtOnce<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
+function runToCompletion<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
   const { event, atOnceMax } = job;
   if (event !== undefined) setEvent(x, event);
   const start = x.out.length;
@@ -97,7 +97,7 @@ function runAtOnce<Opened extends Collection | undefined>(x: Execution, job: Job
       x.out.error(atOnceMax.error);
       return;
     }
-  } while (steps.next().done !== true && !givesUp(x, start));
+  } while (steps.next().done !== true && !abortIfOutOfWork(x, start));
 }
 
 /** Replies with an error, and returns true, if `lookups` are more than one command may do. */

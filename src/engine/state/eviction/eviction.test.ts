@@ -4,9 +4,9 @@ import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 import { noEviction, policyNames } from "./policy.ts";
 
 /** Evicts until no evictable key is left. Returns how often keys were chosen. */
@@ -29,7 +29,7 @@ const keysOf = (c: EngineClient): string[] => (c.reply("KEYS", "*") as Buffer[])
 
 /** A client of an engine that has loaded a snapshot of another one. */
 function reloaded({ engine }: EngineClient): EngineClient {
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], engine.version);
   image.next(Number.POSITIVE_INFINITY);
@@ -42,7 +42,7 @@ function reloaded({ engine }: EngineClient): EngineClient {
 
 for (const policy of policyNames.filter((name) => name !== noEviction))
   test(`${policy} evicts no key of an etcd client, also after Redis commands and a snapshot`, () => {
-    const c = etcdEngine(broughtBy.containment);
+    const c = etcdEngine(introducedIn.containment);
     c.run("SET", "taken", "v");
     for (const key of ["append", "expire", "put", "set", "taken"]) etcdPut(c, key);
     etcdTxn(c, { success: [{ request_put: { key: Buffer.from("txn") } }] });
@@ -57,7 +57,7 @@ for (const policy of policyNames.filter((name) => name !== noEviction))
   });
 
 test("a key of an etcd client is a string for Redis, and its protection ends with the key", () => {
-  const c = etcdEngine(broughtBy.containment);
+  const c = etcdEngine(introducedIn.containment);
   for (const key of ["deleted", "kept"]) etcdPut(c, key, "\x01\x02");
   assert.equal(c.run("TYPE", "kept"), "string");
   assert.match(c.run("HGET", "kept", "f"), /WRONGTYPE/);
@@ -70,7 +70,7 @@ test("a key of an etcd client is a string for Redis, and its protection ends wit
 });
 
 test("a few evictable keys are found among many protected ones, and new ones without another scan", () => {
-  const c = etcdEngine(broughtBy.containment);
+  const c = etcdEngine(introducedIn.containment);
   const protectedKeys = 6_000;
   for (let i = 0; i < protectedKeys; i++) etcdPut(c, `object:${i}`);
   for (let i = 0; i < 300; i++) c.run("SET", `cache:${i}`, "v");
@@ -87,7 +87,7 @@ test("a few evictable keys are found among many protected ones, and new ones wit
 });
 
 test("keys that an older release may have stored for etcd clients stay, if a member serves etcd", () => {
-  const c = etcdEngine(broughtBy.applications);
+  const c = etcdEngine(introducedIn.applications);
   etcdPut(c, "old");
   for (const key of ["overwritten", "unknown"]) c.run("SET", key, "v");
   c.run("SET", "volatile", "v", "EX", 100);
@@ -96,7 +96,7 @@ test("keys that an older release may have stored for etcd clients stay, if a mem
   evictAll(c, "allkeys-lru");
   assert.deepEqual(keysOf(c), ["old", "overwritten", "unknown"]);
 
-  c.engine.raiseVersion(broughtBy.containment);
+  c.engine.raiseVersion(introducedIn.containment);
   for (const key of ["overwritten", "new"]) c.run("SET", key, "v");
   const restarted = reloaded(c);
   restarted.engine.eviction.servesEtcd = () => true;

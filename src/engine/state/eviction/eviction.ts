@@ -16,7 +16,7 @@ import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { etcdDatabase } from "../databases.ts";
-import type { ActiveImage, State } from "../state.ts";
+import type { ActiveSnapshot, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
 
@@ -47,7 +47,7 @@ export class Eviction {
   readonly #state: State;
   #seed = 1;
   /** Bytes of evicted collections that stay in memory until the snapshot in progress ends. */
-  readonly #lingering = new WeakMap<ActiveImage, number>();
+  readonly #retainedBytes = new WeakMap<ActiveSnapshot, number>();
 
   constructor(state: State, accesses: Accesses) {
     this.#state = state;
@@ -69,7 +69,7 @@ export class Eviction {
     const { gapBytes, image } = this.#state;
     return image === undefined
       ? gapBytes
-      : gapBytes + image.residentBytes + (this.#lingering.get(image) ?? 0);
+      : gapBytes + image.residentBytes + (this.#retainedBytes.get(image) ?? 0);
   }
 
   /**
@@ -90,7 +90,7 @@ export class Eviction {
     const { arena, saver } = keyspace;
     const { image } = this.#state;
     if (image === undefined || saver === undefined || createdOf(arena, handle) > saver.revision) return;
-    this.#lingering.set(image, (this.#lingering.get(image) ?? 0) + treeBytesOf(keyspace, handle));
+    this.#retainedBytes.set(image, (this.#retainedBytes.get(image) ?? 0) + treeBytesOf(keyspace, handle));
   }
 
   /** Whether tree nodes of removed collections are still waiting to be freed. */
@@ -118,7 +118,7 @@ export class Eviction {
    * Samples keys and returns the best eviction candidates: at most `most` keys, which free about `bytes`
    * together. If the result is empty, check `isExhausted`.
    */
-  choose(bytes: number, most: number): Victims[] {
+  choose(bytes: number, maxKeys: number): Victims[] {
     const { policy } = this;
     this.isExhausted = true;
     if (policy === undefined) return [];
@@ -129,7 +129,7 @@ export class Eviction {
     if (records === 0) return [];
     const perKey = this.samples * samplesFactor;
     const needed = Math.ceil(bytes / (recordBytes / records + entryBytes));
-    const count = Math.min(needed, most, Math.floor(limits.evictionCandidatesMax / perKey));
+    const count = Math.min(needed, maxKeys, Math.floor(limits.evictionCandidatesMax / perKey));
     const found = this.#sample(policy, Math.max(candidatesMin, count * perKey));
     const chosen = new Map<number, Victims>();
     let left = bytes;

@@ -1,7 +1,7 @@
 import type { Arena } from "../../storage/memory/arena.ts";
 import { deadlineOf, flagsOf, modifiedOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 import { etcdDatabase } from "../databases.ts";
 import type { State } from "../state.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
@@ -12,7 +12,7 @@ import { Rows, tables } from "../tables/tables.ts";
  * applying log entries). From then on, etcd puts flag their keys as exempt from eviction. Older keys do not
  * show which API wrote them.
  */
-export function noteMarksBegin(state: State): void {
+export function recordEtcdFlagStart(state: State): void {
   if (state.keyspaces[etcdDatabase]!.records === 0) return;
   state.tables.set(tables.etcdMarks, new RowKey(), new RowKey().number(state.revision));
 }
@@ -21,7 +21,7 @@ export function noteMarksBegin(state: State): void {
 export function lastUnmarkedRevision(state: State): number {
   // The first etcd request enables the database's MVCC history, so a database without one has no etcd keys.
   if (!state.history.isKept(etcdDatabase)) return 0;
-  if (state.version < broughtBy.containment) return Number.POSITIVE_INFINITY;
+  if (state.version < introducedIn.containment) return Number.POSITIVE_INFINITY;
   const rows = new Rows(state.tables);
   return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;
 }

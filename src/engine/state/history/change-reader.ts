@@ -70,7 +70,7 @@ export class ChangeReader {
   read(
     db: number,
     from: number,
-    most: number,
+    maxChanges: number,
     isWanted: (key: Buffer) => boolean,
   ): { readonly changes: KeyChange[]; readonly next: number; readonly passed: number } {
     const changes: KeyChange[] = [];
@@ -78,7 +78,7 @@ export class ChangeReader {
     let last = from;
     let bytes = 0;
     for (const { revision, key } of this.#state.history.changesFrom(db, from)) {
-      if (revision !== last && (passed >= most || bytes > bytesPerRead))
+      if (revision !== last && (passed >= maxChanges || bytes > bytesPerRead))
         return { changes, next: revision, passed };
       last = revision;
       passed++;
@@ -92,15 +92,15 @@ export class ChangeReader {
 
   #changeOf(db: number, revision: number, key: Buffer): KeyChange {
     const { history, keyspaces } = this.#state;
-    named.set(key, 0, key.length);
-    history.readAt(keyspaces[db]!, named, revision, version);
+    keySpan.set(key, 0, key.length);
+    history.readAt(keyspaces[db]!, keySpan, revision, version);
     const state = stateOf(version);
-    history.readReplaced(db, named, revision, version);
+    history.readReplaced(db, keySpan, revision, version);
     return { revision, key, state, previous: stateOf(version) };
   }
 }
 
 /** Soft limit on the value bytes that one `read` returns, since clients receive them in one reply. */
 const bytesPerRead = 4_194_304;
-const named: Span = new Span();
+const keySpan: Span = new Span();
 const version: KeyVersion = new KeyVersion();

@@ -7,7 +7,7 @@ import { anyWrite } from "../../../../test/support/engine/random-writes.ts";
 import { ProtobufWriter } from "../../../base/protobuf.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { engineVersionMax } from "../../version.ts";
 import { countKeysAt, forEachKey, forEachKeyAt, type KeyRange, type VisitKey } from "./key-range.ts";
@@ -45,7 +45,7 @@ function within(keys: Keys, { from, to }: KeyRange): Keys {
   return new Map([...keys].filter(([key]) => key >= first && (end === undefined || key < end)));
 }
 
-function loaded(engine: Engine, image: Image): Engine {
+function loaded(engine: Engine, image: SnapshotImage): Engine {
   const chunks: Buffer[] = [];
   while (image.next(100));
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
@@ -125,7 +125,7 @@ for (const seed of [1, 2, 3]) {
       const count = countKeysAt(engine.keyspaces[0]!, engine.history, range, revision);
       assert.equal(count, within(known.get(revision)!, range).size);
       if (chance.percent(2)) {
-        const [hash, image] = [stateHash(engine), new Image(engine)];
+        const [hash, image] = [stateHash(engine), new SnapshotImage(engine)];
         for (let j = 0; j < 20; j++) write(client, chance);
         const copy = loaded(engine, image);
         assert.equal(stateHash(copy), hash);

@@ -12,7 +12,7 @@ import {
   valueLength,
 } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import type { KeyRange } from "./key-range.ts";
@@ -326,7 +326,7 @@ export class ChangedKeys {
  */
 function clearedBytes(keyspace: Keyspace, version: number): number {
   const { arena } = keyspace;
-  if (version < broughtBy.containment) return arena.usedBytes;
+  if (version < introducedIn.containment) return arena.usedBytes;
   let bytes = 0;
   keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => {
     bytes += keyLength(arena, handle) + (isCollection(arena, handle) ? 0 : valueLength(arena, handle));

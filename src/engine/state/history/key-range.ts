@@ -176,7 +176,7 @@ export function forEachKeyAt(
 }
 
 function keyOf({ arena }: Keyspace, handle: number): Span {
-  return readKeyOf(arena, handle, named);
+  return readKeyOf(arena, handle, keySpan);
 }
 
 function isWithin({ bytes, from, to }: Span, first: Buffer, end: Buffer | undefined): boolean {
@@ -189,5 +189,5 @@ function isEqual({ bytes, from, to }: Span, key: Buffer): boolean {
 }
 
 const present: KeyVersion = new KeyVersion();
-const named: Span = new Span();
+const keySpan: Span = new Span();
 const past: Span = new Span();

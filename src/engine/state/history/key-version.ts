@@ -76,7 +76,7 @@ export class KeyVersion {
     this.created = readNumber(row, 1);
     this.modified = readNumber(row, 7);
     this.version = readNumber(row, 13);
-    const start = row.from + factsBytes;
+    const start = row.from + metadataBytes;
     const hasLease = (form & leaseBit) !== 0;
     this.lease = hasLease ? Buffer.from(row.bytes.subarray(start, start + leaseBytes)) : undefined;
     this.value.set(row.bytes, hasLease ? start + leaseBytes : start, row.to, row.view);
@@ -85,7 +85,7 @@ export class KeyVersion {
 
 const leaseBit = 8;
 const leaseBytes = 8;
-const factsBytes = 19;
+const metadataBytes = 19;
 
 /**
  * Returns a copy of a key version that stays valid after later writes; undefined if the key does not exist.

@@ -28,7 +28,7 @@ export interface Library {
 }
 
 /** A registered function and its library. */
-export interface KnownFunction {
+export interface RegisteredFunction {
   readonly library: Library;
   readonly facts: FunctionInfo;
 }
@@ -41,7 +41,7 @@ export interface KnownFunction {
 export class Functions {
   readonly #libraries = new Map<string, Library>();
   /** All functions, by lowercase name. */
-  readonly #functions = new Map<string, KnownFunction>();
+  readonly #functions = new Map<string, RegisteredFunction>();
   readonly #tables: Tables;
   readonly #rows: Rows;
   #bytes = 0;
@@ -69,7 +69,7 @@ export class Functions {
   }
 
   /** Finds a function by name, ignoring case. */
-  find(name: string): KnownFunction | undefined {
+  find(name: string): RegisteredFunction | undefined {
     return this.#functions.get(name) ?? this.#functions.get(name.toLowerCase());
   }
 

@@ -31,7 +31,7 @@ export class ScriptTime {
    * The name of the script that was stopped in the running transaction. Its limit is reduced after the
    * transaction is undone.
    */
-  #culprit: string | undefined;
+  #stoppedScript: string | undefined;
   /** The scripts and libraries that the running transaction has used. `#usedBytes` is their total size. */
   readonly #used = new Set<string>();
   #usedBytes = 0;
@@ -94,8 +94,8 @@ export class ScriptTime {
     else this.reason = this.#defaultReason;
     // Do not penalize a script with a small budget: earlier scripts may have used up the transaction's time.
     if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
-    if (isRead) remember(this.#stoppedReads, name, now);
-    else this.#culprit = name;
+    if (isRead) penalize(this.#stoppedReads, name, now);
+    else this.#stoppedScript = name;
   }
 
   get #defaultReason(): string {
@@ -107,9 +107,9 @@ export class ScriptTime {
   /** Called after a transaction was undone for taking too long. Reduces the limit of the stopped script. */
   undone(now: number): void {
     this.reason ||= this.#defaultReason;
-    if (this.#culprit === undefined) return;
-    remember(this.#stopped, this.#culprit, now);
-    this.#culprit = undefined;
+    if (this.#stoppedScript === undefined) return;
+    penalize(this.#stopped, this.#stoppedScript, now);
+    this.#stoppedScript = undefined;
     this.#write();
   }
 
@@ -143,7 +143,7 @@ function has(stopped: Stopped, name: string, now: number): boolean {
  * Starts a penalty period, in which a script has the reduced limit. The period doubles if the script is
  * stopped again during or soon after its previous one.
  */
-function remember(stopped: Stopped, name: string, now: number): void {
+function penalize(stopped: Stopped, name: string, now: number): void {
   for (const [each, [until, forMs]] of stopped) if (until + forMs <= now) stopped.delete(each);
   const key = name.slice(0, nameBytes);
   const before = stopped.get(key)?.[1] ?? 0;

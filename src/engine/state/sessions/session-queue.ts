@@ -24,8 +24,8 @@ export class SessionQueue {
   remove(session: Session): void {
     const last = this.#heap.pop()!;
     if (last === session) return;
-    const { heapIndex: place } = session;
-    this.#siftUp(last, place);
+    const { heapIndex: position } = session;
+    this.#siftUp(last, position);
     this.#siftDown(last, last.heapIndex);
   }
 

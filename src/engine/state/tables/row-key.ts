@@ -73,8 +73,8 @@ export function readNumber({ view, from }: Span, at: number): number {
 export function readText(key: Span, at: number): Buffer {
   const { bytes, from } = key;
   const end = from + textEnd(key, at) - 2;
-  const plain = bytes.subarray(from + at, end);
-  if (!plain.includes(0)) return Buffer.from(plain);
+  const raw = bytes.subarray(from + at, end);
+  if (!raw.includes(0)) return Buffer.from(raw);
   const parts: number[] = [];
   for (let i = from + at; i < end; i++) {
     parts.push(bytes[i]!);

@@ -29,41 +29,45 @@ export class KeyPatterns {
   }
 
   /** Whether any pattern grants the access bits (READ, WRITE) in `rights` for the key bytes[from, to). */
-  allowsKey(bytes: Uint8Array, from: number, to: number, rights: number): boolean {
-    return this.#patterns.some((pattern) => grants(pattern, rights) && pattern.glob.matches(bytes, from, to));
+  allowsKey(bytes: Uint8Array, from: number, to: number, requiredAccess: number): boolean {
+    return this.#patterns.some(
+      (pattern) => grants(pattern, requiredAccess) && pattern.glob.matches(bytes, from, to),
+    );
   }
 
   /** Whether one pattern allows every key that begins with a prefix. */
-  allowsPrefix(prefix: Buffer, rights: number): boolean {
+  allowsPrefix(prefix: Buffer, requiredAccess: number): boolean {
     return this.#patterns.some(
       (pattern) =>
-        pattern.isOpenEnded && grants(pattern, rights) && pattern.glob.matches(prefix, 0, prefix.length),
+        pattern.isOpenEnded &&
+        grants(pattern, requiredAccess) &&
+        pattern.glob.matches(prefix, 0, prefix.length),
     );
   }
 
   /** Whether a single pattern allows every possible key in a range. */
-  allowsRange(range: KeyRange, rights: number): boolean {
+  allowsRange(range: KeyRange, requiredAccess: number): boolean {
     const { from, to } = range;
-    if (to?.equals(keyAfter(from))) return this.allowsKey(from, 0, from.length, rights);
-    return this.allowsPrefix(sharedPrefix(range), rights);
+    if (to?.equals(keyAfter(from))) return this.allowsKey(from, 0, from.length, requiredAccess);
+    return this.allowsPrefix(sharedPrefix(range), requiredAccess);
   }
 
   /**
    * Returns the next key to check after the permitted key `allowed`, skipping those covered by the same
    * prefix pattern.
    */
-  nextToCheck(allowed: Buffer, rights: number): Buffer {
+  nextToCheck(allowed: Buffer, requiredAccess: number): Buffer {
     for (const pattern of this.#patterns) {
       const { prefix } = pattern;
-      if (grants(pattern, rights) && prefix?.equals(allowed.subarray(0, prefix.length)))
+      if (grants(pattern, requiredAccess) && prefix?.equals(allowed.subarray(0, prefix.length)))
         return prefixEnd(prefix) ?? keyAfter(allowed);
     }
     return keyAfter(allowed);
   }
 }
 
-function grants(pattern: Pattern, rights: number): boolean {
-  return (pattern.access & rights) === rights;
+function grants(pattern: Pattern, requiredAccess: number): boolean {
+  return (pattern.access & requiredAccess) === requiredAccess;
 }
 
 function keyAfter(key: Buffer): Buffer {

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
 test("a script of a write-only user may SET from engine version 8 on, and old entries keep their result", () => {
-  const results = [broughtBy.applications, broughtBy.containment].map((version) => {
+  const results = [introducedIn.applications, introducedIn.containment].map((version) => {
     const client = new EngineClient();
     client.engine.version = version;
     client.run("KVORUM", "USER", "producer", "on", "+@all", "%W~*");

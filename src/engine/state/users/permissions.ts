@@ -4,7 +4,7 @@ import { categories, categoriesOf } from "../../../protocol/commands/categories.
 import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
 import type { LeasedKeys } from "./leased-keys.ts";
 import { reachedKeyChecks } from "./reached-keys.ts";
@@ -86,13 +86,13 @@ export class Permissions {
 
   #allowsCommand({ id }: Command, args: Arguments): boolean {
     if (this.#allowed[id] === 1) return true;
-    const words = this.#firstArguments.get(id);
-    return words !== undefined && args.count > 1 && words.some((word) => args.is(1, word));
+    const tokens = this.#firstArguments.get(id);
+    return tokens !== undefined && args.count > 1 && tokens.some((word) => args.is(1, word));
   }
 
   #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
-    const useByOptions = version >= broughtBy.containment ? command.keyUseByOptions?.(args, 0) : undefined;
+    const useByOptions = version >= introducedIn.containment ? command.keyUseByOptions?.(args, 0) : undefined;
     for (const spec of keySpecsOf(command)) {
       const access = accessFor(useByOptions ?? spec.use);
       if (spec.use === "not_key") continue;
@@ -127,11 +127,11 @@ export function unknownIn({ commands: rules }: SelectorRules): string {
     const name = rule.slice(1);
     if (name.startsWith("@") ? categories.includes(name.slice(1)) : commandNamed(name) !== undefined)
       continue;
-    const words = name.split("|");
-    const outer = commandNamed(words[0]!);
-    if (words.length === 3 && commandNamed(`${words[0]}|${words[1]}`) !== undefined) return ofSubcommand;
-    if (outer === undefined || words.length !== 2 || !rule.startsWith("+")) return unknownName;
-    if (words[1] === "") return "Syntax error";
+    const tokens = name.split("|");
+    const outer = commandNamed(tokens[0]!);
+    if (tokens.length === 3 && commandNamed(`${tokens[0]}|${tokens[1]}`) !== undefined) return ofSubcommand;
+    if (outer === undefined || tokens.length !== 2 || !rule.startsWith("+")) return unknownName;
+    if (tokens[1] === "") return "Syntax error";
     // Redis treats the second word of DEBUG as an argument, not a subcommand.
     if (outer.children.length > 0 && outer.parsesSubcommand !== true) return unknownName;
   }

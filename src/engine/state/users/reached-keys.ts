@@ -28,7 +28,7 @@ const checks: Readonly<Record<KeyReach, (command: Command) => Check | undefined>
   writesLease: () => keysOfLease(WRITE),
   readsLockQueue: () => keysOfQueue(READ),
   writesLockQueue: () => keysOfQueue(WRITE),
-  joinsLockQueue: () => placeInQueue,
+  joinsLockQueue: () => joinQueue,
 };
 
 /** By command ID, the ACL checks for keys that the command's key specifications do not cover. */
@@ -41,17 +41,17 @@ function range(args: Arguments, patterns: KeyPatterns): number | undefined {
   return words === undefined || patterns.allowsRange(words.range, READ) ? undefined : 2;
 }
 
-function allKeys(rights: number): Check {
-  return (_, patterns) => (patterns.allowsPrefix(Buffer.alloc(0), rights) ? undefined : 0);
+function allKeys(requiredAccess: number): Check {
+  return (_, patterns) => (patterns.allowsPrefix(Buffer.alloc(0), requiredAccess) ? undefined : 0);
 }
 
-function keysOfLease(rights: number, at: number = 2): Check {
+function keysOfLease(requiredAccess: number, at: number = 2): Check {
   return ({ bytes, start, end, count }, patterns, leased) => {
     const number = count > at ? parseInt64(bytes, start[at]!, end[at]!) : undefined;
     if (number === undefined) return undefined;
     const id = Buffer.alloc(8);
     viewOf(id).setBigInt64(0, BigInt(number));
-    return leased.areAllowed(id, patterns, rights) ? undefined : at;
+    return leased.areAllowed(id, patterns, requiredAccess) ? undefined : at;
   };
 }
 
@@ -60,15 +60,15 @@ function keysOfLease(rights: number, at: number = 2): Check {
  * existing keys. The latter is required because LOCK attaches a queue key to the lease, after which only
  * users with access to that key may renew it.
  */
-function placeInQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
+function joinQueue(args: Arguments, patterns: KeyPatterns, leased: LeasedKeys): number | undefined {
   if (args.count < 4) return undefined;
   return keysOfQueue(WRITE)(args, patterns, leased) ?? keysOfLease(WRITE, 3)(args, patterns, leased);
 }
 
 /** Checks access to a lock's queue, which consists of all keys with the prefix "NAME/". */
-function keysOfQueue(rights: number): Check {
+function keysOfQueue(requiredAccess: number): Check {
   return (args, patterns) =>
-    args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), rights)
+    args.count < 3 || patterns.allowsPrefix(Buffer.concat([args.copyOf(2), Buffer.from("/")]), requiredAccess)
       ? undefined
       : 2;
 }

@@ -4,7 +4,7 @@ import { WaitingClients } from "../../../../test/support/engine/waiting-clients.
 import { limits } from "../../../base/limits.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
 /** One engine with clients a, b, c … that run blocking commands. */
@@ -353,7 +353,7 @@ test("waiters are part of a snapshot and of the state hash", () => {
   clients.call("a", ["BLPOP", "l", Buffer.from([0, 1, 0]), 5]);
   clients.call("b", ["BLPOP", "l", 0], "n2");
   const { engine } = clients.engine;
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   // What happens now is not in the image.
   clients.engine.run("RPUSH", "l", 1);
   while (image.next(1));

@@ -59,7 +59,7 @@ export class Accesses {
    */
   begin(kind: "lru" | "lfu" | undefined, nowMs: number): void {
     this.kind = kind;
-    this.#sinceMs = nowMs - memoryMs;
+    this.#sinceMs = nowMs - backdateMs;
     this.#reportBytes = 0;
   }
 
@@ -105,9 +105,9 @@ export class Accesses {
 
   /** Returns and clears the accesses to report to the other members. */
   takeNews(): Buffer {
-    const news = Buffer.from(this.#report.subarray(0, this.#reportBytes));
+    const accessReport = Buffer.from(this.#report.subarray(0, this.#reportBytes));
     this.#reportBytes = 0;
-    return news;
+    return accessReport;
   }
 
   /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
@@ -146,8 +146,8 @@ export class Accesses {
   }
 
   #elapsedMs(nowMs: number): number {
-    if (nowMs === Number.NEGATIVE_INFINITY) return memoryMs;
-    if (this.#sinceMs === Number.NEGATIVE_INFINITY) this.#sinceMs = nowMs - memoryMs;
+    if (nowMs === Number.NEGATIVE_INFINITY) return backdateMs;
+    if (this.#sinceMs === Number.NEGATIVE_INFINITY) this.#sinceMs = nowMs - backdateMs;
     return Math.max(0, nowMs - this.#sinceMs);
   }
 
@@ -178,7 +178,7 @@ export class Accesses {
 
 const stepMs = 16;
 /** How far `#sinceMs` is backdated (30 days), so that a restored key can have an idle time that long. */
-const memoryMs = 2_592_000_000;
+const backdateMs = 2_592_000_000;
 /** Low bits of the LRU time that reports ignore, so a key is reported about once per second at most. */
 const reportStepBits = 6;
 const reportItemBytes = 6;

@@ -94,12 +94,12 @@ export class DeadlineHeap {
     this.earliest = Number.POSITIVE_INFINITY;
   }
 
-  #settle(place: number, handle: number): void {
+  #settle(position: number, handle: number): void {
     const deadline = timeOf(this.#arena, handle);
-    if (place > 0 && this.#isBefore(handle, deadline, this.at((place - 1) >> 2))) {
-      this.#siftUp(place, handle, deadline);
+    if (position > 0 && this.#isBefore(handle, deadline, this.at((position - 1) >> 2))) {
+      this.#siftUp(position, handle, deadline);
     } else {
-      this.#siftDown(place, handle, deadline);
+      this.#siftDown(position, handle, deadline);
     }
   }
 
@@ -144,13 +144,13 @@ export class DeadlineHeap {
     return deadlineA < other || (deadlineA === other && compareKeys(this.#arena, a, b) < 0);
   }
 
-  at(place: number): number {
-    return this.#chunks[place >> chunkBits]![place & chunkMask]!;
+  at(position: number): number {
+    return this.#chunks[position >> chunkBits]![position & chunkMask]!;
   }
 
-  #put(place: number, handle: number): void {
-    this.#chunks[place >> chunkBits]![place & chunkMask] = handle;
-    setHeapIndex(this.#arena, handle, place);
+  #put(position: number, handle: number): void {
+    this.#chunks[position >> chunkBits]![position & chunkMask] = handle;
+    setHeapIndex(this.#arena, handle, position);
   }
 
   #updateEarliest(): void {

@@ -1,4 +1,4 @@
-import { broughtBy } from "../../version.ts";
+import { introducedIn } from "../../version.ts";
 
 /**
  * A deadline is an expiry time in ms, whose sign selects the clock. Commands that keep or copy a deadline
@@ -19,7 +19,7 @@ import { broughtBy } from "../../version.ts";
  * applying log entries; version 1 has no negative deadlines.
  */
 export function absoluteDeadline(wallMs: number, version: number): number {
-  return version < broughtBy.calendarDeadlines ? wallMs : -wallMs;
+  return version < introducedIn.calendarDeadlines ? wallMs : -wallMs;
 }
 
 /** The cluster time at which a nonzero deadline passes. */

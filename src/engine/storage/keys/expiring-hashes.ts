@@ -135,15 +135,15 @@ function earliestOf({ arena, nodes }: Keyspace, handle: number): readonly [span:
   const count = countOf(arena, handle);
   const end = start + valueLength(arena, handle);
   pack.open(bytesOf(arena, handle), view, start + smallHeadBytes, end, count, smallShapes[kinds.hash]!);
-  let span = 0;
-  let point = 0;
+  let relative = 0;
+  let absolute = 0;
   let at = pack.first;
   for (let slot = 0; slot < count; slot++, at = pack.after(at)) {
     const deadline = pack.deadlineAt(at);
-    if (deadline > 0 && (span === 0 || deadline < span)) span = deadline;
-    else if (deadline < 0 && (point === 0 || deadline > point)) point = deadline;
+    if (deadline > 0 && (relative === 0 || deadline < relative)) relative = deadline;
+    else if (deadline < 0 && (absolute === 0 || deadline > absolute)) absolute = deadline;
   }
-  return [span, point];
+  return [relative, absolute];
 }
 
 const byDeadline: Tree = new Tree();

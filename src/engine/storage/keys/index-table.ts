@@ -67,8 +67,8 @@ export class IndexTable {
       if (segment === undefined) return -1;
       const pair = (at & segmentMask) << 1;
       if (segment[pair | 1] === 0) return -1;
-      const there = segment[pair]!;
-      if (there >= hash) return there === hash ? at : -1;
+      const occupant = segment[pair]!;
+      if (occupant >= hash) return occupant === hash ? at : -1;
     }
   }
 
@@ -91,8 +91,8 @@ export class IndexTable {
   }
 
   setUse(slot: number, use: number): void {
-    const piece = this.#uses?.[slot >> useBits] ?? this.#addUses(slot >> useBits);
-    piece[slot & useMask] = use;
+    const cells = this.#uses?.[slot >> useBits] ?? this.#addUses(slot >> useBits);
+    cells[slot & useMask] = use;
   }
 
   forgetUses(): void {
@@ -108,22 +108,22 @@ export class IndexTable {
     for (;;) {
       const segment = this.#segments[slot >> segmentBits] ?? this.#addSegment(slot >> segmentBits);
       const at = (slot & segmentMask) << 1;
-      const there = segment[at | 1]!;
-      if (there === 0) {
+      const occupant = segment[at | 1]!;
+      if (occupant === 0) {
         segment[at] = movingHash;
         segment[at | 1] = moving;
         if (this.#uses !== undefined) this.#pushUses(slot, handle);
         return;
       }
-      const thereHash = segment[at]!;
+      const occupantHash = segment[at]!;
       if (
-        thereHash > movingHash ||
-        (thereHash === movingHash && (moving !== handle || this.#isBefore(moving, there)))
+        occupantHash > movingHash ||
+        (occupantHash === movingHash && (moving !== handle || this.#isBefore(moving, occupant)))
       ) {
         segment[at] = movingHash;
         segment[at | 1] = moving;
-        movingHash = thereHash;
-        moving = there;
+        movingHash = occupantHash;
+        moving = occupant;
       }
       slot++;
     }
@@ -173,19 +173,19 @@ export class IndexTable {
   }
 
   #releaseUses(i: number): void {
-    const piece = this.#uses?.[i];
-    if (piece === undefined) return;
-    this.#pool.give(piece);
+    const cells = this.#uses?.[i];
+    if (cells === undefined) return;
+    this.#pool.give(cells);
     this.#uses![i] = undefined;
     this.#live--;
   }
 
   #addUses(i: number): Int32Array {
-    const piece = this.#pool.take();
+    const cells = this.#pool.take();
     this.#uses ??= Array.from({ length: (this.#segments.length + 1) >> 1 }, () => undefined);
-    this.#uses[i] = piece;
+    this.#uses[i] = cells;
     this.#live++;
-    return piece;
+    return cells;
   }
 
   #addSegment(i: number): Int32Array {

@@ -152,9 +152,9 @@ export class Index {
 
   #slotOf(table: IndexTable, hash: number, handle: number): number {
     for (let slot = table.home(hash); ; slot++) {
-      const there = table.handleAt(slot);
-      assert(there !== 0, "an entry that is removed or moved is in the index");
-      if (there === handle) return slot;
+      const occupant = table.handleAt(slot);
+      assert(occupant !== 0, "an entry that is removed or moved is in the index");
+      if (occupant === handle) return slot;
     }
   }
 

@@ -31,8 +31,8 @@ import { ExpiringHashes } from "./expiring-hashes.ts";
 import type { Index } from "./index.ts";
 import type { KeyFinder } from "./key-finder.ts";
 import { KeyOrder } from "./key-order.ts";
-import { fitsInPlace, type RecordFacts, RecordStore, writeBytes } from "./record-store.ts";
-import { type Saver, saveForImage } from "./saver.ts";
+import { fitsInPlace, type RecordMetadata, RecordStore, writeBytes } from "./record-store.ts";
+import { type Saver, saveForSnapshot } from "./saver.ts";
 import type { KeyObserver, LeaseLookup, Shared } from "./shared.ts";
 import { UndoLog } from "./undo-log.ts";
 
@@ -343,11 +343,11 @@ export class Keyspace {
    * Adds a record from a snapshot. Only the first `limits.copyBytesPerStep` bytes are copied; the caller must
    * copy the rest with `RecordStore.fill` before any other change. Returns 0 if the key exists already.
    */
-  restore(facts: RecordFacts, bytes: Buffer, keyFrom: number, keyTo: number, valueTo: number): number {
+  restore(metadata: RecordMetadata, bytes: Buffer, keyFrom: number, keyTo: number, valueTo: number): number {
     const hash = this.#finder.hash(bytes, keyFrom, keyTo);
     if (this.#finder.locate(hash, bytes, keyFrom, keyTo) !== 0) return 0;
-    const handle = this.store.load(facts, bytes, keyFrom, keyTo, valueTo);
-    this.#link(hash, handle, facts.deadline);
+    const handle = this.store.load(metadata, bytes, keyFrom, keyTo, valueTo);
+    this.#link(hash, handle, metadata.deadline);
     if (this.order !== undefined) this.order.enter(hash, handle);
     if (mayHaveFieldTtls(this.arena, handle)) this.expiring.enter(handle);
     return handle;
@@ -462,7 +462,9 @@ export class Keyspace {
     const at = firstWord(handle);
     const isLent = isEdited && arena.isLent(handle);
     const mustMove =
-      this.#undoLog.mustKeep(handle) || (saver !== undefined && saveForImage(saver, store, handle)) || isLent;
+      this.#undoLog.mustKeep(handle) ||
+      (saver !== undefined && saveForSnapshot(saver, store, handle)) ||
+      isLent;
     const word0 = words[at]!;
     const newFlags = (word0 & etcdFlags) === etcdFlags && flags !== collectionFlag ? etcdFlags : flags;
     if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
@@ -518,7 +520,7 @@ export class Keyspace {
    */
   #saveBeforeRelease(handle: number): void {
     if (this.saver !== undefined && !this.#undoLog.mustKeep(handle))
-      saveForImage(this.saver, this.store, handle);
+      saveForSnapshot(this.saver, this.store, handle);
   }
 }
 

@@ -36,7 +36,7 @@ import { KeyFinder } from "./key-finder.ts";
 import type { Shared } from "./shared.ts";
 
 /** The fields of a record other than its key and value. */
-export interface RecordFacts {
+export interface RecordMetadata {
   /** The expiry time, encoded as described in deadline.ts; 0 for none. */
   deadline: number;
   created: number;
@@ -144,14 +144,14 @@ export class RecordStore {
    * Writes a record from a snapshot, where the value follows the key in `bytes`. Copies at most `limits.copyBytesPerStep` bytes;
    * `fill` copies the rest.
    */
-  load(facts: RecordFacts, bytes: Buffer, keyFrom: number, keyTo: number, valueTo: number): number {
-    const { deadline, created, modified, version } = facts;
+  load(metadata: RecordMetadata, bytes: Buffer, keyFrom: number, keyTo: number, valueTo: number): number {
+    const { deadline, created, modified, version } = metadata;
     const shape =
       historyFor(keyTo - keyFrom, created, modified, version) | (deadline === 0 ? 0 : deadlineFlag);
     const handle = this.#allocate(recordBytes(shape, keyTo - keyFrom, valueTo - keyTo));
     const words = wordsOf(this.arena, handle);
     const at = firstWord(handle);
-    words[at] = shape | facts.flags | (valueTo - keyTo);
+    words[at] = shape | metadata.flags | (valueTo - keyTo);
     writeModified(words, at, keyTo - keyFrom, modified);
     writeHistory(words, at, created, version);
     this.fill(handle, bytes, keyFrom, keyFrom, valueTo);

@@ -20,7 +20,7 @@ export interface Saver {
  * Saves a record that is about to change, if the snapshot needs it. Returns true if the snapshot reads
  * directly from the record's memory, so that the next version must be written elsewhere.
  */
-export function saveForImage(saver: Saver, { arena, finder }: RecordStore, handle: number): boolean {
+export function saveForSnapshot(saver: Saver, { arena, finder }: RecordStore, handle: number): boolean {
   if (saver.hasLent(bytesOf(arena, handle))) return true;
   if (modifiedOf(arena, handle) > saver.revision || finder.hashOf(handle) < saver.from) return false;
   return saver.save(handle);

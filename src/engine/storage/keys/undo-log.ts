@@ -1,7 +1,7 @@
 import { deadlineOf, modifiedOf } from "../memory/record.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import type { RecordStore } from "./record-store.ts";
-import { type Saver, saveForImage } from "./saver.ts";
+import { type Saver, saveForSnapshot } from "./saver.ts";
 
 /**
  * The undo log of the running transaction for one keyspace. A replaced or removed record leaves the index but
@@ -42,7 +42,7 @@ export class UndoLog {
   commit(saver: Saver | undefined): void {
     if (this.#replaced.length === 0 && this.#added.length === 0) return;
     for (const handle of this.#replaced) {
-      if (saver !== undefined) saveForImage(saver, this.#store, handle);
+      if (saver !== undefined) saveForSnapshot(saver, this.#store, handle);
       this.#store.arena.free(handle);
     }
     this.clear();

@@ -4,7 +4,7 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { commandOf, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { Demand, pathBytesMax } from "./demand.ts";
 import { PagePool } from "./pages.ts";
 
@@ -74,7 +74,7 @@ function bytesForEach(chance: Chance): number {
     if (chance.percent(30)) run(maker.remove(chance, 1 + chance.below(1_000)));
   }
   const { nodes } = client.engine.keyspaces[0]!;
-  const image = new Image(client.engine);
+  const image = new SnapshotImage(client.engine);
   const elements = 1 + chance.below(chance.pick([2, 10, 300]));
   const words = maker.add(chance, elements);
   const before = nodes.usedBytes;
@@ -121,7 +121,7 @@ test("while a snapshot is taken, a large element is not copied for others", () =
   client.run("RPUSH", "list", "first", large, "last", large);
   client.run("HSET", "hash", "a", large, "b", large);
   const { nodes } = client.engine.keyspaces[0]!;
-  const image = new Image(client.engine);
+  const image = new SnapshotImage(client.engine);
   const before = nodes.usedBytes;
   assert.equal(client.run("RPUSH", "list", "end"), "5");
   assert.equal(client.run("LSET", "list", 1, "new"), "OK");

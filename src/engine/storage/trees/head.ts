@@ -122,11 +122,11 @@ export function writeTrees(
 
 /** The number of header bytes that a snapshot stores for a large collection: those before the height. */
 export function savedTreeBytes(kind: number): number {
-  return kind === kinds.stream ? 5 + streamFactsBytes : 5;
+  return kind === kinds.stream ? 5 + streamMetadataBytes : 5;
 }
 
 /** The size of a stream's metadata in bytes. See structures/streams/metadata.ts. */
-const streamFactsBytes = 52;
+const streamMetadataBytes = 52;
 
 /** Returns the first header byte of a collection: its kind, tree bit and encoding. */
 function formOf(arena: Arena, handle: number): number {

@@ -153,7 +153,7 @@ export class Nodes {
   /** Trees that the running transaction has dropped, as triples: root handle, height and item prefix size. */
   readonly #dropped: number[] = [];
   /** Replaced nodes that only the snapshot in progress still needs. */
-  #heldByImage: number[] = [];
+  #heldBySnapshot: number[] = [];
   readonly #held = new HeldNodes();
   /** Nodes waiting to be freed, as triples: handle, number of levels below it, and item prefix size. */
   #garbage: number[] = [];
@@ -258,8 +258,8 @@ export class Nodes {
 
   /** Called when the snapshot ends. Queues the nodes that only it needed for incremental freeing. */
   imageEnded(): void {
-    for (const handle of this.#heldByImage) this.#garbage.push(handle, 0, 0);
-    this.#heldByImage = [];
+    for (const handle of this.#heldBySnapshot) this.#garbage.push(handle, 0, 0);
+    this.#heldBySnapshot = [];
   }
 
   get hasGarbage(): boolean {
@@ -287,7 +287,7 @@ export class Nodes {
   clear(): void {
     this.#arena.clear();
     this.#forgetTransaction();
-    this.#heldByImage = [];
+    this.#heldBySnapshot = [];
     this.#held.clear();
     this.#garbage = [];
   }
@@ -295,7 +295,7 @@ export class Nodes {
   /** Frees a node, unless a snapshot or (if `mayBeRead`) a long-running read still needs it. */
   #free(handle: number, mayBeRead: boolean = this.isHeld): void {
     const { saver } = this.#readers;
-    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#heldByImage.push(handle);
+    if (saver !== undefined && this.#revisionOf(handle) <= saver.revision) this.#heldBySnapshot.push(handle);
     else if (mayBeRead && this.#revisionOf(handle) <= this.#held.upTo) this.#held.add(handle);
     else this.#arena.free(handle);
   }

@@ -55,7 +55,8 @@ export class Separator extends Item {
 }
 
 function sharedBytes(a: Span, b: Span): number {
-  const most = Math.min(a.to - a.from, b.to - b.from);
-  for (let i = 0; i < most; i++) if (a.view.getUint8(a.from + i) !== b.view.getUint8(b.from + i)) return i;
-  return most;
+  const maxLength = Math.min(a.to - a.from, b.to - b.from);
+  for (let i = 0; i < maxLength; i++)
+    if (a.view.getUint8(a.from + i) !== b.view.getUint8(b.from + i)) return i;
+  return maxLength;
 }

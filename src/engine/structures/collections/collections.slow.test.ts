@@ -32,7 +32,7 @@ const run = (x: Execution): void => {
 Object.assign(stringCommands, { probe: { run, since: 1, allocates: "request", event: ["string", "probe"] } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
 const { Engine } = await import("../../engine.ts");
-const { Image } = await import("../../snapshot/image.ts");
+const { SnapshotImage } = await import("../../snapshot/image.ts");
 const { loadChunk } = await import("../../snapshot/chunk.ts");
 const { stateHash } = await import("../../snapshot/state-hash.ts");
 type Engine = InstanceType<typeof Engine>;
@@ -156,7 +156,7 @@ function sorted(all: string[]): string[] {
 const empty = (): Model => ({ list: [], set: new Set(), hash: new Map(), zset: new Map() });
 
 interface Taken {
-  readonly image: InstanceType<typeof Image>;
+  readonly image: InstanceType<typeof SnapshotImage>;
   readonly model: Model;
   readonly hash: string;
   readonly chunks: Buffer[];
@@ -202,7 +202,7 @@ test("random changes, rolled-back transactions and images match a simple model",
       else if (random(40) === 0)
         taken = {
           hash: stateHash(engine),
-          image: new Image(engine),
+          image: new SnapshotImage(engine),
           model: structuredClone(model),
           chunks: [],
         };

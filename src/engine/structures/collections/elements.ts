@@ -191,13 +191,13 @@ export class Elements {
   countWithin(rank: number, count: number, bytes: number): number {
     if (this.bytes <= bytes) return count;
     this.seekRank(rank);
-    for (let passed = 0, room = bytes; passed < count && this.isAtElement; ) {
+    for (let passed = 0, spaceBytes = bytes; passed < count && this.isAtElement; ) {
       const { pack } = this;
       const { at, slot } = pack;
-      if (pack.end - at <= room) pack.toSlot(pack.count);
+      if (pack.end - at <= spaceBytes) pack.toSlot(pack.count);
       else pack.forward();
-      room -= pack.at - at;
-      if (room < 0) return passed;
+      spaceBytes -= pack.at - at;
+      if (spaceBytes < 0) return passed;
       passed += pack.slot - slot;
     }
     return count;
@@ -434,9 +434,9 @@ export class Elements {
     const { keyspace } = this;
     const before = this.#handle;
     const grows = size > valueLength(keyspace.arena, before);
-    const room = grows ? Math.max(this.#expected, size + (size >> 3)) : this.#expected;
-    if (this.#isTouched) this.#handle = keyspace.resizeCollection(before, size, room);
-    else this.#handle = keyspace.touchCollection(before, size, room);
+    const spaceBytes = grows ? Math.max(this.#expected, size + (size >> 3)) : this.#expected;
+    if (this.#isTouched) this.#handle = keyspace.resizeCollection(before, size, spaceBytes);
+    else this.#handle = keyspace.touchCollection(before, size, spaceBytes);
     this.#isTouched = true;
     this.#x.changed = true;
     if (!this.isTree && this.#handle !== before) this.#reopenSmall();

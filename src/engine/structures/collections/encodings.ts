@@ -38,15 +38,15 @@ export const defaultEncodingLimits: Readonly<FormLimits> = {
 };
 
 /** The name of the encoding that Redis would give a collection under these thresholds. */
-export function encodingNameOf(keyspace: Keyspace, handle: number, forms: Readonly<FormLimits>): string {
+export function encodingNameOf(keyspace: Keyspace, handle: number, thresholds: Readonly<FormLimits>): string {
   const { arena } = keyspace;
   const kind = kindOf(arena, handle) as Kind;
   if (kind === kinds.stream) return "stream";
   const elements = elementsByKind[kind]!;
   elements.openRecord(keyspace, handle);
-  if (kind === kinds.list) return isLong(elements, forms.listSize) ? "quicklist" : "listpack";
+  if (kind === kinds.list) return isLong(elements, thresholds.listSize) ? "quicklist" : "listpack";
   const byDefault = collectionEncodingOf(arena, handle);
-  const own = limitsOf(kind, forms);
+  const own = limitsOf(kind, thresholds);
   const [entries, bytes, intsetEntries] = limitsOf(kind, defaultEncodingLimits);
   if (own[0] === entries && own[1] === bytes && own[2] === intsetEntries) return byDefault;
   const names = encodingNames[kind]!;
@@ -61,10 +61,10 @@ export function encodingNameOf(keyspace: Keyspace, handle: number, forms: Readon
 }
 
 /** Returns a kind's thresholds: maximum listpack entries, element bytes, and intset entries. */
-function limitsOf(kind: Kind, forms: Readonly<FormLimits>): readonly [number, number, number] {
-  if (kind === kinds.hash) return [forms.hashEntries, forms.hashBytes, 0];
-  if (kind === kinds.zset) return [forms.zsetEntries, forms.zsetBytes, 0];
-  return [forms.setEntries, forms.setBytes, forms.intsetEntries];
+function limitsOf(kind: Kind, thresholds: Readonly<FormLimits>): readonly [number, number, number] {
+  if (kind === kinds.hash) return [thresholds.hashEntries, thresholds.hashBytes, 0];
+  if (kind === kinds.zset) return [thresholds.zsetEntries, thresholds.zsetBytes, 0];
+  return [thresholds.setEntries, thresholds.setBytes, thresholds.intsetEntries];
 }
 
 /**
@@ -82,7 +82,8 @@ const encodingNames: readonly (readonly string[])[] = [
 /** The index in `encodingNames` of the smallest encoding that fits. */
 function encodingIndex(elements: Elements, limits: readonly [number, number, number]): number {
   const [entriesMax, bytesMax, intsetEntriesMax] = limits;
-  if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && isOfNumbers(elements)) return 0;
+  if (elements.kind === kinds.set && elements.count <= intsetEntriesMax && hasOnlyIntegers(elements))
+    return 0;
   return fits(elements, entriesMax, bytesMax) ? 1 : 2;
 }
 
@@ -101,7 +102,7 @@ function fits(elements: Elements, entriesMax: number, bytesMax: number): boolean
   return true;
 }
 
-function isOfNumbers(elements: Elements): boolean {
+function hasOnlyIntegers(elements: Elements): boolean {
   if (elements.count > entriesCheckedMax) return false;
   for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
     const { pack } = elements;
@@ -114,7 +115,7 @@ function isOfNumbers(elements: Elements): boolean {
 /** Whether Redis would store the list as a quicklist rather than a single listpack. */
 function isLong(elements: Elements, listSize: number): boolean {
   if (listSize >= 0 && elements.count > Math.max(1, listSize)) return true;
-  const bytesMax = listSize >= 0 ? safeBytesMax : leastBytesMax << Math.min(-listSize - 1, 4);
+  const bytesMax = listSize >= 0 ? safeBytesMax : smallestListpackBytes << Math.min(-listSize - 1, 4);
   packed.clear();
   for (elements.seekRank(0); elements.isAtElement && packed.out.end < bytesMax; elements.forward()) {
     const { pack } = elements;
@@ -130,7 +131,7 @@ function isLong(elements: Elements, listSize: number): boolean {
  * compact, whatever the settings.
  */
 const entriesCheckedMax = 20_000;
-const leastBytesMax = 4_096;
+const smallestListpackBytes = 4_096;
 /** Maximum bytes of a list's listpack when `listSize` is an element count. */
 const safeBytesMax = 8_192;
 /** Scratch listpack for measuring how many bytes the elements would take in Redis. */

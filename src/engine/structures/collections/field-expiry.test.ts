@@ -6,7 +6,7 @@ import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
 interface Field {
@@ -72,7 +72,7 @@ function shown(client: EngineClient, name: string): string[] {
 
 /** An engine that has loaded the state of another one. */
 function loaded(engine: Engine): Engine {
-  const image = new Image(engine);
+  const image = new SnapshotImage(engine);
   const chunks: Buffer[] = [];
   while (image.next(100));
   for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));

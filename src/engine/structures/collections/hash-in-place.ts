@@ -52,8 +52,8 @@ export const elsewhere = -1;
 /** The header bits that distinguish a small hash without TTLs from all other collections. */
 const formMask: number = 7 | treeBit | (timedEncoding << encodingShift);
 
-function isSame(page: DataView, place: number, other: DataView, from: number, to: number): boolean {
-  let at = place;
+function isSame(page: DataView, offset: number, other: DataView, from: number, to: number): boolean {
+  let at = offset;
   let i = from;
   for (; i + 4 <= to; i += 4, at += 4) if (page.getInt32(at, true) !== other.getInt32(i, true)) return false;
   for (; i < to; i++, at++) if (page.getUint8(at) !== other.getUint8(i)) return false;

@@ -98,9 +98,9 @@ function inOrder(keyspace: Keyspace, handle: number, kind: Kind): Pack {
   const bytes = Buffer.allocUnsafeSlow(small.end - small.first + count * hashAndScoreBytes);
   const pack = new Pack();
   pack.open(bytes, viewOf(bytes), 0, 0, 0, isSorted ? secondShapes[kind]! : treeShapes[kind]!);
-  for (const place of order) {
-    const hash = Math.floor(place / slotsMax);
-    small.toSlot(place - hash * slotsMax);
+  for (const sortKey of order) {
+    const hash = Math.floor(sortKey / slotsMax);
+    small.toSlot(sortKey - hash * slotsMax);
     small.readItem(small.at, item);
     scoreView.setInt32(0, item.high, true);
     scoreView.setInt32(4, item.low, true);

@@ -125,13 +125,13 @@ export class Hash {
   }
 
   /** Writes a field at the position that a search has found. */
-  #write(isThere: boolean, field: Span, value: Span, deadline: number): void {
+  #write(isPresent: boolean, field: Span, value: Span, deadline: number): void {
     const { elements } = this;
     const { item } = elements;
-    if (deadline !== 0 || (isThere && this.#isTimed && this.deadline !== 0)) this.#leaveOrder();
+    if (deadline !== 0 || (isPresent && this.#isTimed && this.deadline !== 0)) this.#leaveOrder();
     item.value.assign(value);
     item.deadline = deadline;
-    if (isThere) elements.replace();
+    if (isPresent) elements.replace();
     else elements.insert();
     if ((elements.encoding & 1) === 0 && this.#isLarge(field, value))
       elements.raiseEncoding(elements.encoding | 1);

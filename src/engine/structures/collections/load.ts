@@ -1,5 +1,5 @@
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import type { RecordFacts } from "../../storage/keys/record-store.ts";
+import type { RecordMetadata } from "../../storage/keys/record-store.ts";
 import { bytesOf, keyLength, keyStart, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
   isTree,
@@ -50,12 +50,17 @@ export class TreeWalk {
  * Restores the record of a large collection from a snapshot, with no elements; `appendElements` adds them.
  * `head` is the part of the header that snapshots store. Returns false if the key already exists.
  */
-export function restoreTree(keyspace: Keyspace, facts: RecordFacts, key: Buffer, head: Buffer): boolean {
+export function restoreTree(
+  keyspace: Keyspace,
+  metadata: RecordMetadata,
+  key: Buffer,
+  head: Buffer,
+): boolean {
   const record = Buffer.alloc(key.length + treeHeadBytes(head[0]! & 7));
   key.copy(record);
   head.copy(record, key.length);
   record.fill(0, key.length + 1, key.length + 5);
-  return keyspace.restore(facts, record, 0, key.length, record.length) !== 0;
+  return keyspace.restore(metadata, record, 0, key.length, record.length) !== 0;
 }
 
 /**

@@ -31,12 +31,12 @@ export class MemberSet {
     const given = args.count - first;
     if (given === 1) return;
     elements.expect(args.to - args.start[first]!);
-    const isOfNumbers =
+    const isIntset =
       elements.encoding === 0 &&
       (elements.count > 0 || isNumber(args.bytes, args.start[first]!, args.end[first]!));
     // Redis converts to a hashtable (encoding 2) if the command has too many members, even if some are
     // duplicates.
-    if (given > (isOfNumbers ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
+    if (given > (isIntset ? intsetMembersMax : listpackMembersMax)) elements.raiseEncoding(2);
   }
 
   /** Searches for a member, which is then the current element. If there is none, moves to where it belongs. */

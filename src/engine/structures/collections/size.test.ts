@@ -4,7 +4,7 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
-import { Image } from "../../snapshot/image.ts";
+import { SnapshotImage } from "../../snapshot/image.ts";
 
 const adders: Readonly<Record<string, (element: string, i: number) => Word[]>> = {
   RPUSH: (element) => [element],
@@ -65,7 +65,7 @@ test("a member that starts from a snapshot computes the same byte count that the
       else c.run(...words);
       c.engine.advance(c.now, 5);
     }
-    const image = new Image(c.engine);
+    const image = new SnapshotImage(c.engine);
     while (image.next(1_000));
     const other = new EngineClient(new Engine([1, 2]));
     other.engine.beginLoading(image.revision, image.now, [], c.engine.version);
@@ -80,7 +80,7 @@ test("a member that starts from a snapshot computes the same byte count that the
 test("memory of an evicted collection that a snapshot retains does not cause further eviction", () => {
   const c = newestClient();
   for (let i = 0; i < 100; i++) c.run("HSET", "k", i, "x".repeat(2_000));
-  const image = new Image(c.engine);
+  const image = new SnapshotImage(c.engine);
   const before = c.engine.eviction.looseBytes;
   c.run("KVORUM", "EVICT", "ALLKEYS", "k");
   const credited = c.engine.eviction.looseBytes - before;

@@ -18,8 +18,8 @@ export function testSketches(): string | undefined {
   const element = new DataView(new ArrayBuffer(8));
   for (let count = 1, checked = 1; count <= elementsMax; count++) {
     element.setUint32(0, count, true);
-    const place = registerAndRankOf(element, 0, 8);
-    for (const sketch of [sparse, dense]) sketch.raise(indexOf(place), rankOf(place));
+    const registerAndRank = registerAndRankOf(element, 0, 8);
+    for (const sketch of [sparse, dense]) sketch.raise(indexOf(registerAndRank), rankOf(registerAndRank));
     if (count !== checked) continue;
     checked *= 10;
     const [found, other] = [countOf(sparse), countOf(dense)];

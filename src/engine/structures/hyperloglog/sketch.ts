@@ -174,7 +174,7 @@ export class Sketch {
   #joinRuns(from: number): void {
     const { bytes } = this;
     let at = from;
-    for (let looks = 0; looks < 5 && at < this.length; looks++) {
+    for (let checks = 0; checks < 5 && at < this.length; checks++) {
       const next = at + runBytes(bytes, at);
       const rank = runRank(bytes, at);
       const isPair = rank > 0 && next < this.length && runRank(bytes, next) === rank;

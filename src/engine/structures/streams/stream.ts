@@ -68,7 +68,7 @@ export class Stream {
     const start = valueStart(arena, handle);
     if ((view.getUint8(start) & 7) !== kinds.stream) return false;
     const height = start + savedTreeBytes(kinds.stream);
-    this.facts.read(view, start + factsAt);
+    this.facts.read(view, start + metadataAt);
     this.tree.open(
       keyspace.nodes,
       shape,
@@ -120,7 +120,7 @@ export class Stream {
     const start = valueStart(arena, this.#handle);
     const height = start + savedTreeBytes(kinds.stream);
     view.setUint32(start + 1, tree.count, true);
-    this.facts.write(view, start + factsAt);
+    this.facts.write(view, start + metadataAt);
     view.setUint8(height, tree.height);
     view.setUint32(height + 1, tree.root, true);
   }
@@ -199,5 +199,5 @@ export class Stream {
 
 const shape = treeShapes[kinds.stream]!;
 const headBytes: number = treeHeadBytes(kinds.stream);
-const factsAt = 5;
+const metadataAt = 5;
 const idKey: IdKey = new IdKey();

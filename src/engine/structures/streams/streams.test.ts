@@ -26,7 +26,7 @@ const run = (x: Execution): void => {
 Object.assign(stringCommands, { tire: { run, since: 1, allocates: "none", event: "none" } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
 const { Engine } = await import("../../engine.ts");
-const { Image } = await import("../../snapshot/image.ts");
+const { SnapshotImage } = await import("../../snapshot/image.ts");
 const { loadChunk } = await import("../../snapshot/chunk.ts");
 const { stateHash } = await import("../../snapshot/state-hash.ts");
 type Client = InstanceType<typeof EngineClient>;
@@ -76,7 +76,7 @@ function step(random: Random, model: Model, last: { id: number }, growth: number
 }
 
 interface Taken {
-  readonly image: InstanceType<typeof Image>;
+  readonly image: InstanceType<typeof SnapshotImage>;
   readonly shown: string;
   readonly hash: string;
   readonly chunks: Buffer[];
@@ -127,7 +127,7 @@ test("random changes, rolled-back transactions and images match a simple model",
       else for (const words of commands) client.run(...words);
       if (taken !== undefined) taken = goOn(taken, engine, 1 + random(5));
       else if (random(20) === 0)
-        taken = { hash: stateHash(engine), image: new Image(engine), shown: shown(model), chunks: [] };
+        taken = { hash: stateHash(engine), image: new SnapshotImage(engine), shown: shown(model), chunks: [] };
       if (i % 60 === 0) check(client, model);
     }
     while (taken !== undefined) taken = goOn(taken, engine, 50);

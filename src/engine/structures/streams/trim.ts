@@ -155,10 +155,10 @@ function trimBlock(stream: Stream, { by, length, id }: Trim): void {
   stream.firstBlock();
   block.open(tree.leaf);
   const offsets: number[] = [];
-  const most = by === "length" ? facts.length - length : block.count;
+  const maxCount = by === "length" ? facts.length - length : block.count;
   block.first();
   do {
-    if (offsets.length >= most || (by === "id" && block.id.compare(id) >= 0)) break;
+    if (offsets.length >= maxCount || (by === "id" && block.id.compare(id) >= 0)) break;
     if (!block.isDeleted) offsets.push(block.at - block.from);
   } while (block.next());
   if (offsets.length === 0) return;

@@ -5,13 +5,13 @@ import { container, family, help } from "../family.ts";
  * Fields shared by the ACL subcommands. MULTI can queue them from engine version 7 (the version of the
  * command semantics that introduced users).
  */
-const own = { since: "6.0.0", queuedSince: 7 } as const;
-const forAll = { ...own, flags: ["noscript", "loading", "stale"] } as const;
-const forAdmins = { ...own, flags: ["admin", "noscript", "loading", "stale"] } as const;
+const commonFields = { since: "6.0.0", queuedSince: 7 } as const;
+const forAll = { ...commonFields, flags: ["noscript", "loading", "stale"] } as const;
+const forAdmins = { ...commonFields, flags: ["admin", "noscript", "loading", "stale"] } as const;
 
 export const aclDefinitions: readonly CommandDefinition[] = family("server", [
   {
-    ...own,
+    ...commonFields,
     ...container,
     name: "acl",
     summary: "Manages users and their permissions",

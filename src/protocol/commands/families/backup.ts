@@ -3,7 +3,7 @@ import { type FamilyDefinition, family, help } from "../family.ts";
 
 const flags: readonly CommandFlag[] = ["admin", "noscript", "no_multi"];
 
-function row(
+function define(
   name: string,
   arity: number,
   syntax: string,
@@ -16,11 +16,11 @@ function row(
 /** Commands that `kvorum backup` sends to a node. */
 export const backupDefinitions: readonly CommandDefinition[] = family("server", [
   {
-    ...row("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
+    ...define("backup", -2, "", "Reads a backup from a node", "Depends on the subcommand"),
     subcommands: [
       help("BACKUP", { flags }),
       {
-        ...row(
+        ...define(
           "begin",
           -2,
           "[STALE]",
@@ -30,7 +30,7 @@ export const backupDefinitions: readonly CommandDefinition[] = family("server", 
         reaches: "allKeys",
       },
       {
-        ...row(
+        ...define(
           "read",
           5,
           "id offset length",
@@ -39,7 +39,7 @@ export const backupDefinitions: readonly CommandDefinition[] = family("server", 
         ),
         reaches: "allKeys",
       },
-      row("end", 3, "id", "Ends a backup", "O(1)"),
+      define("end", 3, "id", "Ends a backup", "O(1)"),
     ],
   },
 ]);

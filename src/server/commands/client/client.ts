@@ -142,8 +142,8 @@ function endWaiting(
 ): void {
   let outcome: boolean | string = false;
   const done = new Promise<void>((resolve) => {
-    server.replica.waiting.unblock(client.request.origin, isError, (told) => {
-      outcome = told;
+    server.replica.waiting.unblock(client.request.origin, isError, (result) => {
+      outcome = result;
       resolve();
     });
   });

@@ -117,14 +117,14 @@ function write({ out, request, server }: ClientContext, args: Arguments): void {
 function show({ out, request, server }: ClientContext): void {
   const voters = votersOf(server);
   const majority = majorityOf(voters);
-  const asked = { linearizable: majority, quorum: Math.max(request.readQuorum, majority), stale: 1 };
+  const votersByMode = { linearizable: majority, quorum: Math.max(request.readQuorum, majority), stale: 1 };
   out.map(4);
   out.bulkText("voters");
   out.integer(voters);
   out.bulkText("write");
   out.integer(Math.max(request.writeQuorum || server.parts.writeQuorum, majority));
   out.bulkText("read");
-  out.integer(asked[request.readMode]);
+  out.integer(votersByMode[request.readMode]);
   out.bulkText("read-mode");
   out.bulkText(request.readMode);
 }

@@ -33,10 +33,10 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
     "option can be used to authenticate the client and select the RESP protocol version at the same time",
   describe(server) {
-    const standing = topologyOf(server);
+    const topology = topologyOf(server);
     return {
-      mode: standing?.isCluster ? "cluster" : "standalone",
-      role: isLedBySelf(standing) ? "master" : "replica",
+      mode: topology?.isCluster ? "cluster" : "standalone",
+      role: isLedBySelf(topology) ? "master" : "replica",
     };
   },
 });
@@ -93,12 +93,12 @@ function logIn(
   if (!client.mayAnswerLater && !access.logins.isPrompt(caller, name))
     return "ERR log in outside of a transaction";
   const result = access.logins.check(caller, name, password);
-  const judge = (isRight: boolean): string => {
+  const applyResult = (isRight: boolean): string => {
     if (isRight) access.logIn(client.state, name);
     else access.logDenial(client, "auth", logObject ?? client.state.lastCommand.toUpperCase(), name);
     return isRight ? "" : wrongPassword;
   };
-  return typeof result === "boolean" ? judge(result) : result.then(judge);
+  return typeof result === "boolean" ? applyResult(result) : result.then(applyResult);
 }
 
 /** HELLO [protover [AUTH username password] [SETNAME name]] */
@@ -140,9 +140,9 @@ function applyOptions(
     if (args.is(i, "auth") && more >= 2) {
       const result = logIn(client, args.text(i + 1), args.copyOf(i + 2), dialect);
       if (typeof result !== "string") {
-        const kept = args.copy();
+        const savedArgs = args.copy();
         return result.then((problem) =>
-          problem === "" ? applyOptions(client, kept, i + 3, dialect) : problem,
+          problem === "" ? applyOptions(client, savedArgs, i + 3, dialect) : problem,
         );
       }
       if (result !== "") return result;

@@ -39,21 +39,21 @@ type ClusterHandler = (
 /** Wraps a handler so that a standalone node replies with Redis' "cluster support disabled" error. */
 export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
-    const standing = topologyOf(connection.server);
-    if (standing?.isCluster) handler(connection, standing, args, command);
+    const topology = topologyOf(connection.server);
+    if (topology?.isCluster) handler(connection, topology, args, command);
     else connection.out.error(noCluster);
   };
 }
 
-type Led = Topology & { readonly leader: MemberInfo };
+type TopologyWithLeader = Topology & { readonly leader: MemberInfo };
 
 /**
  * Wraps a handler to wait for a leader, without which a client cannot connect anywhere. Replies CLUSTERDOWN
  * if none is elected in time.
  */
-function withLeader(write: (connection: ClientContext, standing: Led) => void): LocalHandler {
+function withLeader(write: (connection: ClientContext, standing: TopologyWithLeader) => void): LocalHandler {
   return afterElection((connection, standing) => {
-    if (isLed(standing)) write(connection, standing);
+    if (hasLeader(standing)) write(connection, standing);
     else connection.out.error(standing.leader === undefined ? noLeader : noAddress);
   });
 }
@@ -66,30 +66,30 @@ function afterElection(write: (connection: ClientContext, standing: Topology) =>
   return requiringCluster((connection, first) => {
     const { late, server, mayAnswerLater } = connection;
     const answer = (standing: Topology | undefined): void => write(connection, standing ?? first);
-    if (isLed(first) || !mayAnswerLater) {
+    if (hasLeader(first) || !mayAnswerLater) {
       answer(first);
       return;
     }
-    const onTime = (): void => answer(topologyOf(server));
+    const replyNow = (): void => answer(topologyOf(server));
     const poll = server.clock.every(pollMs, () => {
-      if (late.isBlocked && !isLed(topologyOf(server))) return;
+      if (late.isBlocked && !hasLeader(topologyOf(server))) return;
       poll.cancel();
-      late.unblockFrom(onTime);
+      late.unblockFrom(replyNow);
     });
-    late.block(leaderWaitMs, onTime);
+    late.block(leaderWaitMs, replyNow);
   });
 }
 
-function isLed(standing: Topology | undefined): standing is Led {
+function hasLeader(standing: Topology | undefined): standing is TopologyWithLeader {
   return standing?.leader?.client !== undefined;
 }
 
 /** The members whose client address is known, the leader first. */
-function serving({ leader, members }: Led): MemberInfo[] {
+function serving({ leader, members }: TopologyWithLeader): MemberInfo[] {
   return [leader, ...members.filter((member) => member !== leader && member.client !== undefined)];
 }
 
-function writeSlots({ out }: ClientContext, standing: Led): void {
+function writeSlots({ out }: ClientContext, standing: TopologyWithLeader): void {
   const members = serving(standing);
   out.array(1);
   out.array(2 + members.length);
@@ -104,7 +104,7 @@ function writeSlots({ out }: ClientContext, standing: Led): void {
   }
 }
 
-function writeShards({ out }: ClientContext, standing: Led): void {
+function writeShards({ out }: ClientContext, standing: TopologyWithLeader): void {
   const members = serving(standing);
   out.array(1);
   out.map(2);
@@ -117,7 +117,7 @@ function writeShards({ out }: ClientContext, standing: Led): void {
   for (const member of members) writeShardNode(out, member, standing);
 }
 
-function writeShardNode(out: ReplyWriter, member: MemberInfo, { leader }: Led): void {
+function writeShardNode(out: ReplyWriter, member: MemberInfo, { leader }: TopologyWithLeader): void {
   const { name, client, index, link } = member;
   out.map(7);
   out.bulkText("id");
@@ -173,7 +173,7 @@ function nodeLine(member: MemberInfo, { self, leader, term }: Topology): string 
     ...(link === "lost" ? ["fail"] : []),
   ];
   const master = leads ? "-" : (leader?.name ?? "-");
-  const words = [name, `${client!.host}:${client!.port}@${peerPort}`, flags.join(","), master, 0, 0, term];
+  const columns = [name, `${client!.host}:${client!.port}@${peerPort}`, flags.join(","), master, 0, 0, term];
   const state = link === "lost" ? "disconnected" : "connected";
-  return [...words, state, ...(leads ? [`0-${slotCount - 1}`] : [])].join(" ");
+  return [...columns, state, ...(leads ? [`0-${slotCount - 1}`] : [])].join(" ");
 }

@@ -9,9 +9,9 @@ export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { rol
 
 /** ROLE: the leader lists its followers; any other member reports the leader's address. */
 function role({ out, server }: ClientContext): void {
-  const standing = topologyOf(server);
-  if (isLedBySelf(standing)) writeLeader(out, standing);
-  else writeFollower(out, standing);
+  const topology = topologyOf(server);
+  if (isLedBySelf(topology)) writeLeader(out, topology);
+  else writeFollower(out, topology);
 }
 
 function writeFollower(out: ReplyWriter, standing: Topology | undefined): void {
@@ -55,8 +55,8 @@ function wait(connection: ClientContext, args: Arguments): void {
     out.error(problem);
     return;
   }
-  const held: Held = { here: 1, others: 0 };
-  awaitHolders(connection, held, { here: 0, others: Number(wanted) }, Number(integerAt(args, 2)), () =>
+  const held: DurableCopies = { here: 1, others: 0 };
+  awaitCopies(connection, held, { here: 0, others: Number(wanted) }, Number(integerAt(args, 2)), () =>
     out.integer(held.others),
   );
 }
@@ -73,9 +73,9 @@ function waitAof(connection: ClientContext, args: Arguments): void {
     out.error(problem);
     return;
   }
-  const held: Held = { here: persistence?.fsync === "always" ? 1 : 0, others: 0 };
+  const held: DurableCopies = { here: persistence?.fsync === "always" ? 1 : 0, others: 0 };
   const wanted = { here: Number(integerAt(args, 1)), others: Number(integerAt(args, 2)) };
-  awaitHolders(connection, held, wanted, Number(integerAt(args, 3)), () => {
+  awaitCopies(connection, held, wanted, Number(integerAt(args, 3)), () => {
     out.array(2);
     out.integer(held.here);
     out.integer(held.others);
@@ -83,7 +83,7 @@ function waitAof(connection: ClientContext, args: Arguments): void {
 }
 
 /** The number of disks that have the writes: this node's (0 or 1), and those of other members. */
-interface Held {
+interface DurableCopies {
   here: number;
   others: number;
 }
@@ -92,10 +92,10 @@ interface Held {
  * Calls `answer` when the number of disks that have the writes (`held`) reaches `wanted`, or on timeout.
  * Inside EXEC, which cannot wait, calls it immediately.
  */
-function awaitHolders(
+function awaitCopies(
   connection: ClientContext,
-  held: Held,
-  wanted: Readonly<Held>,
+  held: DurableCopies,
+  wanted: Readonly<DurableCopies>,
   timeoutMs: number,
   answer: () => void,
 ): void {

@@ -33,9 +33,9 @@ export function writeInfo(out: ReplyWriter, command: Command): void {
 }
 
 /** Writes a set of simple strings. */
-export function writeWords(out: ReplyWriter, words: readonly string[]): void {
-  out.set(words.length);
-  for (const word of words) out.simple(word);
+export function writeWords(out: ReplyWriter, strings: readonly string[]): void {
+  out.set(strings.length);
+  for (const word of strings) out.simple(word);
 }
 
 function writeKeySpec(out: ReplyWriter, spec: KeySpec): void {

@@ -29,13 +29,13 @@ const writeDocsCached = cacheReplies(writeDocs);
  * when they connect.
  */
 function cacheReplies(write: (out: ReplyWriter, command: Command) => void): typeof write {
-  const kept = new Map<number, Buffer>();
+  const cache = new Map<number, Buffer>();
   return (out, command) => {
     const key = command.id * 2 + (out.protocol - 2);
-    let reply = kept.get(key);
+    let reply = cache.get(key);
     if (reply === undefined) {
       reply = draftReply(out.protocol, (draft) => write(draft, command));
-      kept.set(key, reply);
+      cache.set(key, reply);
     }
     out.raw(reply);
   };
@@ -118,7 +118,7 @@ function commandGetKeysAndFlags(out: ReplyWriter, args: Arguments): void {
 }
 
 /** Writes the keys of the command given after COMMAND GETKEYS. */
-function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
+function writeKeys(out: ReplyWriter, args: Arguments, withFlags: boolean): void {
   const { wrappedCommandAt = 0 } = innerCommand(args, firstName) ?? {};
   const first = firstName + (args.count > firstName + wrappedCommandAt ? wrappedCommandAt : 0);
   const specs = keySpecsIn(args, first);
@@ -135,13 +135,13 @@ function writeKeys(out: ReplyWriter, args: Arguments, withUse: boolean): void {
   }
   out.array(found.reduce((sum, positions) => sum + positions.length, 0));
   found.forEach((positions, i) => {
-    const words = (innerCommand(args, first)!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
-    const use = draftReply(out.protocol, (draft) => writeWords(draft, words));
+    const keyFlags = (innerCommand(args, first)!.keyUseByOptions?.(args, first) ?? specs[i]!.use).split(" ");
+    const use = draftReply(out.protocol, (draft) => writeWords(draft, keyFlags));
     for (const position of positions) {
       const at = first + position;
-      if (withUse) out.array(2);
+      if (withFlags) out.array(2);
       out.bulk(args.bytes, args.start[at]!, args.end[at]!);
-      if (withUse) out.raw(use);
+      if (withFlags) out.raw(use);
     }
   });
 }

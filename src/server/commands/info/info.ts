@@ -18,13 +18,13 @@ function info({ out, server }: ClientContext, args: Arguments): void {
 }
 
 function chosen(args: Arguments): readonly Section[] {
-  const usual = sections.filter((section) => section.isDefault);
-  if (args.count === 1) return usual;
+  const defaultSections = sections.filter((section) => section.isDefault);
+  if (args.count === 1) return defaultSections;
   const found = new Set<Section>();
   for (let i = 1; i < args.count; i++) {
     if (args.is(i, "all") || args.is(i, "everything")) return sections;
     const named = args.is(i, "default")
-      ? usual
+      ? defaultSections
       : sections.filter(({ title }) => args.is(i, title.toLowerCase()));
     for (const section of named) found.add(section);
   }

@@ -61,7 +61,7 @@ function clientFields({ clients, settings, tracking }: ServerContext): Field[] {
     ["cluster_connections", 0],
     ["maxclients", settings.maxclients],
     ["client_recent_max_input_buffer", largest(clients.values(), ({ memory }) => memory.inputCapacityBytes)],
-    ["client_recent_max_output_buffer", largest(clients.values(), outputRoomBytes)],
+    ["client_recent_max_output_buffer", largest(clients.values(), outputCapacityBytes)],
     ["blocked_clients", countBlocked(clients.values())],
     ["tracking_clients", tracking.trackers.size],
   ];
@@ -74,7 +74,7 @@ function largest(clients: Iterable<ClientContext>, bytesOf: (client: ClientConte
   return bytes;
 }
 
-function outputRoomBytes({ out, memory }: ClientContext): number {
+function outputCapacityBytes({ out, memory }: ClientContext): number {
   return out.buffer.length + memory.sendingBufferBytes;
 }
 
@@ -198,13 +198,13 @@ function statsFields(server: ServerContext): Field[] {
 
 /** Returns the Replication section. Offsets are log indexes, not byte offsets as in Redis. */
 function replicationFields(server: ServerContext): Field[] {
-  const standing = topologyOf(server);
+  const topology = topologyOf(server);
   return [
-    ...(isLedBySelf(standing) ? leaderFields(standing) : followerFields(standing, server)),
+    ...(isLedBySelf(topology) ? leaderFields(topology) : followerFields(topology, server)),
     ["master_failover_state", "no-failover"],
     ["master_replid", replicationId(server)],
     ["master_replid2", "0".repeat(40)],
-    ["master_repl_offset", standing?.self.index ?? 0],
+    ["master_repl_offset", topology?.self.index ?? 0],
     ["second_repl_offset", -1],
     ["repl_backlog_active", 0],
     ["repl_backlog_size", 0],
