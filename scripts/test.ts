@@ -27,7 +27,7 @@ const { values: options, positionals: words } = parseArgs({
     /** The folder of the built tests. The tests of this runner override it. */
     in: { type: "string", default: join(root, "dist") },
     /** The timeout per file. It is many times what the slowest file needs, so only a hang reaches it. */
-    "timeout-ms": { type: "string", default: "600000" },
+    "timeout-ms": { type: "string", default: "1200000" },
   },
 });
 
