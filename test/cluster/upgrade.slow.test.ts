@@ -97,7 +97,7 @@ test("members of the first release are replaced one by one while clients write",
 
 const needsSecondRelease = requireRelease(
   secondRelease,
-  "test/scripts/determinism.test.ts raises the engine version",
+  "test/scripts/determinism.slow.test.ts raises the engine version",
 );
 
 test(

@@ -297,18 +297,18 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title:
       "`SUNION`, `ZINTER` and similar commands with more than 8 keys, where repeated keys add more than 256 MiB",
-    file: "test/extremes/findings.test.ts",
+    file: "test/extremes/findings.slow.test.ts",
     test: "set operations reject a large set that is named thousands of times",
   },
   {
     title:
       "`SORT` that applies `BY` and `GET` more than 10,000,000 times, or sorts by or stores more than 512 MiB through them",
-    file: "test/extremes/findings.test.ts",
+    file: "test/extremes/findings.slow.test.ts",
     test: "SORT rejects patterns that multiply its work or its result",
   },
   {
     title: "`XREADGROUP` whose group and consumer names, times its streams, exceed 24 MiB",
-    file: "test/extremes/findings.test.ts",
+    file: "test/extremes/findings.slow.test.ts",
     test: "XREADGROUP rejects a long consumer name for many streams",
   },
   {
@@ -368,12 +368,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "A blocking command (`BLPOP`) on a follower",
-    file: "test/replica/waiting.test.ts",
+    file: "test/replica/waiting.slow.test.ts",
     test: "clients of all members get elements in the order in which they began to wait",
   },
   {
     title: "A node that is partitioned while a command blocks",
-    file: "test/replica/waiting.test.ts",
+    file: "test/replica/waiting.slow.test.ts",
     test: "a member that is cut off for long answers that the outcome is unknown",
   },
   {
@@ -423,7 +423,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: "The millisecond in which a key expires",
-    file: "src/engine/storage/keys/keyspace.test.ts",
+    file: "src/engine/storage/keys/keyspace.slow.test.ts",
     test: "a key is gone from its deadline on, before it is removed",
   },
   {
@@ -529,12 +529,12 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   },
   {
     title: `A message over ${count(limits.elementBytesMax)} bytes (8 MiB)`,
-    file: "test/pubsub/delivery.test.ts",
+    file: "test/pubsub/delivery.slow.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },
   {
     title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients`,
-    file: "test/pubsub/delivery.test.ts",
+    file: "test/pubsub/delivery.slow.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },
   {

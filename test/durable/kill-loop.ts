@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { until } from "../support/until.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Chance } from "../support/chance.ts";
 import { startKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { until } from "../support/until.ts";
 
 /** Rounds in which the node is started with the same options. */
 export interface KillRounds {

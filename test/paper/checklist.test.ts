@@ -332,7 +332,7 @@ test("checklist 18: the same input makes the same cluster: nothing in the core d
   assert.deepEqual(play(), play());
   testedElsewhere("src/engine/snapshot/state-hash.test.ts", "the same commands give the same hash");
   testedElsewhere(
-    "src/engine/storage/keys/keyspace.test.ts",
+    "src/engine/storage/keys/keyspace.slow.test.ts",
     "keys expire in deadline order, with ties in byte order",
   );
 });

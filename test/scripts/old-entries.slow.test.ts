@@ -12,7 +12,10 @@ import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { extremes, list } from "./extremes.ts";
 import { ReplyClient } from "./reply-client.ts";
 
-const needsRelease = requireRelease(release, "test/scripts/determinism.test.ts checks some of its results");
+const needsRelease = requireRelease(
+  release,
+  "test/scripts/determinism.slow.test.ts checks some of its results",
+);
 
 /** Wraps a script so that its reply also shows the steps that it took, and so that it runs below `calls` other calls. */
 function measured({ script, ...rest }: ScriptCase, calls: number, comment = ""): ScriptCase {

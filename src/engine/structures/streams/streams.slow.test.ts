@@ -127,7 +127,12 @@ test("random changes, rolled-back transactions and images match a simple model",
       else for (const words of commands) client.run(...words);
       if (taken !== undefined) taken = goOn(taken, engine, 1 + random(5));
       else if (random(20) === 0)
-        taken = { hash: stateHash(engine), image: new SnapshotImage(engine), shown: shown(model), chunks: [] };
+        taken = {
+          hash: stateHash(engine),
+          image: new SnapshotImage(engine),
+          shown: shown(model),
+          chunks: [],
+        };
       if (i % 60 === 0) check(client, model);
     }
     while (taken !== undefined) taken = goOn(taken, engine, 50);
