@@ -40,7 +40,7 @@ test("there are bugs for all points of the checklist, but for those that have a 
  * next finds the bug.
  */
 const foundBy: Readonly<Record<string, number>> = {
-  "vote-forgotten-by-loser": 4,
+  "vote-forgotten-by-loser": 5,
   "linearizable-reads-stale": 1,
   "log-not-synced": 3,
   "keys-survive-lease": 1,

@@ -28,8 +28,11 @@ export interface Definition<T> {
    * can change it.
    */
   readonly isSecret?: true;
-  /** Whether CONFIG GET omits the setting from pattern matches and returns it only for its exact name. */
-  readonly isHidden?: true;
+  /**
+   * Whether CONFIG GET omits `name` from pattern matches, so that tools for Redis do not see settings that they
+   * do not know. The exact name still works. Defaults to true for a startup-only setting that has a flag.
+   */
+  readonly isHidden?: boolean;
 }
 
 /**

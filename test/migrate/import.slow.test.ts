@@ -144,7 +144,7 @@ test("a killed import resumes, and picks up concurrent writes", redis, async () 
   }
   const { code, stdout, stderr } = await running.ended;
   assert.deepEqual([code, stderr], [0, ""]);
-  assert.match(stdout, /^copied \d+ keys in [\d.]+ s; \d+ were there already; \d+ again/);
+  assert.match(stdout, /^copied \d+ keys in [\d.]+ s; \d+ were there already; \d+ copied again/);
   await using late = connect(target.port, 5);
   assert.equal(await late.get("late"), "1");
   const verified = await runKvorum([...args, "--verify"]);

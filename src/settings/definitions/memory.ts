@@ -52,6 +52,7 @@ export class MemorySettings {
   };
   readonly historyBytesMax: Definition<number> = {
     name: "history-size",
+    isHidden: true,
     type: types.bytes,
     default: "256mb",
     scope: "node",
@@ -59,6 +60,7 @@ export class MemorySettings {
   };
   readonly historyMsMax: Definition<number> = {
     name: "history-age",
+    isHidden: true,
     type: types.seconds(0, Number.MAX_SAFE_INTEGER / 1000),
     default: "3600",
     scope: "node",

@@ -79,6 +79,7 @@ export class SecuritySettings {
   };
   readonly debugCommand: Definition<"no" | "local" | "yes"> = {
     name: "enable-debug-command",
+    isHidden: false,
     type: types.oneOf(["no", "local", "yes"]),
     default: "no",
     scope: "start",

@@ -19,6 +19,7 @@ export class StorageSettings {
   };
   readonly fsync: Definition<"always" | "interval"> = {
     name: "fsync",
+    isHidden: true,
     type: types.oneOf(["always", "interval"], { everysec: "interval", no: "interval" }),
     default: "always",
     scope: "node",

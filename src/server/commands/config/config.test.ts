@@ -167,9 +167,7 @@ test("CONFIG GET * shows every parameter with its value", async () => {
     .split("\r\n")
     .filter((_, i) => i % 2 === 0)
     .slice(1, -1);
-  const shown = parameters.filter(
-    (each) => !each.setting.isHidden && readParameter(each, node.server) !== undefined,
-  );
+  const shown = parameters.filter((each) => !each.isHidden && readParameter(each, node.server) !== undefined);
   const pairs = new Map(words.flatMap((name, i) => (i % 2 === 0 ? [[name, words[i + 1]!]] : [])));
   assert.equal(transcript.slice(0, transcript.indexOf("\r")), `*${shown.length * 2}`);
   assert.deepEqual(

@@ -54,9 +54,7 @@ function matches(args: Arguments, index: number): [Parameter, string][] {
   }
   const glob = new Glob(Buffer.from(text.toLowerCase(), "latin1"));
   return parameters
-    .filter(
-      ({ name, setting }) => !setting.isHidden && glob.matches(Buffer.from(name, "latin1"), 0, name.length),
-    )
+    .filter(({ name, isHidden }) => !isHidden && glob.matches(Buffer.from(name, "latin1"), 0, name.length))
     .map((parameter) => [parameter, parameter.name]);
 }
 

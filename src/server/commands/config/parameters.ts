@@ -12,11 +12,20 @@ import type { ServerContext } from "../../context.ts";
 export interface Parameter {
   readonly name: string;
   readonly setting: Setting;
+  /** Whether only the exact name matches in CONFIG GET, and no pattern. */
+  readonly isHidden: boolean;
 }
 
 export const parameters: readonly Parameter[] = allSettings
   .filter(({ isSecret, scope }) => !(isSecret && scope === "start"))
-  .flatMap((setting) => [setting.name, ...(setting.aliases ?? [])].map((name) => ({ name, setting })));
+  .flatMap((setting) => [
+    {
+      name: setting.name,
+      setting,
+      isHidden: setting.isHidden ?? (setting.scope === "start" && settings.includes(setting)),
+    },
+    ...(setting.aliases ?? []).map((name) => ({ name, setting, isHidden: false })),
+  ]);
 
 const byName: ReadonlyMap<string, Parameter> = new Map(parameters.map((each) => [each.name, each]));
 
