@@ -67,7 +67,7 @@ test("a replica whose master lost the end of its log resyncs, in the same proces
   rmSync(log, { recursive: true });
   renameSync(synced, log);
   cluster.start("n1", "--fsync", "interval");
-  await cluster.logs("n2", /lost the end of its log .*thrown away[\s\S]*recovered up to/);
+  await cluster.logs("n2", /lost the end of its log .*discarded[\s\S]*recovered up to/);
   assert.equal(await cluster.call("n2", "GET", "lost"), null);
   assert.equal(await cluster.call("n2", "SET", "kept", "2"), "OK");
   assert.equal(await cluster.call("n1", "GET", "kept"), "2");
