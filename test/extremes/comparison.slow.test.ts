@@ -29,7 +29,7 @@ test("the comparison reports an exception", async () => {
   // The engine asserts that it gets no connection commands.
   assert.match(
     String(await comparison.run(scenario(single("PING")), 1)),
-    /^step 0: exception: .*only commands of the engine/,
+    /^step 0: exception: .*only engine commands reach the executor/,
   );
 });
 
