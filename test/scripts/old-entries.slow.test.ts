@@ -28,7 +28,7 @@ test(
   "scripts of old log entries give the replies and take the steps that they did",
   needsRelease,
   async () => {
-    const harness = join(oldRelease(release), "../../dist/test/support/engine/harness.js");
+    const harness = join(oldRelease(release), "../../dist/test/engine-harness.js");
     const old = (await import(pathToFileURL(harness).href)) as typeof import("../support/engine/harness.ts");
     const cases = caseFiles
       .flatMap((file) => readCases<ScriptCase>(file))

@@ -131,6 +131,7 @@ function changed<T extends object>(original: T, changes: Partial<T>): T {
       const found: unknown = Reflect.get(target, name, target);
       return typeof found === "function" ? found.bind(target) : found;
     },
+    set: (target, name, value) => Reflect.set(target, name, value, target),
   });
 }
 
