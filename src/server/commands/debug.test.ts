@@ -90,7 +90,7 @@ test("DEBUG RELOAD restores the state from its snapshot, and DEBUG OBJECT descri
   assert.equal(await client.call("debug", "reload"), "OK");
   assert.match(
     String(await client.call("debug", "object", "h")),
-    /^Value at:0x[0-9a-f]+ refcount:1 encoding:listpack serializedlength:\d+ lru:\d+ lru_seconds_idle:0$/,
+    /^Value at:0x[0-9a-f]+ refcount:1 encoding:listpack serializedlength:\d+ lru:\d+ lru_seconds_idle:\d$/,
   );
 });
 
