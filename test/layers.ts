@@ -21,7 +21,7 @@ const moduleLayers: Layers = [
 /** The files and folders of src/engine. Tests are exempt, since most of them drive a whole Engine. */
 const engineLayers: Layers = [
   ["version.ts"],
-  ["costs.ts"],
+  ["costs.ts", "replicated-limits.ts"],
   ["storage"],
   ["structures"],
   ["state"],

@@ -31,6 +31,8 @@ export const introducedIn = {
    * members have the same state. Release 0.2.0.
    */
   containment: 8,
+  /** Limits that allow what Redis executes in seconds (replicated-limits.ts), and Redis 8 commands. Release 0.2.0. */
+  productionSizes: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

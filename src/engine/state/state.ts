@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import { limitsOf, type ReplicatedLimits } from "../replicated-limits.ts";
 import { Accesses } from "../storage/keys/accesses.ts";
 import type { ApplyContext } from "../storage/keys/apply-context.ts";
 import { SegmentPool } from "../storage/keys/index-table.ts";
@@ -184,12 +185,17 @@ export class State {
     return this.context.isUndoable;
   }
 
+  /** The limits of the current engine version. Code that applies log entries reads them here. */
+  get limits(): ReplicatedLimits {
+    return limitsOf(this.version);
+  }
+
   /**
    * Maximum size of a value in bytes. It is lower under engine versions that cannot split an argument across
    * log entries.
    */
   get valueBytesMax(): number {
-    return this.version < introducedIn.longArguments ? limits.elementBytesMax : limits.valueBytesMax;
+    return this.version < introducedIn.longArguments ? this.limits.elementBytesMax : limits.valueBytesMax;
   }
 
   /**
