@@ -177,6 +177,11 @@ export class NodeProcess {
     return this.#platform.clock.monotonicMs();
   }
 
+  /** The time by which the process measures Raft's timeouts: monotonic time without its own pauses. */
+  get awakeMs(): number {
+    return this.member!.consensus.pauses.awakeMs();
+  }
+
   /**
    * The replicated wall time, if this node is leader and its engine version tracks wall clocks. Otherwise
    * undefined.

@@ -86,8 +86,8 @@ export class RaftObserver {
   }
 
   #leads(life: NodeProcess, term: Term, timeMs: number): void {
-    const { id, monotonicMs } = life;
-    this.leadership.leads(life, id, term, votersOf(configurationOf(life)), monotonicMs);
+    const { id, awakeMs } = life;
+    this.leadership.leads(life, id, term, votersOf(configurationOf(life)), awakeMs);
     const { time } = life.node.machine;
     const upMs = time.upMs();
     this.leadersTime.told(life, id, { term, timeMs, upMs, sleptMs: upMs - time.monotonicMs() });
@@ -116,7 +116,7 @@ export class RaftObserver {
   /** Records a step of a leader. */
   led(life: NodeProcess, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
     if (to === undefined) this.succession.leadsOn(life);
-    else this.succession.handsOver(life, { node, term, to, lastIndex, atMs: life.monotonicMs });
+    else this.succession.handsOver(life, { node, term, to, lastIndex, atMs: life.awakeMs });
   }
 
   #toldToCampaign(life: NodeProcess, term: Term, to: NodeId): void {
@@ -131,9 +131,9 @@ export class RaftObserver {
     if (ofLeader.has(said.type)) this.#heardLeader(life);
     if (said.type === "preVote") this.preVotes.asked(life, from, term, said.last);
     else if (said.type === "appendReply" || said.type === "heartbeatReply")
-      this.leadership.heard(life, from, term, life.monotonicMs);
+      this.leadership.heard(life, from, term, life.awakeMs);
     else if (said.type === "heartbeat" && said.isConfirmed && term >= life.member!.consensus.term)
-      this.preVotes.confirmed(life, { leader: from, term, atMs: life.monotonicMs });
+      this.preVotes.confirmed(life, { leader: from, term, atMs: life.awakeMs });
     else if (said.type === "voteReply" && said.isGranted) this.elected.given(life, from, term);
     else if (said.type === "readIndex") this.readRounds.asked(life, term, said, this.#committedIndex());
     else if (said.type === "readIndexReply" && said.boot === life.directory!.identity.boot)
@@ -145,7 +145,7 @@ export class RaftObserver {
    * step.
    */
   #heardLeader(life: NodeProcess): void {
-    const atMs = life.monotonicMs;
+    const atMs = life.awakeMs;
     const lastMs = this.#heardMs.get(life) ?? atMs;
     this.#heardMs.set(life, atMs);
     if (atMs - lastMs >= this.#patienceMs) this.readRounds.leaderGone(life);
@@ -163,7 +163,7 @@ export class RaftObserver {
     const last = isLogTrue ? { term: log!.lastTerm, index: lastIndex } : undefined;
     const knowsMembers = configuration.members.length > 0;
     const standing = { node, role, term, leaderId, last, knowsMembers };
-    this.preVotes.answered(life, standing, to, isGranted, life.monotonicMs);
+    this.preVotes.answered(life, standing, to, isGranted, life.awakeMs);
   }
 }
 

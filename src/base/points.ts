@@ -46,10 +46,10 @@ export const points = {
   "raft/outbox.ts": {
     "promise-outdated": { of: [6], is: "a vote or acknowledgment becomes durable after its term has ended" },
   },
-  "raft/election-timer.ts": {
-    "slept-through-timeout": {
+  "replica/consensus/pauses.ts": {
+    "own-pause-not-counted": {
       of: [23, "pause", "block"],
-      is: "a single tick call covers more than an election timeout",
+      is: "a member's event loop was blocked for longer than a heartbeat interval",
     },
   },
   "raft/candidate.ts": {

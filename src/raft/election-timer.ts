@@ -1,4 +1,3 @@
-import { reached } from "../base/reached.ts";
 import type { Config } from "./config.ts";
 
 /**
@@ -25,7 +24,6 @@ export class ElectionTimer {
 
   /** Advances the timer by `elapsed` ticks. Returns true if the timeout has expired. */
   tick(elapsed: number): boolean {
-    if (elapsed > this.#config.electionTicksMin) reached("slept-through-timeout");
     // A paused process could not receive heartbeats. Count a pause as at most one heartbeat interval, to give
     // the leader a chance to be heard.
     this.#elapsed += Math.min(elapsed, this.#config.heartbeatTicks);

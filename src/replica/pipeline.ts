@@ -29,7 +29,7 @@ import { Writes } from "./write/writes.ts";
 export interface MemberSettings {
   /** Number of voters that must store a write before it is acknowledged; 0 means a majority. */
   readonly writeQuorum: number;
-  /** Time after which a pending command fails with UNKNOWN_OUTCOME or CLUSTERDOWN. */
+  /** Time after which a pending command fails with UNKNOWN_OUTCOME or CLUSTERDOWN. Pauses do not count. */
   readonly writeTimeoutMs: number;
   /** Time without a known leader after which commands that need one are rejected immediately. */
   readonly leaderWaitMs: number;
@@ -87,6 +87,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   #isOpen = true;
   /** When the leader was lost, in monotonic ms; Infinity while one is known. */
   #leaderlessSinceMs: number;
+  /** The monotonic time of the last tick, and the index of the entry that was partly applied then, or 0. */
+  #tickedMs = 0;
+  #partlyApplied = 0;
   /** Called when all accepted commands have been answered. */
   #onIdle: (() => void) | undefined;
   /** Called when a sole voter becomes ready to serve clients. */
@@ -161,7 +164,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.reads = new Reads({ engine, clock, time, queue, progress });
     this.writes = new Writes({ engine, queue, quorums, condition, waiting, versionGate, label });
     this.holders = new Holders({ id, boot, consensus, condition, progress });
-    this.changes = new MembershipChanges({ id, clock, writeQuorum, writeTimeoutMs, consensus, condition });
+    this.changes = new MembershipChanges({ id, clock, writeQuorum, consensus, condition });
   }
 
   /** Joins consensus. Resolves when clients can be served. */
@@ -228,13 +231,16 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   /** Runs the timeouts and periodic work of all stages. */
   tick(): void {
     const engine = this.#engine;
-    const { writeTimeoutMs, leaderWaitMs } = this.#settings;
+    const { pauses } = this.consensus;
     if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return;
+    this.#observeLongEntry();
+    const writeTimeoutMs = pauses.extend(this.#settings.writeTimeoutMs);
     this.#engine.maintain();
-    this.changes.tick();
+    this.changes.tick(writeTimeoutMs);
     this.holders.tick();
     this.ownEntries.tick();
-    const isLeaderless = this.#clock.monotonicMs() - this.#leaderlessSinceMs > leaderWaitMs;
+    const leaderlessMs = this.#clock.monotonicMs() - this.#leaderlessSinceMs;
+    const isLeaderless = leaderlessMs > 0 && leaderlessMs > pauses.extend(this.#settings.leaderWaitMs);
     const isLate = this.queue.expire(writeTimeoutMs, isLeaderless);
     if (this.#quorums.tick(this.#kept.hasReplies) || isLate) this.#wantsRun = true;
     this.writes.tick();
@@ -245,6 +251,15 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (this.consensus.leads && isDue) this.queue.addTick();
     this.#proposer.run();
     this.turned();
+  }
+
+  /** Counts the time since the last tick as a pause, if one entry was being applied in slices throughout. */
+  #observeLongEntry(): void {
+    const index = this.loop.isBetweenEntries ? 0 : this.progress.applied.index + 1;
+    const nowMs = this.#clock.monotonicMs();
+    if (index > 0 && index === this.#partlyApplied) this.consensus.pauses.waited(nowMs - this.#tickedMs + 1);
+    this.#partlyApplied = index;
+    this.#tickedMs = nowMs;
   }
 
   // Implementation of ConsensusHost
@@ -343,7 +358,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   progressed(): void {
     const { consensus, reads } = this;
     const { applied } = this.progress;
-    if (this.#kept.hasReplies) this.#kept.release(this.#clock.monotonicMs() - this.#settings.writeTimeoutMs);
+    if (this.#kept.hasReplies)
+      this.#kept.release(this.#clock.monotonicMs() - consensus.pauses.extend(this.#settings.writeTimeoutMs));
     this.changes.applied(applied);
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
     reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;

@@ -42,7 +42,7 @@ interface Memory {
  * and otherwise decides by term and log alone. As a result, no node disrupts a healthy cluster and nothing
  * prevents an unhealthy one from electing. Every request gets a response.
  *
- * Times are in ms on the process's own monotonic clock. Decisions within two ticks of the timeout are not
+ * Times are in ms on the process's own clock, without its pauses. Decisions within two ticks of the timeout are not
  * checked.
  */
 export class PreVotes implements Checker {

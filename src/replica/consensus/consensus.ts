@@ -27,6 +27,7 @@ import { tickMs } from "../tick.ts";
 import { ConsensusLog } from "./consensus-log.ts";
 import type { ConsensusHost, FailureHandler, SnapshotKeeper } from "./host.ts";
 import { StoredLog } from "./log-view.ts";
+import { Pauses } from "./pauses.ts";
 import { Persister } from "./persister.ts";
 import { Roster } from "./roster.ts";
 import { SnapshotExchange } from "./snapshot-exchange.ts";
@@ -36,6 +37,9 @@ const spaceRetryMs = 1000;
 
 /** Delay before the Raft core may retry a failed read of log entries. */
 const loadRetryMs = 200;
+
+/** A gap of this many ticks is ordinary timer delay, however short the heartbeat interval is. */
+const lateTicksMax = 3;
 
 export interface ConsensusParts {
   readonly config: Config;
@@ -64,6 +68,7 @@ export interface ConsensusParts {
  */
 export class Consensus {
   readonly roster: Roster;
+  readonly pauses: Pauses;
   readonly #parts: ConsensusParts;
   readonly #host: ConsensusHost;
   readonly #time: ClusterTime;
@@ -94,7 +99,8 @@ export class Consensus {
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
     this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
-    this.roster = new Roster(this.#node, config, peers, clock.monotonicMs());
+    this.pauses = new Pauses(clock, Math.max(config.heartbeatTicks, lateTicksMax) * tickMs);
+    this.roster = new Roster(this.#node, config, peers, this.pauses.awakeMs());
     this.#persister = new Persister({
       log,
       saveHardState: (state) => this.#saveHardState(state),
@@ -313,11 +319,11 @@ export class Consensus {
   }
 
   /**
-   * Advances the Raft core by all elapsed ticks before it sees an input, which may have been queued during a
-   * stall (raft/README.md, duty 5).
+   * Advances the Raft core's clock before it sees an input. A pause of this member counts as one heartbeat
+   * interval, because the messages that arrived meanwhile have not been read yet (raft/README.md, duty 5).
    */
   #advanceTicks(): void {
-    const elapsed = Math.floor((this.#parts.clock.monotonicMs() - this.roster.nowMs) / tickMs);
+    const elapsed = Math.floor((this.pauses.awakeMs() - this.roster.nowMs) / tickMs);
     if (elapsed <= 0) return;
     this.roster.nowMs += elapsed * tickMs;
     this.#node.tick(elapsed);

@@ -12,12 +12,12 @@ import { tickMs } from "../tick.ts";
  * for applying log entries).
  */
 export class Roster {
-  /** The clock of the Raft core in monotonic ms, which advances in whole ticks. */
+  /** The clock of the Raft core (`Pauses.awakeMs`), which advances in whole ticks. */
   nowMs: number;
   readonly #node: RawNode;
   readonly #config: Config;
   readonly #peers: Peers;
-  /** When the last message from each member arrived, in monotonic ms. */
+  /** When the last message from each member arrived, by `nowMs`. */
   readonly #lastContactMs = new Map<NodeId, number>();
   /** Members that have refused a connection since their last message. */
   readonly #refused = new Set<NodeId>();

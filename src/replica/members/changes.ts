@@ -11,8 +11,6 @@ export interface MembershipChangesParts {
   readonly clock: Clock;
   /** The configured number of voters that must hold a write (W); 0 means a majority. */
   readonly writeQuorum: number;
-  /** Time after which a change without a result fails with UNKNOWN_OUTCOME. */
-  readonly writeTimeoutMs: number;
   readonly consensus: Consensus;
   readonly condition: Condition;
 }
@@ -99,10 +97,10 @@ export class MembershipChanges {
     this.#proposed = this.#proposed.filter((one) => !isLost(one));
   }
 
-  /** Rejects changes that have timed out, and advances transfers. Called at each tick. */
-  tick(): void {
+  /** Rejects changes older than `timeoutMs` with UNKNOWN_OUTCOME, and advances transfers. Called at each tick. */
+  tick(timeoutMs: number): void {
     if (this.#proposed.length === 0 && this.#transfers.length === 0) return;
-    const before = this.#nowMs - this.#parts.writeTimeoutMs;
+    const before = this.#nowMs - timeoutMs;
     for (const one of this.#proposed) if (one.sinceMs < before) one.reject(unknown("the membership change"));
     this.#proposed = this.#proposed.filter(({ sinceMs }) => sinceMs >= before);
     this.#checkTransfers(before);

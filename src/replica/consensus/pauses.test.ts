@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Pauses } from "./pauses.ts";
+
+function setUp() {
+  let nowMs = 0;
+  const pauses = new Pauses({ monotonicMs: () => nowMs }, 50);
+  const block = (ms: number): void => {
+    nowMs += ms;
+  };
+  const run = (ms: number): void => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 10) {
+      block(10);
+      pauses.awakeMs();
+    }
+  };
+  return { pauses, block, run };
+}
+
+test("a blocked event loop counts as the tolerance, however long it was blocked", () => {
+  const { pauses, block, run } = setUp();
+  run(1_000);
+  assert.equal(pauses.awakeMs(), 1_000);
+  block(60_000);
+  assert.equal(pauses.awakeMs(), 1_050);
+});
+
+test("a timeout is extended by the pauses within it, and by no earlier one", () => {
+  const { pauses, block, run } = setUp();
+  block(2_050);
+  pauses.awakeMs();
+  run(1_000);
+  block(7_050);
+  assert.equal(pauses.extend(500), 7_500);
+  assert.equal(pauses.extend(5_000), 14_000);
+  run(5_010);
+  assert.equal(pauses.extend(5_000), 5_000);
+});
+
+test("overlapping pauses count once, and waiting does not stop Raft's clock", () => {
+  const { pauses, block, run } = setUp();
+  for (let i = 0; i < 10; i++) {
+    run(50);
+    pauses.waited(100);
+  }
+  assert.equal(pauses.awakeMs(), 500);
+  assert.equal(pauses.extend(100), 650);
+  block(1_050);
+  pauses.waited(2_000);
+  assert.equal(pauses.extend(100), 2_100);
+});
