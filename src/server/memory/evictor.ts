@@ -141,9 +141,13 @@ export class Evictor {
   tick(): void {
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
-    if (!this.isOn || this.#replica.trouble?.everything !== undefined) return;
-    const { status } = this.#replica;
+    if (this.#replica.trouble?.everything !== undefined) return;
     const { eviction } = this.#replica.store;
+    if (!this.isOn) {
+      if (eviction.accesses.kind === undefined) this.#reportTouches();
+      return;
+    }
+    const { status } = this.#replica;
     this.#members = Math.max(1, status?.configuration.members.length ?? 1);
     this.#creditBytes = 0;
     this.#backlogBytes = Math.max(0, Math.min(this.#backlogBytes, this.#overBytes));
@@ -157,6 +161,15 @@ export class Evictor {
     if (hasFailed || (this.#members > 1 && accessReport.length > 0))
       queue.offer("used", 0, [accessReport], 0);
     this.#step();
+  }
+
+  /** Reports the keys of TOUCH to the other members, for OBJECT IDLETIME without an LRU or LFU policy. */
+  #reportTouches(): void {
+    const { accesses } = this.#replica.store.eviction;
+    if (!accesses.hasNews || !this.#isOpen || this.#queue.isWaiting) return;
+    const report = accesses.takeNews();
+    if ((this.#replica.status?.configuration.members.length ?? 1) > 1)
+      this.#queue.offer("used", 0, [report], 0);
   }
 
   close(): void {

@@ -110,6 +110,12 @@ test("OBJECT FREQ and IDLETIME reply even if no access was recorded", () => {
   c.now += 5_000;
   assert.equal(c.run("OBJECT", "IDLETIME", "k"), "105");
   assert.equal(c.run("OBJECT", "IDLETIME", "later"), "5");
+  c.run("TOUCH", "k");
+  c.now += 2_500;
+  assert.equal(c.run("OBJECT", "IDLETIME", "k"), "2");
+  assert.equal(c.run("OBJECT", "IDLETIME", "later"), "7");
+  c.run("SET", "k", "w");
+  assert.equal(c.run("OBJECT", "IDLETIME", "k"), "0");
   assert.match(
     c.run("OBJECT", "FREQ", "k"),
     /^-ERR An LFU maxmemory policy is not selected, access frequency/,

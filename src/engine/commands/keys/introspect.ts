@@ -92,8 +92,8 @@ const notTracked =
   "switching between policies at runtime LRU and LFU data will take some time to adjust.";
 
 /**
- * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the idle time runs from the last write. Inside
- * a transaction the reply is 0, since access times differ between cluster members.
+ * OBJECT IDLETIME. Only an LRU policy records reads; otherwise the idle time runs from the last write or
+ * TOUCH. Inside a transaction the reply is 0, since access times differ between cluster members.
  */
 function idletime(x: Execution): void {
   const { accesses, writeTimes } = x.state;
@@ -102,10 +102,12 @@ function idletime(x: Execution): void {
   else if (x.state.isInTransaction) x.out.integer(0);
   else if (accesses.kind === "lfu") x.out.error(isTracked);
   else {
-    const idleMs =
-      accesses.kind === "lru"
-        ? accesses.idleMs(x.keyspace, x.keyspace.hashOf(handle), x.now)
-        : x.now - writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
+    const hash = x.keyspace.hashOf(handle);
+    let idleMs = accesses.idleMs(x.keyspace, hash, x.now);
+    if (accesses.kind === undefined) {
+      const unchangedMs = x.now - writeTimes.timeOf(modifiedOf(x.keyspace.arena, handle), x.now);
+      idleMs = accesses.has(x.keyspace, hash) ? Math.min(idleMs, unchangedMs) : unchangedMs;
+    }
     x.out.integer(Math.floor(Math.max(0, idleMs) / 1000));
   }
 }

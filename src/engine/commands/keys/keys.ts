@@ -46,8 +46,15 @@ function touch(x: Execution): void {
   const { accesses } = x.state;
   const { isMuted } = accesses;
   accesses.isMuted = false;
-  countKeys(x, readKey);
+  countKeys(x, accesses.kind === undefined ? readAndRecord : readKey);
   accesses.isMuted = isMuted;
+}
+
+/** Looks up a key and records the access, which `readKey` does only under an LRU or LFU policy. */
+function readAndRecord(x: Execution, index: number): number {
+  const handle = readKey(x, index);
+  if (handle !== 0) x.state.accesses.used(x.keyspace, x.keyspace.hashOf(handle), x.now);
+  return handle;
 }
 
 /** Replies with the number of keys that exist. A key that is given twice counts twice. */

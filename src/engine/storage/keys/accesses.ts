@@ -15,7 +15,8 @@ interface Keys {
 
 /**
  * Tracks key accesses while an LRU or LFU eviction policy is set. Each key has a 32-bit cell next to its
- * index entry, which takes no memory under other policies. Cell layout:
+ * index entry. Under other policies only TOUCH is recorded, as for LRU, and cells are allocated on demand.
+ * Cell layout:
  *
  *     lru   time of the last access, in units of 16 ms
  *     lfu   counter 8 bits | minute of the last access 24 bits
@@ -72,9 +73,9 @@ export class Accesses {
   used(keys: Keys, hash: number, nowMs: number): void {
     if (this.isMuted) return;
     const before = this.#cellOf(keys, hash);
-    const counter = this.kind === "lru" ? 0 : this.#incremented(before, nowMs);
+    const counter = this.kind === "lfu" ? this.#incremented(before, nowMs) : 0;
     const cell = this.#cell(counter, nowMs);
-    if (cell === before) return;
+    if (cell === before && this.kind !== undefined) return;
     keys.uses.setUse(hash, cell);
     if (!this.isShared || this.#reportBytes === this.#report.length) return;
     if (this.kind === "lru" && cell >>> reportStepBits === before >>> reportStepBits) return;
@@ -93,14 +94,17 @@ export class Accesses {
 
   /** Applies an access report (the result of `takeNews` on any member) to the local statistics. */
   heard(databases: readonly Keys[], news: Buffer, nowMs: number): void {
-    if (this.kind === undefined) return;
     for (let at = 0; at + reportItemBytes <= news.length; at += reportItemBytes) {
       const hash = viewOf(news).getInt32(at, true);
       const keys = databases[news[at + 4]!];
       if (keys === undefined || hash < 0) continue;
-      const counter = this.kind === "lru" ? 0 : Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs));
+      const counter = this.kind === "lfu" ? Math.max(news[at + 5]!, this.frequency(keys, hash, nowMs)) : 0;
       keys.uses.setUse(hash, this.#cell(counter, nowMs));
     }
+  }
+
+  get hasNews(): boolean {
+    return this.#reportBytes > 0;
   }
 
   /** Returns and clears the accesses to report to the other members. */
@@ -113,12 +117,17 @@ export class Accesses {
   /** The eviction priority of a key: the higher, the longer it has been idle or the less it is used. */
   coldness(keys: Keys, hash: number, nowMs: number): number {
     const cell = this.#cellOf(keys, hash);
-    return this.kind === "lru" ? this.#step(nowMs) - cell : 255 - this.#decayed(cell, nowMs);
+    return this.kind === "lfu" ? 255 - this.#decayed(cell, nowMs) : this.#step(nowMs) - cell;
   }
 
   /** Milliseconds since a key with this hash was used, for OBJECT IDLETIME. */
   idleMs(keys: Keys, hash: number, nowMs: number): number {
     return this.coldness(keys, hash, nowMs) * stepMs;
+  }
+
+  /** Whether an access to the key with this hash has been recorded. */
+  has({ uses }: Keys, hash: number): boolean {
+    return uses.useOf(hash) !== 0;
   }
 
   /** The LFU counter of the key with this hash, for OBJECT FREQ. */
@@ -133,7 +142,7 @@ export class Accesses {
 
   /** Encodes the cell value for an access at `nowMs`. */
   #cell(counter: number, nowMs: number): number {
-    if (this.kind === "lru") return this.#step(nowMs);
+    if (this.kind !== "lfu") return this.#step(nowMs);
     return ((counter << 24) | (this.#minute(nowMs) & minuteMask)) >>> 0;
   }
 

@@ -274,7 +274,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
       {
         ...inspectsKey,
         name: "idletime",
-        summary: "Returns the seconds since a key was last written or, under an LRU policy, last accessed",
+        summary: "Returns the seconds since a key was last written or touched or, under an LRU policy, read",
       },
       {
         ...inspectsKey,
