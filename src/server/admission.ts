@@ -72,6 +72,11 @@ export class Admission {
     return this.#unauthenticated(client, command) || refusalOfSubscriber(client, command);
   }
 
+  /** Returns the NOAUTH or NOPERM error if the client may not execute a command, or "" if it may. */
+  denialOf(client: ClientContext, command: Command, args: Arguments): string {
+    return this.#unauthenticated(client, command) || this.#server.access.refusalOf(client, command, args);
+  }
+
   /**
    * Checks a write that a local command (one handled by the server itself, such as LOCK ACQUIRE) is about to
    * submit for its client. Returns the error, or "" if it is allowed.
@@ -139,8 +144,7 @@ export class Admission {
     if (client === undefined)
       return this.#unavailable(command) || this.#outOfMemory(command, args, undefined);
     const refusal =
-      this.#unauthenticated(client, command) ||
-      this.#server.access.refusalOf(client, command, args) ||
+      this.denialOf(client, command, args) ||
       refusalOfSession(client, command, args) ||
       this.#unavailable(command) ||
       this.#awaitsUsers(client, command);

@@ -273,7 +273,9 @@ export class AccessControl {
     this.#mustEnforce = false;
     for (const client of this.#server.clients.values()) {
       const user = users.get(client.state.user);
-      if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
+      // A client that has deleted its own user still gets the reply to ACL DELUSER.
+      if (user === undefined && client.state.lastCommand === "acl|deluser") client.closeWhenSent();
+      else if (user === undefined || !mayKeepSubscriptions(user, client)) client.kill();
       else if (this.#server.mustAuthenticate(client.state) && receivesPushes(client)) client.kill();
       else if (this.#restricted.has(user.name) && watchesKeys(client)) client.kill();
     }

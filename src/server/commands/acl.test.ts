@@ -31,6 +31,9 @@ testBesideRedis({
     "acl genpass x",
     "acl cat nonsense",
     "acl log x",
+    "acl cat string hash",
+    "acl genpass 8 8",
+    "acl log 1 1",
     "acl users",
     "acl list",
     "acl whoami",
@@ -59,6 +62,12 @@ testBesideRedis({
     "reset",
     "acl whoami",
     "acl deluser joe",
+  ],
+  "a client that deletes its own user gets the reply": [
+    "acl setuser leaving on nopass +acl",
+    "auth leaving any",
+    "acl deluser leaving",
+    "ping",
   ],
   channels: [
     "acl setuser reader on nopass +@all ~* resetchannels &news:* &plain",

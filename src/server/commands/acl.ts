@@ -11,15 +11,16 @@ import { arityFits, commands, findCommand, findSubcommand } from "../../protocol
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
+import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, integerAt, notAnInteger, textsFrom } from "./parsing.ts";
 
 /** ACL: manages the cluster's users and their permissions. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
-  "acl|cat": cat,
+  "acl|cat": withOptionalArgument(cat),
   "acl|deluser": deleteUsers,
   "acl|dryrun": dryRun,
-  "acl|genpass": generatePassword,
+  "acl|genpass": withOptionalArgument(generatePassword),
   "acl|getuser": getUser,
   "acl|list": ({ out, server }) =>
     writeTexts(
@@ -27,7 +28,7 @@ export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
       [...server.access.users.values()].map(({ name, rules }) => `user ${name} ${rules.text}`),
     ),
   "acl|load": ({ out }) => out.error(noFile),
-  "acl|log": log,
+  "acl|log": withOptionalArgument(log),
   "acl|save": ({ out }) => out.error(noFile),
   "acl|setuser": setUser,
   "acl|users": ({ out, server }) => writeTexts(out, [...server.access.users.keys()]),
@@ -35,7 +36,15 @@ export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
 };
 
 const noFile =
-  "ERR users are kept in the cluster's own log, and need no ACL file: ACL LIST shows them, ACL SETUSER changes them";
+  "ERR This Redis instance is not configured to use an ACL file. Users are stored in the cluster's log: list them with ACL LIST, and change them with ACL SETUSER";
+
+/** Rejects a subcommand that has more than one argument. Its arity in the command table has no maximum. */
+function withOptionalArgument(run: LocalHandler): LocalHandler {
+  return (client, args, command) => {
+    if (args.count > 3) client.out.error(wrongSubcommand("acl", args));
+    else run(client, args, command);
+  };
+}
 
 function writeTexts(out: ReplyWriter, texts: readonly string[]): void {
   out.array(texts.length);

@@ -21,6 +21,15 @@ testBesideRedis({
     "debug sleep nonsense",
     "del k",
   ],
+  "DEBUG SLEEP inside a transaction": ["multi", "debug sleep 0.001", "ping", "exec"],
+  "DEBUG checks permissions before its subcommand": [
+    "acl setuser tester on nopass +debug|object",
+    "auth tester any",
+    "debug nonsense",
+    "debug object",
+    "auth default any",
+    "acl deluser tester",
+  ],
   "DEBUG ERROR and PAUSE-CRON": ["debug error LOADING", "debug pause-cron 0", "ping"],
   "DEBUG refuses": ["debug", "debug nonsense", "debug sleep", "debug sleep 0 1", "ping"],
   "DEBUG DIGEST is that of Redis": [
@@ -132,6 +141,6 @@ test("DEBUG SLEEP is rejected if it is too long or inside a transaction", async 
       "exec",
     ]),
     `-ERR DEBUG SLEEP takes at most ${limits.sleepMsMax / 1000} seconds\r\n`.repeat(2) +
-      "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n-ERR DEBUG SLEEP is not possible inside a transaction\r\n+PONG\r\n+OK\r\n",
+      "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n-ERR DEBUG SLEEP is not possible inside a transaction without enable-debug-command\r\n+PONG\r\n+OK\r\n",
   );
 });

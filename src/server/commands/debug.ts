@@ -50,7 +50,8 @@ const notAllowed =
 
 /**
  * DEBUG SLEEP seconds: only this connection waits, whereas Redis blocks all clients. A non-numeric argument
- * counts as 0, as in Redis.
+ * counts as 0, as in Redis. A transaction cannot be suspended, so inside one it blocks the whole node, and
+ * requires `enable-debug-command`.
  */
 function sleep(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
@@ -60,11 +61,11 @@ function sleep(connection: ClientContext, args: Arguments): void {
     out.error(`ERR DEBUG SLEEP takes at most ${limits.sleepMsMax / 1000} seconds`);
     return;
   }
-  if (!connection.mayAnswerLater) {
-    out.error("ERR DEBUG SLEEP is not possible inside a transaction");
-    return;
-  }
-  connection.late.after(sleepMs, () => out.ok());
+  if (connection.mayAnswerLater) connection.late.after(sleepMs, () => out.ok());
+  else if (mayDebug(connection)) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, sleepMs);
+    out.ok();
+  } else out.error("ERR DEBUG SLEEP is not possible inside a transaction without enable-debug-command");
 }
 
 /** DEBUG DIGEST-VALUE key …: returns a digest of each value, or all zeros for a missing key. */

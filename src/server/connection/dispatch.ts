@@ -52,9 +52,14 @@ export function refreshFastPath(connection: Connection): void {
 
 function admitAndRoute(connection: Connection, top: Command | undefined, args: Arguments): boolean {
   const command = subcommandOf(top, args);
-  const decision =
-    malformedRequest(top, command, args) ||
-    connection.server.admission.decide(connection, command!, args, connection);
+  const { admission } = connection.server;
+  const malformed = malformedRequest(top, command, args);
+  // Redis checks the permissions for DEBUG before it looks at the subcommand.
+  const denial =
+    malformed !== "" && top?.parsesSubcommand && command !== top
+      ? admission.denialOf(connection, command ?? top, args)
+      : "";
+  const decision = denial || malformed || admission.decide(connection, command!, args, connection);
   if (decision === ADMIT) return route(connection, command!, args);
   if (decision === HOLD) {
     connection.waitForDrain();
