@@ -168,6 +168,11 @@ export class ReplyWriter {
    * in Redis.
    */
   error(text: string): void {
+    this.countedError(text);
+  }
+
+  /** Writes an error that the statistics already include, because a script's command returned it. */
+  countedError(text: string): void {
     this.errors++;
     this.#line("-", /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, " ") : text);
   }
@@ -184,8 +189,17 @@ export class ReplyWriter {
   /** Called by the engine after a command's reply has been written. */
   ends(_command: Command, _args: Arguments): void {}
 
-  /** Called by the engine after each command executed by a script whose reply goes to this writer. */
-  ranInScript(_command: Command, _args: Arguments, _db: number, _hasFailed: boolean): void {}
+  /** Called by the engine before `ends` if the command has blocked, so that its reply comes later. */
+  blocks(): void {}
+
+  /**
+   * Called by the engine after each command executed by a script whose reply goes to this writer. `error` is
+   * the command's reply if it failed.
+   */
+  ranInScript(_command: Command, _args: Arguments, _db: number, _error: string | undefined): void {}
+
+  /** Called by the engine when it rejects a command of such a script. `command` is undefined if it is unknown. */
+  rejectedInScript(_command: Command | undefined, _error: string): void {}
 
   /**
    * Called by the engine instead of `ends` if the command continues in time slices. Returns the function to

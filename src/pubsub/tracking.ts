@@ -1,5 +1,5 @@
 import { limits } from "../base/limits.ts";
-import type { Changes } from "../engine/state/changes.ts";
+import type { Change, Changes } from "../engine/state/changes.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
@@ -17,6 +17,14 @@ export interface TrackingParts {
   readonly hasLeader: () => boolean;
   /** Maximum number of tracked keys; 0 for no limit. */
   readonly keysMax: () => number;
+}
+
+/** A read that follows changes of its own transaction. Those must not end the tracking of its key. */
+interface DeferredRead {
+  readonly key: string;
+  readonly tracker: Tracker;
+  /** Number of changes that the transaction had made before the read. */
+  readonly changesBefore: number;
 }
 
 /**
@@ -40,6 +48,8 @@ export class Tracking {
   copies = 0;
   /** Round-robin iterator that picks the next key to evict when the table is too large. */
   #evictionCursor: Iterator<string> = this.#readers.keys();
+  readonly #deferred: DeferredRead[] = [];
+  #deferredBytes = 0;
   readonly prefixes: Prefixes = new Prefixes();
   #isFlushScheduled = false;
   #hadLeader = true;
@@ -47,6 +57,7 @@ export class Tracking {
 
   constructor(parts: TrackingParts) {
     this.#parts = parts;
+    parts.events.onDrop = () => this.#takeDeferred();
   }
 
   /** Number of tracked keys. */
@@ -59,14 +70,7 @@ export class Tracking {
     this.trackers.add(tracker);
     if (this.#stop !== undefined) return;
     this.#hadLeader = this.#parts.hasLeader();
-    this.#stop = this.#parts.events.listen((changes, by) => {
-      let isAll = false;
-      for (const { key } of changes) {
-        if (key === undefined) isAll = true;
-        else this.#changed(key.toString("latin1"), by);
-      }
-      if (isAll) this.#invalidateAll();
-    });
+    this.#stop = this.#parts.events.listen((changes, by) => this.#committed(changes, by));
   }
 
   /** Unregisters a client that has turned tracking off or disconnected. */
@@ -75,18 +79,21 @@ export class Tracking {
     if (!this.trackers.delete(tracker) || this.trackers.size > 0) return;
     this.#stop?.();
     this.#stop = undefined;
+    this.#takeDeferred();
     this.#clear();
   }
 
   /**
-   * Tracks the keys that a read-only command accesses, if the client's options ask for it. For a script, the
-   * commands that it runs are tracked rather than its KEYS.
+   * Tracks the keys of a command. `isInWrite` is true inside a transaction or a script that may write, whose
+   * earlier changes are reported only when it commits.
    */
-  reads(tracker: Tracker, command: Command, args: Arguments): void {
-    if (!tracker.tracksReads || !command.flags.includes("readonly") || command.script !== undefined) return;
+  reads(tracker: Tracker, command: Command, args: Arguments, isInWrite: boolean): void {
+    const changesBefore = isInWrite ? this.#parts.events.pendingCount : 0;
     for (const spec of keySpecsOf(command))
-      for (const at of keyPositions(spec, args, 0) ?? []) this.#track(args.text(at), tracker);
-    while (this.#readersBytes > limits.trackedBytesMax) this.#evictOne();
+      for (const at of keyPositions(spec, args, 0) ?? []) {
+        if (changesBefore === 0) this.#track(args.text(at), tracker);
+        else this.#defer({ key: args.text(at), tracker, changesBefore });
+      }
     this.#evictExcess();
   }
 
@@ -114,6 +121,31 @@ export class Tracking {
     const hasLeader = this.#parts.hasLeader();
     if (this.#hadLeader && !hasLeader) this.#invalidateAll();
     this.#hadLeader = hasLeader;
+  }
+
+  #defer(read: DeferredRead): void {
+    this.#deferredBytes += read.key.length + readerBytes;
+    if (this.#deferredBytes <= limits.trackedBytesMax) this.#deferred.push(read);
+    else read.tracker.sendInvalidation(new Invalidation([read.key]));
+  }
+
+  #takeDeferred(): DeferredRead[] {
+    this.#deferredBytes = 0;
+    return this.#deferred.splice(0);
+  }
+
+  /** Processes the changes of a write or transaction, and its deferred reads, in the order of execution. */
+  #committed(changes: readonly Change[], by: ReplyWriter | undefined): void {
+    const reads = this.#takeDeferred();
+    let next = 0;
+    const lastFlush = changes.findLastIndex(({ key }) => key === undefined);
+    for (const [i, { key }] of changes.entries()) {
+      if (key !== undefined) this.#changed(key.toString("latin1"), by);
+      else if (i === lastFlush) this.#invalidateAll();
+      for (; next < reads.length && reads[next]!.changesBefore <= i + 1; next++)
+        this.#track(reads[next]!.key, reads[next]!.tracker);
+    }
+    if (next > 0) this.#evictExcess();
   }
 
   #track(key: string, tracker: Tracker): void {
@@ -165,8 +197,9 @@ export class Tracking {
     else this.#invalidate(value, undefined);
   }
 
-  /** Evicts keys above `tracking-table-max-keys`, in batches in case the limit was lowered. */
+  /** Evicts keys above the memory limit, and above `tracking-table-max-keys` in batches, in case it was lowered. */
   #evictExcess(): void {
+    while (this.#readersBytes > limits.trackedBytesMax) this.#evictOne();
     const maxKeys = this.#parts.keysMax();
     if (maxKeys === 0) return;
     for (let i = 0; i < evictionBatchSize && this.#readers.size > maxKeys; i++) this.#evictOne();

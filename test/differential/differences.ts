@@ -482,11 +482,6 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "keys are removed at their deadline during a pause",
   },
   {
-    title: "`SLOWLOG` for a blocking command",
-    file: "test/server/waiting.test.ts",
-    test: "SLOWLOG has a command that waits from its beginning on",
-  },
-  {
     title: "`maxmemory-clients` by default",
     file: "src/node/config.test.ts",
     test: "by default all clients together may use a tenth of the memory",

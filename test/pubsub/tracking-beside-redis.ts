@@ -5,7 +5,7 @@ import { startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { Scene, type Words } from "./scene.ts";
 
-/** Read commands, some of them after CLIENT CACHING or in a transaction. */
+/** Read commands, some of them after CLIENT CACHING, or between the writes of a transaction or script. */
 function reading(chance: Chance, choice: string): Words[] {
   const [one, other] = [`k${chance.below(5)}`, `k${chance.below(5)}`];
   const read = chance.pick<Words>([
@@ -23,6 +23,19 @@ function reading(chance: Chance, choice: string): Words[] {
     ["SELECT", "0"],
   ]);
   const chosen: Words[] = choice !== "" && chance.percent(50) ? [["CLIENT", "CACHING", choice]] : [];
+  if (chance.percent(20)) {
+    const writes: Words[] = [
+      ["SET", one, "1"],
+      ["GET", other],
+      ["SET", `k${chance.below(5)}`, "2"],
+      ["GET", one],
+    ];
+    const source = "redis.call('set', KEYS[1], 1) return redis.call('get', KEYS[1])";
+    return [
+      ...chosen,
+      ...(chance.percent(50) ? [["MULTI"], ...writes, ["EXEC"]] : [["EVAL", source, "2", one, other]]),
+    ];
+  }
   if (chance.percent(30))
     return [...chosen, ["MULTI"], ["GET", one], ["GET", other], ["EXEC"], ["GET", "k0"]];
   return [...chosen, read, ["GET", "k1"]];
@@ -63,7 +76,8 @@ export async function tellsAsRedis(mode: string, choice: string = ""): Promise<v
       writeOfKeys(chance).map((word) => (Buffer.isBuffer(word) ? word.toString("latin1") : String(word)));
     const commands = isRead ? reading(chance, choice) : [write()];
     const said = commands.map((words) => words.join(" ")).join("; ");
-    if (endsSoon.test(said)) continue;
+    // With BCAST, Redis 7.0 ignores NOLOOP for the writes of a script.
+    if (endsSoon.test(said) || (mode.startsWith("bcast noloop") && said.includes("EVAL"))) continue;
     const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(client, commands)));
     const [theirMessages, ourMessages] = [expected, heard].map((all) => all!.map(({ messages }) => messages));
     assert.deepEqual(ourMessages, theirMessages, `${i}: client ${client}: ${said.slice(0, 200)}`);

@@ -61,16 +61,19 @@ test("MONITOR shows a script, and then its commands", async () => {
   ]);
 });
 
-test("CLIENT TRACKING remembers the keys that a script reads, and not those that it declares", async () => {
+test("CLIENT TRACKING tracks the keys that a script reads, and then also those that it declares", async () => {
   using client = await connect();
   using writer = await connect();
   await client.call("HELLO", 3);
   await client.call("CLIENT", "TRACKING", "ON");
   for (const command of ["EVAL", "EVAL_RO"]) {
+    await client.call(command, "return redis.call('ping')", 1, "unread");
     await client.call(command, "return redis.call('get', ARGV[1])", 1, "declared", "read");
-    await writer.call("SET", "declared", 1);
-    await writer.call("SET", "read", 1);
-    assert.deepEqual(await client.reply(), ["invalidate", ["read"]]);
+    await writer.call("MSET", "unread", 1, "declared", 1, "read", 1);
+    assert.deepEqual(await client.replies(2), [
+      ["invalidate", ["declared"]],
+      ["invalidate", ["read"]],
+    ]);
   }
 });
 

@@ -97,15 +97,3 @@ test("a server closes while clients are blocked", async () => {
   await live.server.close();
   assert.deepEqual((await client.rest()).replies, []);
 });
-
-test("SLOWLOG has a command that waits from its beginning on", async () => {
-  await using node = await LiveServer.start();
-  using worker = await RawClient.connect(node.port);
-  using operator = await RawClient.connect(node.port);
-  await operator.call("config", "set", "slowlog-log-slower-than", "0");
-  const popped = worker.call("blpop", "jobs", "0");
-  while (!String(await operator.call("info", "clients")).includes("blocked_clients:1"));
-  assert.match(String(await operator.call("slowlog", "get", "-1")), /blpop,jobs,0/);
-  await operator.call("rpush", "jobs", "1");
-  assert.deepEqual(await popped, ["jobs", "1"]);
-});

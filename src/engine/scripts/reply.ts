@@ -4,6 +4,7 @@ import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { client } from "./redis-library.ts";
 
 /** The maximum nesting depth of a reply. Deeper parts become errors. */
 const depthMax = 100;
@@ -43,7 +44,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   spend(100);
   const error = textOf(table, "err");
   if (typeof error === "string") {
-    out.error(error);
+    client.writeError(out, table, error);
     return;
   }
   const status = textOf(table, "ok");

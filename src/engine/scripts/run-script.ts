@@ -65,7 +65,8 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
       out.error(state.scriptTime.reason);
     } else if (error instanceof LuaError) {
       x.work += steps - budget.steps;
-      out.error(`${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`);
+      const text = `${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`;
+      client.writeError(out, error.value, text);
     } else throw error;
   } finally {
     // If the script used random numbers, advance the revision, so that the next script gets a new seed.

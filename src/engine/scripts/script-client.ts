@@ -40,6 +40,8 @@ export class ScriptClient {
   callerOut: ReplyWriter = this.out;
   readonly args: Arguments = new Arguments();
   readonly #reader = new ReplyReader();
+  /** The errors of commands, which are not counted again if the script passes them on to its client. */
+  readonly #countedErrors = new WeakSet<Table>();
   #bytes: Buffer = Buffer.allocUnsafeSlow(retainedBytesMax);
 
   /** Prepares the client for the next script. */
@@ -66,18 +68,33 @@ export class ScriptClient {
     const { out } = this;
     const command = this.#find();
     const error = this.#refusalOf(command);
-    if (error !== "") return this.#refuse(error, values);
+    if (error !== "") {
+      this.callerOut.rejectedInScript(command, error);
+      return this.#counted(this.#refuse(error, values));
+    }
     const { errors } = out;
     if (isOwn(command!)) answerOwn(this, command!);
     else this.#execute(command!);
     if (out.overflowed) throw new Exhausted();
-    this.callerOut.ranInScript(command!, this.args, this.db, out.errors !== errors);
+    const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
+    this.callerOut.ranInScript(command!, this.args, this.db, failure);
     spend(out.length);
     allocateString(out.length);
     const value = this.#reader.read(out);
     if (out.buffer.length > retainedBytesMax) out.flush(() => true);
     else out.truncate(0);
-    return value;
+    return failure !== undefined && value instanceof Table ? this.#counted(value) : value;
+  }
+
+  /** Writes `text` as the reply for an error value that the script has raised or returned. */
+  writeError(out: ReplyWriter, error: Value, text: string): void {
+    if (error instanceof Table && this.#countedErrors.has(error)) out.countedError(text);
+    else out.error(text);
+  }
+
+  #counted(error: Table): Table {
+    this.#countedErrors.add(error);
+    return error;
   }
 
   #refuse(message: string, values: readonly Value[]): Table {

@@ -57,6 +57,8 @@ export class Changes {
   isHeard = false;
   /** Called for each key that a command wanted to read and did not find. */
   onMiss: ((miss: Miss) => void) | undefined;
+  /** Called when the pending changes are discarded, because their transaction was rolled back. */
+  onDrop: (() => void) | undefined;
   /**
    * Whether the entry being applied was already in this member's log at startup, so that it may have been
    * applied before. One-time effects, such as Pub/Sub messages, are skipped for such an entry.
@@ -67,6 +69,11 @@ export class Changes {
   readonly #listeners: Set<ChangeListener> = new Set();
   #pending: Omit<Change, "revision">[] = [];
   #names: ChangeNames = { set: "set", removed: defaultRemovalEvent };
+
+  /** Number of changes that the running write has made so far. */
+  get pendingCount(): number {
+    return this.#pending.length;
+  }
 
   /** Calls `listener` with all changes from now on. Returns a function that removes it. */
   listen(listener: ChangeListener): () => void {
@@ -131,6 +138,7 @@ export class Changes {
 
   /** Discards the pending changes of a transaction that was undone. */
   drop(): void {
+    this.onDrop?.();
     this.#pending = [];
   }
 }

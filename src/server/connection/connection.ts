@@ -221,7 +221,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#replies.answered();
     if (!this.isWaiting) {
       this.#mayWait = false;
-      this.local.answered();
+      this.out.answered();
       this.#text?.settled();
       this.#endCommand();
     }

@@ -16,8 +16,6 @@ export class LocalCommands {
   isWithinExec = false;
   readonly #connection: Connection;
   readonly #replies: ReplyQueue;
-  /** Records the statistics of a command with a deferred reply, once that reply is written. */
-  #onAnswer: (() => void) | undefined;
 
   constructor(connection: Connection, replies: ReplyQueue) {
     this.#connection = connection;
@@ -60,7 +58,7 @@ export class LocalCommands {
     out.begins(command, args);
     server.perform(connection, command, args);
     if (isEarly || !connection.isWaiting) out.ends(command, args);
-    else this.#onAnswer = out.endsLater(command, args);
+    else out.endsLater(command, args);
     if (isEarly) this.#replies.hold(before);
     return true;
   }
@@ -73,12 +71,6 @@ export class LocalCommands {
   /** Holds the locally written reply that starts at offset `before`, if earlier replies are outstanding. */
   replied(before: number): void {
     if (this.#connection.isWaiting) this.#replies.hold(before);
-  }
-
-  /** Called when all replies are written, including that of a command that replied later. */
-  answered(): void {
-    this.#onAnswer?.();
-    this.#onAnswer = undefined;
   }
 }
 

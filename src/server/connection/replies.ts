@@ -5,6 +5,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
 import type { PushMessage } from "../../protocol/push-message.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import type { Tracker } from "../../pubsub/tracker.ts";
 import type { Monitors } from "../monitors.ts";
 import type { Server } from "../server.ts";
 import type { Stats } from "../stats/stats.ts";
@@ -44,6 +45,12 @@ export class ClientReplies extends ReplyWriter {
   #timing = 0;
   #startMs = 0;
   #errorsBefore = 0;
+  /** Whether the running command has blocked. */
+  #isBlocking = false;
+  /** Completes the statistics of the command whose reply is outstanding. */
+  #onAnswered: (() => void) | undefined;
+  /** The running script of a client with CLIENT TRACKING. */
+  #script: { readonly command: Command; readonly args: Arguments; areKeysTracked: boolean } | undefined;
   #transactionStartMs = 0;
   /** The connection state before the transaction, for rolling back. */
   #before: Pick<ClientState, "db" | "replyMode"> & { readonly protocol: number; readonly muted: boolean } = {
@@ -112,7 +119,7 @@ export class ClientReplies extends ReplyWriter {
     this.#depth++;
     const { tracker, noTouch } = this.#connection.state;
     if (noTouch) this.#muteAccesses(true);
-    if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
+    if (tracker?.isOn) this.#trackKeys(tracker, command, args);
     // Monitors see a script before the commands that it runs.
     if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
@@ -121,22 +128,77 @@ export class ClientReplies extends ReplyWriter {
   }
 
   override ends(command: Command, args: Arguments): void {
-    this.#count(command);
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
-    if (this.#monitors.isActive) this.#show(command, args);
-    if (this.#timing > 0) {
-      const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
-      this.#server.noteTime(this.#connection, command, args, spentMs, this.#timing);
-    }
+    // An internal command wraps the one that the client sent, which is recorded by itself.
+    if (command.isInternal === undefined) this.#record(command, args);
     if (this.#held.length > 0) this.#release();
   }
 
-  override ranInScript(command: Command, args: Arguments, db: number, hasFailed: boolean): void {
+  #record(command: Command, args: Arguments): void {
+    this.#count(command);
+    this.#script = undefined;
+    if (this.#monitors.isActive) this.#show(command, args);
+    if (this.#isBlocking) this.#recordWhenUnblocked(command, args);
+    else if (this.#timing > 0) {
+      const spentMs = this.#server.clock.monotonicMs() - this.#startMs;
+      this.#server.noteTime(this.#connection, command, args, spentMs, this.#timing);
+    }
+  }
+
+  override blocks(): void {
+    this.#isBlocking = true;
+  }
+
+  /** Postpones the duration and outcome of a blocked command until it completes. The wait is not included. */
+  #recordWhenUnblocked(command: Command, args: Arguments): void {
+    this.#isBlocking = false;
+    const { errors } = this;
+    const timing = this.#timing;
+    const savedArgs = timing > 0 ? args.copy() : undefined;
+    const spentMs = timing > 0 ? this.#server.clock.monotonicMs() - this.#startMs : 0;
+    this.#onAnswered = () => {
+      if (this.errors !== errors) this.#stats.failed[command.id]!++;
+      if (savedArgs !== undefined)
+        this.#server.noteTime(this.#connection, command, savedArgs, spentMs, timing);
+    };
+  }
+
+  /** Called when no replies are outstanding. Completes the statistics of a command that replied later. */
+  answered(): void {
+    const record = this.#onAnswered;
+    this.#onAnswered = undefined;
+    record?.();
+  }
+
+  /** Tracks the keys of a read-only command for CLIENT TRACKING. Those of a script wait for its first read. */
+  #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
+    if (!tracker.tracksReads) return;
+    if (command.script !== undefined) this.#script = { command, args, areKeysTracked: false };
+    else if (command.flags.includes("readonly")) {
+      const { tracking } = this.#server;
+      const script = this.#script;
+      const isInWrite = this.#isInTransaction || script?.command.isLogged === true;
+      tracking.reads(tracker, command, args, isInWrite);
+      if (script === undefined || script.areKeysTracked) return;
+      script.areKeysTracked = true;
+      tracking.reads(tracker, script.command, script.args, isInWrite);
+    }
+  }
+
+  override rejectedInScript(command: Command | undefined, error: string): void {
+    if (command !== undefined) this.#stats.rejected[command.id]!++;
+    this.#stats.noteError(error);
+  }
+
+  override ranInScript(command: Command, args: Arguments, db: number, error: string | undefined): void {
     this.#stats.calls[command.id]!++;
-    if (hasFailed) this.#stats.failed[command.id]!++;
+    if (error !== undefined) {
+      this.#stats.failed[command.id]!++;
+      this.#stats.noteError(error);
+    }
     const { tracker } = this.#connection.state;
-    if (tracker?.isOn) this.#server.tracking.reads(tracker, command, args);
+    if (tracker?.isOn) this.#trackKeys(tracker, command, args);
     if (this.#monitors.isActive)
       this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
   }
@@ -170,16 +232,16 @@ export class ClientReplies extends ReplyWriter {
   }
 
   /**
-   * Suspends the accounting of a command that replies later. Returns the function to call after that reply is
-   * written. Copies the arguments, since their buffer is reused.
+   * Suspends the accounting of a local command until it has replied (see `answered`). Copies the arguments,
+   * since their buffer is reused.
    */
-  endsLater(command: Command, args: Arguments): () => void {
+  endsLater(command: Command, args: Arguments): void {
     const savedArgs = args.copy();
     this.#depth--;
     if (this.#mutesAccesses) this.#muteAccesses(false);
     const { clock } = this.#server;
     const spentMs = clock.monotonicMs() - this.#startMs;
-    return () => {
+    this.#onAnswered = () => {
       this.#depth++;
       // Exclude the wait from the duration, because it blocks no other client. DEBUG SLEEP is the exception,
       // since it simulates a slow command.

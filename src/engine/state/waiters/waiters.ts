@@ -109,6 +109,7 @@ export class Waiters {
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
+    x.out.blocks();
     return true;
   }
 
