@@ -128,6 +128,16 @@ test("a failed sync of a snapshot's name stops further snapshots; a full disk do
   }
 });
 
+test("a failed sync while snapshots are removed stops further snapshots", async () => {
+  const disk = new SimDisk();
+  const store = await open(disk);
+  await add(store, 1, chunksOf("first"));
+  await add(store, 2, chunksOf("second"));
+  disk.inject({ call: "syncDirectory", code: "EIO" });
+  await assert.rejects(store.fallBackTo(metaAt(1)), { code: "EIO" });
+  await assert.rejects(store.create(metaAt(3)), /no snapshot is safe/);
+});
+
 test("a failed sync also stops received snapshots, including one in flight, and is never forgotten", async () => {
   const disk = new SimDisk();
   const store = await open(disk);

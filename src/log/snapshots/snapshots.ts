@@ -179,7 +179,7 @@ export class SnapshotStore {
   async fallBackTo({ index }: EntryId): Promise<void> {
     await this.#serialize(async () => {
       if (this.#kept.every(({ meta }) => meta.index <= index)) return;
-      await this.#write(this.#kept.filter(({ meta }) => meta.index <= index));
+      await this.#changeDirectory(() => this.#write(this.#kept.filter(({ meta }) => meta.index <= index)));
     });
   }
 
@@ -195,7 +195,8 @@ export class SnapshotStore {
       throw error;
     });
     await this.#serialize(async () => {
-      if (this.#kept[0] === newest && this.#kept.length > 1) await this.#write([newest]);
+      if (this.#kept[0] === newest && this.#kept.length > 1)
+        await this.#changeDirectory(() => this.#write([newest]));
     });
     return newest.meta.index;
   }
@@ -260,11 +261,18 @@ export class SnapshotStore {
   }
 
   async #commitFile(path: string, file: string, kept: readonly ManifestEntry[]): Promise<void> {
-    this.#checkNotFailed();
-    try {
+    await this.#changeDirectory(async () => {
       await this.#disk.rename(path, join(this.directory, file));
       await this.#disk.syncDirectory(this.directory);
       await this.#write(kept);
+    });
+  }
+
+  /** Makes a change that must be durable. If it fails permanently, all later changes are rejected. */
+  async #changeDirectory(change: () => Promise<void>): Promise<void> {
+    this.#checkNotFailed();
+    try {
+      await change();
     } catch (error) {
       // Lack of space and transient errors can be retried. After any other error the directory's on-disk
       // contents are unknown.
