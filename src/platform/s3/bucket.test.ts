@@ -114,8 +114,9 @@ test("a download resumes after a lost connection, with the same version of the o
   });
   const file = await bucket.open("key");
   const copy = Buffer.alloc(await file.size());
-  for (let at = 0; at < copy.length; )
-    at += await file.read(copy, at, Math.min(50_000, copy.length - at), at);
+  assert.equal(await file.read(copy, 0, 600_000, 0), 600_000);
+  assert.equal(await file.read(copy, 600_000, copy.length, 600_000), copy.length - 600_000);
+  assert.equal(await file.read(copy, 0, 1, copy.length), 0);
   await file.close();
   assert.ok(copy.equals(content));
   assert.deepEqual(conditions, [undefined, '"1"']);

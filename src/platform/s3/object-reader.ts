@@ -35,7 +35,13 @@ export class ObjectReader implements ReadableFile {
   }
 
   async read(into: Buffer, at: number, length: number, position: number): Promise<number> {
-    if (position >= this.#size) return 0;
+    const wanted = Math.min(length, this.#size - position);
+    let done = 0;
+    while (done < wanted) done += await this.#readSome(into, at + done, wanted - done, position + done);
+    return done;
+  }
+
+  #readSome(into: Buffer, at: number, length: number, position: number): Promise<number> {
     return this.#requests.retrying(async () => {
       try {
         return (await this.#bytesAt(position)).copy(into, at, 0, length);
