@@ -9,6 +9,7 @@ const inherits = "setmetatable({7}, {__index = {1, 2, 3}})";
 const scripts: readonly (readonly [script: string, before: string, inRedis: string])[] = [
   ["return tostring(0^0.3)", '"1"', '"0"'],
   ["return tostring(math.pow(0, -0.3))", '"1"', '"inf"'],
+  ["return tostring(2^-1074)", '"0"', '"4.9406564584125e-324"'],
   ["return tostring(tonumber('-0')^-3)", '"inf"', '"-inf"'],
   ["return tostring((-1/0)^0.5 == 1/0)", '"false"', '"true"'],
   [

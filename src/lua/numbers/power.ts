@@ -53,7 +53,11 @@ function wholePower(x: number, exponent: number): number {
     square = next;
   }
   const exact = result + (Number.isFinite(resultRest) ? resultRest : 0);
-  return exponent < 0 ? 1 / exact : exact;
+  if (exponent >= 0) return exact;
+  if (Number.isFinite(exact) || budget.rules.isLegacy) return 1 / exact;
+  // The positive power overflows, but its reciprocal may be a subnormal number, such as 2^-1074.
+  const half = Math.floor(-exponent / 2);
+  return 1 / wholePower(x, half) / wholePower(x, -exponent - half);
 }
 
 /**
