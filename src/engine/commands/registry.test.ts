@@ -123,3 +123,12 @@ test("every additional event that a handler reports is registered, so it has a c
 test("a command that blocks on a key can be served", () => {
   for (const { id, waits, fullName } of commands) if (waits) assert.ok(commandsById[id]?.serve, fullName);
 });
+
+test("every KVORUM subcommand that writes is internal, so that no client can send it", () => {
+  const writes = commands.find(({ name }) => name === "kvorum")!.children.filter(({ isWrite }) => isWrite);
+  assert.ok(writes.length > 10);
+  assert.deepEqual(
+    writes.filter(({ isInternal }) => !isInternal).map(({ name }) => name),
+    [],
+  );
+});
