@@ -7,7 +7,7 @@
  */
 export const points = {
   "raft/raft.ts": {
-    "pre-candidate-gives-way": {
+    "pre-candidate-yields": {
       of: [4],
       is: "withdraws its pre-vote campaign in favor of a simultaneous one",
     },
@@ -25,7 +25,7 @@ export const points = {
       is: "votes despite a healthy leader, because of a leadership transfer",
     },
     "one-vote-a-term": { of: [6], is: "rejects a vote request because it has already voted in this term" },
-    "vote-told-again": { of: [6], is: "receives a duplicate vote request and repeats its vote" },
+    "vote-repeated": { of: [6], is: "receives a duplicate vote request and repeats its vote" },
     "vote-refused-to-shorter-log": {
       of: [1],
       is: "rejects a candidate whose log may lack committed entries",
@@ -69,7 +69,7 @@ export const points = {
       is: "receives a snapshot of entries that it has but has not committed",
     },
     "snapshot-outdated": { of: [10], is: "receives a snapshot of entries that it has already committed" },
-    "read-answer-for-earlier-life": {
+    "read-reply-from-before-restart": {
       of: [11],
       is: "receives a ReadIndex reply to a request from before its restart",
     },
@@ -78,7 +78,7 @@ export const points = {
   },
   "raft/log.ts": {
     "append-repeated": { of: [9], is: "a stale append has no new entries and truncates nothing" },
-    "append-behind-snapshot": { of: [9], is: "an append starts within the compacted part of the log" },
+    "append-before-snapshot": { of: [9], is: "an append starts within the compacted part of the log" },
     "entries-replaced": { of: [9], is: "uncommitted entries are overwritten by the leader's" },
     "durable-entries-replaced": {
       of: [9],
@@ -130,7 +130,7 @@ export const points = {
     "learner-not-caught-up": { of: [21], is: "refuses to promote a learner that lags" },
     "fewer-voters-hold-more": { of: [21], is: "a change of voters immediately advances the commit index" },
     "leader-removed": { of: [25], is: "transfers leadership after its own removal or demotion commits" },
-    "reply-of-stranger": { of: [25], is: "receives a reply from a removed member" },
+    "reply-from-non-member": { of: [25], is: "receives a reply from a removed member" },
     "proposal-while-transferring": { of: [13], is: "rejects a proposal during a leadership transfer" },
     "transfer-abandoned": {
       of: [13, "transfer"],
@@ -150,7 +150,7 @@ export const points = {
     },
     "entries-loaded": { of: [10], is: "loads entries from disk for a lagging member" },
     "snapshot-for-lagging": { of: [10], is: "a member needs entries that are compacted: sends a snapshot" },
-    "learner-begins-anew": {
+    "learner-restarts-replication": {
       of: [17, "amnesia"],
       is: "resets its progress for a voter that was demoted to learner",
     },
@@ -162,7 +162,7 @@ export const points = {
       is: "a follower catches up from the log during a snapshot transfer",
     },
     "old-refusal": { of: [9], is: "receives a stale append rejection" },
-    "refused-behind-acknowledged": { of: [9], is: "a pipelined append is rejected because of a gap" },
+    "stale-append-rejection": { of: [9], is: "a pipelined append is rejected because of a gap" },
   },
   "raft/read-index.ts": {
     "late-read-answer": { of: [11], is: "receives a reply to a ReadIndex request that was already answered" },
@@ -204,13 +204,13 @@ export const points = {
   },
   "log/directory/small-file.ts": {
     "small-file-damaged": { of: [14, "bit flip"], is: "the checksum of a small file is wrong" },
-    "small-file-written-over": {
+    "small-file-overwritten": {
       of: ["full disk"],
       is: "a metadata file is overwritten in place for lack of disk space",
     },
   },
   "log/directory/data-directory.ts": {
-    "room-freed-at-start": {
+    "space-freed-at-start": {
       of: ["full disk"],
       is: "startup runs out of disk space and frees nonessential files",
     },
@@ -235,7 +235,7 @@ export const points = {
       of: [15, "sync error", "short write"],
       is: "a write or sync of the log failed: nothing is written any more",
     },
-    "log-write-without-room": {
+    "log-write-out-of-space": {
       of: ["full disk"],
       is: "a log write runs out of disk space and is retried",
     },
@@ -317,7 +317,7 @@ export const points = {
     },
   },
   "replica/snapshots/snapshot-receiver.ts": {
-    "snapshot-piece-left-out": {
+    "snapshot-piece-skipped": {
       of: [10],
       is: "ignores a chunk of an earlier transfer or during an installation",
     },
@@ -338,7 +338,7 @@ export const points = {
     },
   },
   "platform/disk/retrying-disk.ts": {
-    "disk-call-tried-again": {
+    "disk-call-retried": {
       of: ["passing error"],
       is: "retries a disk call after a transient error",
     },
@@ -353,7 +353,7 @@ export const points = {
     },
   },
   "replica/consensus/consensus.ts": {
-    "vote-waits-for-room": {
+    "vote-waits-for-space": {
       of: ["full disk"],
       is: "cannot vote until there is disk space to save term and vote",
     },
@@ -375,7 +375,7 @@ export const points = {
       of: ["full disk"],
       is: "has no space for the next segment, and rejects writes that grow the data",
     },
-    "disk-has-room-again": { of: ["full disk"], is: "disk space is available again, and nothing was lost" },
+    "disk-space-recovered": { of: ["full disk"], is: "disk space is available again, and nothing was lost" },
     "disk-failed": {
       of: [15, "sync error", "read-only disk"],
       is: "stops writing and participating after a disk failure",

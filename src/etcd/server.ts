@@ -144,10 +144,10 @@ export class EtcdServer implements CallHost {
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
     this.#stats.began(path);
-    const rights = this.#services.auth.check(client, pass);
-    pass.rights = rights;
+    const permissions = this.#services.auth.check(client, pass);
+    pass.permissions = permissions;
     pass.checkedAt = this.#server.replica.store.users.changes;
-    const method = rights === undefined ? found : withPermissionCheck(found, rights);
+    const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#keepsHistory && !client.isUnauthenticated) this.#keepHistory();
     if (needsLeader && topologyOf(this.#server)?.leader === undefined) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
@@ -164,9 +164,12 @@ export class EtcdServer implements CallHost {
     if (credentials.checkedAt === changes || call.isOver) return;
     credentials.checkedAt = changes;
     try {
-      const before = credentials.rights;
-      credentials.rights = this.#services.auth.check(call.client, credentials);
-      if (credentials.rights === undefined || (before !== undefined && credentials.rights.include(before)))
+      const before = credentials.permissions;
+      credentials.permissions = this.#services.auth.check(call.client, credentials);
+      if (
+        credentials.permissions === undefined ||
+        (before !== undefined && credentials.permissions.include(before))
+      )
         return;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;

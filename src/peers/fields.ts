@@ -4,7 +4,7 @@ import type { EntryId } from "../raft/types.ts";
 
 /** Thrown when a frame contains invalid values, because the peer or the connection is faulty. */
 export class CorruptFrameError extends Error {
-  override readonly name = "FrameDamage";
+  override readonly name = "CorruptFrameError";
 }
 
 /** Serializes the fields of a frame body in order. One instance is reused for many frames. */

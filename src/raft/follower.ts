@@ -140,7 +140,7 @@ export class Follower implements RoleState {
 
   #readIndexReply({ boot, request, index }: ReadIndexReply): void {
     if (boot !== this.#raft.config.boot) {
-      reached("read-answer-for-earlier-life");
+      reached("read-reply-from-before-restart");
       return;
     }
     for (const token of this.#raft.forwardedReads.answered(request)) this.#raft.reads.push({ token, index });

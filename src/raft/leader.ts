@@ -203,7 +203,7 @@ export class Leader implements RoleState {
   #appendReply({ from, index, conflict }: AppendReply): void {
     const peer = this.peers.get(from);
     if (peer === undefined) {
-      reached("reply-of-stranger");
+      reached("reply-from-non-member");
       return;
     }
     const { log, now } = this.#raft;

@@ -180,7 +180,7 @@ export class Log {
    * committed, so it always matches.
    */
   canFollow(previous: EntryId): boolean {
-    if (previous.index < this.firstIndex - 1) reached("append-behind-snapshot");
+    if (previous.index < this.firstIndex - 1) reached("append-before-snapshot");
     return previous.index < this.firstIndex ? previous.index <= this.commitIndex : this.has(previous);
   }
 

@@ -38,7 +38,7 @@ export class Peers {
     const { log, now, config, id: own } = this.#raft;
     const ids = log.membership.members.map(({ id }) => id);
     if (change?.type === "demote") {
-      reached("learner-begins-anew");
+      reached("learner-restarts-replication");
       this.#forget(change.id);
     }
     for (const id of this.#peers.keys()) if (!ids.includes(id)) this.#forget(id);

@@ -146,7 +146,7 @@ export class Progress {
   refused(index: LogIndex, lastPossibleMatch: LogIndex): boolean {
     if (this.state === "replicate") {
       if (index <= this.match) return false;
-      reached("refused-behind-acknowledged");
+      reached("stale-append-rejection");
       this.becomeProbe();
       this.next = Math.max(Math.min(index, lastPossibleMatch + 1), this.match + 1);
       return true;

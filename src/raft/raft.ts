@@ -402,7 +402,7 @@ export class Raft {
    * the other is not elected.
    */
   #withdrawCandidacy(): void {
-    reached("pre-candidate-gives-way");
+    reached("pre-candidate-yields");
     this.becomeFollower(this.#term);
   }
 
@@ -412,7 +412,7 @@ export class Raft {
     const isFree = this.#vote === undefined && this.#leaderId === undefined;
     const isGranted =
       (isFree || this.#vote === from) && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
-    if (!isFree) reached(this.#vote === from ? "vote-told-again" : "one-vote-a-term");
+    if (!isFree) reached(this.#vote === from ? "vote-repeated" : "one-vote-a-term");
     if (isGranted && isTransfer) reached("vote-for-successor");
     if (isGranted) this.#voteFor(from);
     else this.#refuse(message);

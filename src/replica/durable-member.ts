@@ -201,7 +201,7 @@ export class DurableMember implements Persistence, FailureHandler {
   #spaceChanged(isEnough: boolean): void {
     if (this.#condition.hasFailed || this.#isShortOfSpace !== isEnough) return;
     const { logger } = this.#parts;
-    reached(isEnough ? "disk-has-room-again" : "disk-almost-full");
+    reached(isEnough ? "disk-space-recovered" : "disk-almost-full");
     this.#isShortOfSpace = !isEnough;
     if (isEnough) logger.info("the disk has free space again: writes are accepted");
     else logger.error("the disk is almost full: writes that may need room are refused until there is some");

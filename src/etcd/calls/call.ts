@@ -39,7 +39,7 @@ export interface CallHost {
   /** The open streaming and blocking calls. The node ends them at shutdown. */
   readonly longCalls: Set<Call>;
   /**
-   * Returns the method named by `pass.path`, and stores the caller's permissions in `pass.rights`. Throws
+   * Returns the method named by `pass.path`, and stores the caller's permissions in `pass.permissions`. Throws
    * EtcdError if the method is unknown or not allowed.
    */
   admit(client: Client, pass: CallCredentials, needsLeader: boolean): Method;

@@ -6,7 +6,7 @@ export class CallCredentials {
   path = "";
   token = "";
   /** The user's permissions; undefined means unrestricted. */
-  rights: KeyPermissions | undefined;
+  permissions: KeyPermissions | undefined;
   /** The value of the ACL change counter when the permissions were last checked. */
   checkedAt = -1;
 }

@@ -7,7 +7,7 @@ const WRITE = 2;
 /** A key range that a role grants, with its access: READ, WRITE or both. */
 interface Grant {
   readonly range: KeyRange;
-  readonly rights: number;
+  readonly access: number;
 }
 
 /** The key permissions of a user without the role "root". */
@@ -21,8 +21,8 @@ export class KeyPermissions {
     this.user = user;
     this.roles = roles;
     const sorted = [...grants].sort((a, b) => a.range.from.compare(b.range.from));
-    const rangesFor = (right: number): KeyRange[] =>
-      sorted.filter(({ rights }) => (rights & right) !== 0).map(({ range }) => range);
+    const rangesFor = (bit: number): KeyRange[] =>
+      sorted.filter(({ access }) => (access & bit) !== 0).map(({ range }) => range);
     this.#readable = rangesFor(READ);
     this.#writable = rangesFor(WRITE);
   }

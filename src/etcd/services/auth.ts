@@ -115,7 +115,7 @@ export class Auth {
       throw token === "" ? noName : wrongToken;
     }
     client.isUnauthenticated = false;
-    if (!user.isAll) return this.#roles.rightsOf(user);
+    if (!user.isAll) return this.#roles.permissionsOf(user);
     client.verifiedToken = cacheKey;
     client.verifiedUsers = users;
     return undefined;

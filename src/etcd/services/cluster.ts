@@ -89,7 +89,7 @@ function memberOf(
   hasPeerTls: boolean,
 ): Draft<"Member"> {
   const clientURLs = urlsOf(etcd, isEncrypted(client.stream!));
-  if (pass.rights === noPermissions) return { clientURLs };
+  if (pass.permissions === noPermissions) return { clientURLs };
   return {
     ID: numberOf(name),
     name: id,

@@ -54,7 +54,7 @@ export class Roles {
       RoleGrantPermission: change(host, "AuthRoleGrantPermissionRequest", async ({ name, perm }) => {
         if (perm === undefined || perm.permType > readWrite) throw noPermission;
         this.#requireRole(name);
-        await changeUser(server, roleEntryName(name), `${rangeRuleOf(perm)}=${rightsOf(perm)}`);
+        await changeUser(server, roleEntryName(name), `${rangeRuleOf(perm)}=${accessOf(perm)}`);
       }),
       RoleRevokePermission: change(host, "AuthRoleRevokePermissionRequest", async ({ role, ...range }) => {
         const rangeRule = rangeRuleOf(range);
@@ -70,7 +70,7 @@ export class Roles {
   }
 
   /** Returns the key permissions of a user without the role "root". */
-  rightsOf(user: User): KeyPermissions {
+  permissionsOf(user: User): KeyPermissions {
     const roles = this.of(user);
     const permissions = roles.flatMap((name) => permissionsOf(this.#requireRole(name)));
     return new KeyPermissions(
@@ -78,7 +78,7 @@ export class Roles {
       roles,
       permissions.flatMap((permission) => {
         const range = rangeOf(permission);
-        return range === undefined ? [] : [{ range, rights: rightsOf(permission) }];
+        return range === undefined ? [] : [{ range, access: accessOf(permission) }];
       }),
     );
   }
@@ -111,7 +111,7 @@ export class Roles {
 type Permission = Message<"Permission">;
 
 /** Converts etcd's permission types READ, WRITE and READWRITE (0, 1, 2) into the bit masks 1, 2 and 3. */
-export const rightsOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
+export const accessOf = ({ permType }: Pick<Permission, "permType">): number => permType + 1;
 const readWrite = 2;
 const everything: Draft<"Permission"> = { permType: readWrite, range_end: Buffer.from([0]) };
 
@@ -134,10 +134,10 @@ export function rangeRuleOf({ key, range_end }: Pick<Permission, "key" | "range_
 }
 
 function permissionsOf({ grants }: UserRules): Permission[] {
-  const permissions = [...grants].map(([place, rights]) => {
+  const permissions = [...grants].map(([place, access]) => {
     const [, key = "", end = ""] = place.split(":");
     return {
-      permType: Number(rights) - 1,
+      permType: Number(access) - 1,
       key: Buffer.from(key, "hex"),
       range_end: Buffer.from(end, "hex"),
     };

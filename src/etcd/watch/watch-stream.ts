@@ -161,7 +161,7 @@ export class WatchStream implements RequestStream {
     let refusal = "";
     if (isTaken) refusal = "mvcc: duplicate watch ID provided on the WatchStream";
     else if (range === undefined) refusal = "mvcc: watcher range is empty";
-    else if (this.#call.pass.rights?.reads(request.key, request.range_end) === false)
+    else if (this.#call.pass.permissions?.reads(request.key, request.range_end) === false)
       refusal = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
     else if (request.start_revision < 0n) refusal = "etcdserver: mvcc: required revision has been compacted";
     else if (this.#watches.size >= limits.etcdWatchesMax) refusal = "etcdserver: too many requests";

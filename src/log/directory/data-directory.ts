@@ -221,7 +221,7 @@ async function retryOnNoSpace<T>(disk: Disk, directory: string, work: () => Prom
       return await work();
     } catch (error) {
       if (!isOutOfSpace(error) || !(await tryFreeSpace(disk, directory, bytes))) throw error;
-      reached("room-freed-at-start");
+      reached("space-freed-at-start");
     }
   }
 }

@@ -101,7 +101,7 @@ async function overwriteInPlace(disk: Disk, path: string, bytes: Buffer, shortag
       await syncFile(file);
       await finishOverwrite(file);
     });
-    reached("small-file-written-over");
+    reached("small-file-overwritten");
   } catch (error) {
     throw isCode(error, "ENOENT") ? shortage : error;
   }

@@ -319,7 +319,7 @@ export class Writer {
    * reserve is kept.
    */
   async #waitForSpace(bytes: number, times: number): Promise<boolean> {
-    reached("log-write-without-room");
+    reached("log-write-out-of-space");
     const isFreed = times % consecutiveReleasesMax !== 0 && (await this.#spare.releaseReserve(bytes, true));
     // Even without a reserve, the first retry is immediate, in case the shortage is already over.
     if (!isFreed && times !== 1 && !this.#isClosed && this.#error === undefined) {

@@ -182,7 +182,7 @@ class RetryPolicy {
   /** Whether to retry a call that failed with `error` and has already waited `waitedMs`. */
   shouldRetry(error: DiskError, waitedMs: number): boolean {
     if (!error.isPassing || waitedMs >= this.msMax) return false;
-    reached("disk-call-tried-again");
+    reached("disk-call-retried");
     // Log once per call, and only after it has been retrying for a while.
     if (waitedMs >= logAfterMs && waitedMs < logAfterMs + pauseMsMax)
       this.#logger.error(`${error.message}: the system is short of a resource; trying again`);

@@ -438,7 +438,7 @@ export class Consensus {
         return;
       } catch (error) {
         if (!isOutOfSpace(error) || this.#isStopped) throw error;
-        reached("vote-waits-for-room");
+        reached("vote-waits-for-space");
         if (await this.#parts.log.releaseReserve(limits.logBallastStepBytes)) continue;
       }
       await new Promise<void>((resolve) => clock.after(spaceRetryMs, resolve));

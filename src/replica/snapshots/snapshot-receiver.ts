@@ -67,7 +67,7 @@ export class SnapshotReceiver {
     const isCurrent = this.#arrival !== undefined && isSameTransfer(this.#arrival.first, chunk);
     const mayBegin = !this.#isBusy && !(this.#arrival !== undefined && isEarlier(chunk, this.#arrival.first));
     if (this.#isHeld || this.#isClosed || chunk.install.term < term || !(isCurrent || mayBegin)) {
-      reached("snapshot-piece-left-out");
+      reached("snapshot-piece-skipped");
       return;
     }
     const previous = isCurrent ? undefined : this.#arrival;

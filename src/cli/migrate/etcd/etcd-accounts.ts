@@ -1,4 +1,4 @@
-import { grantOf, latin1, rangeRuleOf, rightsOf, root, rootRules } from "../../../etcd/services/roles.ts";
+import { accessOf, grantOf, latin1, rangeRuleOf, root, rootRules } from "../../../etcd/services/roles.ts";
 import type { ImportReport } from "../report.ts";
 import { type Accounts, noAccounts } from "../users/accounts.ts";
 import { type GrpcClient, GrpcError } from "./grpc-client.ts";
@@ -43,7 +43,7 @@ async function rolesOf(client: GrpcClient): Promise<Accounts["roles"]> {
     );
     rules.set(
       latin1(role),
-      perm.map((permission) => `${rangeRuleOf(permission)}=${rightsOf(permission)}`),
+      perm.map((permission) => `${rangeRuleOf(permission)}=${accessOf(permission)}`),
     );
   }
   return rules;

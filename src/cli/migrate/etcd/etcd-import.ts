@@ -126,8 +126,8 @@ export class EtcdImport implements Source {
     for await (const copies of prefetched(this.#read(steps))) {
       await this.#holdLeases(copies);
       // Skip keys whose lease has just expired, since etcd has deleted them.
-      const living = copies.filter(({ value }) => value.lease === 0n || this.#leases.has(value.lease));
-      await writer.write(living, isNew);
+      const existing = copies.filter(({ value }) => value.lease === 0n || this.#leases.has(value.lease));
+      await writer.write(existing, isNew);
       done += copies.length;
       bars.update(done, steps.length);
     }
@@ -159,9 +159,9 @@ export class EtcdImport implements Source {
   async #holdLeases(copies: readonly Copy[]): Promise<void> {
     const ids = new Set(copies.map(({ value }) => value.lease));
     const unknown = [...ids].filter((id) => id !== 0n && !this.#leases.has(id));
-    const lives = await this.#source.ttlsOf(unknown);
+    const leases = await this.#source.ttlsOf(unknown);
     await this.#takeLeases(
-      lives.map((life) => ({ ...life, left: life.left > heldSeconds ? life.left : heldSeconds })),
+      leases.map((lease) => ({ ...lease, left: lease.left > heldSeconds ? lease.left : heldSeconds })),
     );
   }
 
@@ -170,16 +170,16 @@ export class EtcdImport implements Source {
    * expired there.
    */
   async #finishLeases(): Promise<void> {
-    const lives = await this.#source.leases();
-    const living = new Set(lives.map(({ id }) => id));
-    for (const id of this.#leases) if (!living.has(id)) await this.#target.endLease(id);
-    await this.#takeLeases(lives);
+    const leases = await this.#source.leases();
+    const existing = new Set(leases.map(({ id }) => id));
+    for (const id of this.#leases) if (!existing.has(id)) await this.#target.endLease(id);
+    await this.#takeLeases(leases);
   }
 
-  async #takeLeases(lives: readonly LeaseTtl[]): Promise<void> {
-    for (let at = 0; at < lives.length; at += leasesAtOnce)
-      await Promise.all(lives.slice(at, at + leasesAtOnce).map((life) => this.#target.takeLease(life)));
-    for (const { id } of lives) this.#leases.add(id);
+  async #takeLeases(leases: readonly LeaseTtl[]): Promise<void> {
+    for (let at = 0; at < leases.length; at += leasesAtOnce)
+      await Promise.all(leases.slice(at, at + leasesAtOnce).map((lease) => this.#target.takeLease(lease)));
+    for (const { id } of leases) this.#leases.add(id);
   }
 
   async #remove(names: readonly string[]): Promise<void> {

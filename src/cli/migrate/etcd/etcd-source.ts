@@ -153,7 +153,7 @@ export class EtcdSource {
 
   /** Returns the TTLs of the given leases, omitting those that have expired. */
   async ttlsOf(ids: readonly bigint[]): Promise<LeaseTtl[]> {
-    const lives: LeaseTtl[] = [];
+    const leases: LeaseTtl[] = [];
     for (let at = 0; at < ids.length; at += leasesAtOnce) {
       const some = ids
         .slice(at, at + leasesAtOnce)
@@ -166,9 +166,9 @@ export class EtcdSource {
         );
       // etcd rounds the TTL down to whole seconds. Round up, so that no lease expires early.
       for (const { ID, TTL, grantedTTL } of await Promise.all(some))
-        if (TTL >= 0n) lives.push({ id: ID, granted: grantedTTL, left: TTL < grantedTTL ? TTL + 1n : TTL });
+        if (TTL >= 0n) leases.push({ id: ID, granted: grantedTTL, left: TTL < grantedTTL ? TTL + 1n : TTL });
     }
-    return lives;
+    return leases;
   }
 
   /** Reads the users and roles. */

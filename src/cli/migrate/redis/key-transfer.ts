@@ -165,8 +165,8 @@ export class KeyTransfer {
     const ask = this.#askCluster(db);
     if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
     if (Buffer.isBuffer(dump) && isKnown(dump)) {
-      const life = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
-      const reply = await ask(["RESTORE", key, ...life, "REPLACE"]);
+      const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
+      const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
       if (!isTooLarge(reply)) return reply instanceof ReplyError ? reply.message : "";
     }
     let problem = "";

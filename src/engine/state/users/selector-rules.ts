@@ -101,7 +101,7 @@ export class SelectorRules {
   get keyText(): string {
     return this.allowsKeys
       ? "~*"
-      : [...this.keys].map(([pattern, rights]) => sigils[rights]! + pattern).join(" ");
+      : [...this.keys].map(([pattern, access]) => sigils[access]! + pattern).join(" ");
   }
 
   get channelText(): string {

@@ -57,7 +57,7 @@ export class Users {
   }
 
   /** The compiled permissions of a user. A deleted user has none. */
-  rightsOf(name: string): User {
+  permissionsOf(name: string): User {
     if (this.#compiledAt !== this.changes) this.#compiled.clear();
     this.#compiledAt = this.changes;
     const ready = this.#compiled.get(name);
