@@ -9,7 +9,7 @@ import { limits } from "./limits.ts";
  *     pattern  a * b c * d        text  a x b c y b c d
  *                      ^ on a mismatch, retry from here, one byte further in the text
  *
- * Callers reject client patterns longer than limits.patternBytesMax, so that a single element stays short.
+ * Callers limit the length of client patterns, so that a single element stays short.
  *
  * Redis quirks are preserved: an unclosed set extends to the end of the pattern, ranges compare signed bytes,
  * and only `*` and the empty pattern match an empty string.
@@ -25,15 +25,22 @@ export class Glob {
   readonly isAll: boolean;
 
   readonly #pattern: Uint8Array;
+  /** Maps the start of each run of several stars to its end, since a run counts as a single step. */
+  #afterStars: Map<number, number> | undefined;
+  #spareSteps: number;
 
-  /** `pattern` is not copied, so the caller must not modify it. */
-  constructor(pattern: Uint8Array) {
+  /**
+   * `pattern` is not copied, so the caller must not modify it. All matches together may exceed their step limit
+   * by `spareSteps`.
+   */
+  constructor(pattern: Uint8Array, spareSteps: number = 0) {
+    this.#spareSteps = spareSteps;
     this.#pattern = pattern;
     this.isPlain = !pattern.some((byte) => byte === STAR || byte === ANY || byte === OPEN || byte === ESCAPE);
     this.isAll = pattern.length === 1 && pattern[0] === STAR;
   }
 
-  /** Whether the pattern matches text[start, end). Sets `gaveUp` and returns false after `most` steps. */
+  /** Whether the pattern matches text[start, end). Sets `gaveUp` and returns false after `maxSteps` steps. */
   matches(text: Uint8Array, start: number, end: number, maxSteps: number = limits.globStepsMax): boolean {
     if (this.isAll) return true;
     const pattern = this.#pattern;
@@ -42,12 +49,16 @@ export class Glob {
     let element = 0;
     let afterStar = -1;
     let starAt = 0;
-    const stepsMax = this.steps + maxSteps;
+    let stepsMax = this.steps + maxSteps;
     while (at < end) {
       this.steps++;
       if (this.steps > stepsMax) {
-        this.gaveUp = true;
-        return false;
+        if (this.#spareSteps <= 0) {
+          this.gaveUp = true;
+          return false;
+        }
+        this.#spareSteps -= maxSteps;
+        stepsMax += maxSteps;
       }
       if (pattern[element] === STAR) {
         element = this.#skipStars(element);
@@ -70,8 +81,15 @@ export class Glob {
   }
 
   #skipStars(element: number): number {
-    let next = element;
-    while (this.#pattern[next] === STAR) next++;
+    const pattern = this.#pattern;
+    if (pattern[element] !== STAR) return element;
+    if (pattern[element + 1] !== STAR) return element + 1;
+    this.#afterStars ??= new Map();
+    let next = this.#afterStars.get(element);
+    if (next === undefined) {
+      for (next = element; pattern[next] === STAR; ) next++;
+      this.#afterStars.set(element, next);
+    }
     return next;
   }
 

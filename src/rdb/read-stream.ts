@@ -1,6 +1,6 @@
 import { type Int64, parseInt64 } from "../base/int64.ts";
 import { StreamId, streamIdBytes } from "../base/stream-id.ts";
-import { viewOf } from "../base/words.ts";
+import { copyBytes, viewOf } from "../base/words.ts";
 import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { entryFlags } from "./packed/stream-node.ts";
@@ -76,11 +76,13 @@ function* readNode(
   text.roundsLargeIntegers = input.first.roundsLargeIntegers;
   const next = (): Buffer => {
     if (!pack.next(text)) pack.refuse("ends within an entry");
-    return Buffer.from(text.bytes.subarray(text.from, text.to));
+    const copy = Buffer.allocUnsafe(text.to - text.from);
+    copyBytes(text.bytes, text.from, text.to, copy, 0);
+    return copy;
   };
   const number = (): Int64 => {
-    const digits = next();
-    return parseInt64(digits, 0, digits.length) ?? pack.refuse("has a text in the place of a number");
+    if (!pack.next(text)) pack.refuse("ends within an entry");
+    return parseInt64(text.bytes, text.from, text.to) ?? pack.refuse("has a text in the place of a number");
   };
   // Reject a field count larger than the node's size in bytes before allocating memory for it.
   const maxFields = Math.min(fieldsMax, input.packed.to - input.packed.from);

@@ -1,5 +1,4 @@
 import { limits } from "../../src/base/limits.ts";
-import { mergedPerLookup } from "../../src/engine/commands/set/merged-sets.ts";
 import { type Conversation, pipeline, type Step, step } from "./conversation.ts";
 import { readScript } from "./script.ts";
 
@@ -67,10 +66,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "-EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than 20 ms: split it",
   },
   {
-    title: `A pattern over ${count(limits.patternBytesMax)} bytes`,
-    conversation: says(step("KEYS", "x".repeat(limits.patternBytesMax + 1))),
+    title: `A \`KEYS\` or \`SCAN\` pattern over 128 KiB, or a channel pattern over ${count(limits.patternBytesMax)} bytes`,
+    conversation: says(step("KEYS", "x".repeat(limits.keyPatternBytesMax + 1))),
     redis: "*0",
-    kvorum: `-TOO_LARGE a pattern may have ${limits.patternBytesMax} bytes`,
+    kvorum: `-TOO_LARGE a pattern may have ${limits.keyPatternBytesMax} bytes`,
   },
   {
     title: `A transaction of more than ${count(limits.transactionCommandsMax)} commands`,
@@ -93,57 +92,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`,
   },
   {
-    title: `LCS of values whose lengths multiply to more than ${count(limits.lcsCellsMax)}`,
-    conversation: says(
-      step("MSET", "a", "x".repeat(2_000), "b", "x".repeat(limits.lcsCellsMax / 2_000 + 1)),
-      step("LCS", "a", "b", "LEN"),
-    ),
-    redis: ":2000",
-    kvorum: `-TOO_LARGE LCS compares values whose lengths multiply to ${limits.lcsCellsMax} at most`,
-  },
-  {
-    title: `\`SPOP\` or \`SRANDMEMBER\` that draws more than ${count(limits.drawsMax)} members`,
-    conversation: says(step("SADD", "s", "m"), step("SRANDMEMBER", "s", -limits.drawsMax - 1)),
-    redis: `*${limits.drawsMax + 1}`,
-    kvorum: `-TOO_LARGE SRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
-  },
-  {
-    title: `\`SINTERSTORE\`, \`ZUNIONSTORE\` and similar commands that read more than ${count(limits.setMembersMax)} members`,
-    conversation: says(
-      step("SADD", "s", ...words(1_000)),
-      // Sets that are iterated in parallel count as less work.
-      step(
-        "SINTERSTORE",
-        "s",
-        ...Array.from({ length: (limits.setMembersMax / 1_000 + 1) * mergedPerLookup }, () => "s"),
-      ),
-    ),
-    redis: ":1000",
-    kvorum: `-TOO_LARGE SINTERSTORE may look at ${limits.setMembersMax} members, here it would be ${limits.setMembersMax + 1_000}`,
-  },
-  {
     title: "`LPOS` with the RANK −2^63",
     conversation: says(step("RPUSH", "l", "a"), step("LPOS", "l", "a", "RANK", "-9223372036854775808")),
     redis: ":0",
     kvorum: "-ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
-  },
-  {
-    title: `\`HRANDFIELD\` with a count below −${count(limits.drawsMax)}`,
-    conversation: says(step("HSET", "h", "f", "v"), step("HRANDFIELD", "h", -limits.drawsMax - 1)),
-    redis: `*${limits.drawsMax + 1}`,
-    kvorum: `-TOO_LARGE HRANDFIELD draws ${limits.drawsMax} fields at a time, use several calls`,
-  },
-  {
-    title: "`BITOP` of values over 32 MiB together",
-    conversation: says(step("SETRANGE", "a", limits.valueBytesMax - 1, "x"), step("BITOP", "NOT", "b", "a")),
-    redis: `:${limits.valueBytesMax}`,
-    kvorum: `-TOO_LARGE BITOP would join ${limits.valueBytesMax} bytes, it may join ${limits.bitopBytesMax}`,
-  },
-  {
-    title: `\`ZRANDMEMBER\` with a count below −${count(limits.drawsMax)}`,
-    conversation: says(step("ZADD", "z", 1, "m"), step("ZRANDMEMBER", "z", -limits.drawsMax - 1)),
-    redis: `*${limits.drawsMax + 1}`,
-    kvorum: `-TOO_LARGE ZRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
   },
   {
     title: `The name of a client over ${count(limits.clientNameBytesMax)} bytes`,
@@ -295,19 +247,7 @@ export interface DifferenceElsewhere {
 
 export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
-    title:
-      "`SUNION`, `ZINTER` and similar commands with more than 8 keys, where repeated keys add more than 256 MiB",
-    file: "test/extremes/findings.slow.test.ts",
-    test: "set operations reject a large set that is named thousands of times",
-  },
-  {
-    title:
-      "`SORT` that applies `BY` and `GET` more than 10,000,000 times, or sorts by or stores more than 512 MiB through them",
-    file: "test/extremes/findings.slow.test.ts",
-    test: "SORT rejects patterns that multiply its work or its result",
-  },
-  {
-    title: "`XREADGROUP` whose group and consumer names, times its streams, exceed 24 MiB",
+    title: "`XREADGROUP` whose group and consumer names, times its streams, exceed 1 GiB",
     file: "test/extremes/findings.slow.test.ts",
     test: "XREADGROUP rejects a long consumer name for many streams",
   },
@@ -327,7 +267,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "DUMP returns every value that RESTORE accepted, for Redis 5 and later",
   },
   {
-    title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements or ${count(limits.valueBytesMax)} bytes (64 MiB)`,
+    title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements, or more bytes than fit into a reply`,
     file: "src/engine/commands/dump/dump.test.ts",
     test: "values that are too large or of an unknown type are rejected with a specific error",
   },
@@ -447,19 +387,24 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a reply that would be too long is rejected, and no members are removed",
   },
   {
-    title: `\`KEYS\` over more than ${count(limits.keysPerSlice)} keys`,
+    title: `\`KEYS\` or \`SCAN\` over more than ${count(limits.keysPerSlice)} keys`,
     file: "src/engine/commands/keys/key-listing.slow.test.ts",
     test: "other commands may make any change between the slices of KEYS",
   },
   {
-    title: "`KEYS` of a large database inside MULTI",
-    file: "src/engine/commands/keys/key-listing.slow.test.ts",
-    test: "in a transaction KEYS is limited to small databases",
+    title: `A set operation or \`SORT\` that takes more than ${limits.slicedWorkMax / 1e9} s`,
+    file: "test/extremes/findings.slow.test.ts",
+    test: "set operations reject a large set that is named thousands of times",
   },
   {
-    title: `\`SCAN\` with a COUNT over ${count(limits.scanCountMax)}`,
-    file: "src/engine/commands/keys/scan.test.ts",
-    test: "COUNT is capped at the limit",
+    title: `A command without slices that takes more than ${limits.atOnceWorkMax / 1e9} s`,
+    file: "src/engine/commands/command-limits.slow.test.ts",
+    test: "a command that would take too long is refused before it changes anything",
+  },
+  {
+    title: "`SORT` that sorts by or stores more than 1 GiB through `BY` and `GET`",
+    file: "test/extremes/findings.slow.test.ts",
+    test: "SORT rejects patterns that multiply its work or its result",
   },
   {
     title: "A pattern with many wildcards on long keys",

@@ -1,3 +1,4 @@
+import { withLimits } from "../support/with-limits.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
@@ -25,10 +26,13 @@ test("SORT rejects patterns that multiply its work or its result", () => {
   client.run("RPUSH", "list", ...times(20_000, () => 0));
   client.run("SETRANGE", "value0", 1 << 20, "1");
   const gets = times(1000, () => ["GET", "#"]).flat();
-  assert.match(client.run("SORT", "list", ...gets, "STORE", "to"), /^-TOO_LARGE SORT may apply/);
-  assert.match(client.run("SORT", "list", "BY", `${"k".repeat(60_000)}*`), /^-TOO_LARGE SORT may apply/);
-  assert.match(client.run("SORT", "list", "GET", "value*", "STORE", "to"), /^-TOO_LARGE SORT may read/);
-  assert.match(client.run("SORT", "list", "BY", "value*", "ALPHA"), /^-TOO_LARGE SORT may read/);
+  const lookups = times(2000, () => ["GET", "value*"]).flat();
+  assert.match(client.run("SORT", "list", ...lookups, "STORE", "to"), /^-TOO_LARGE SORT would take longer/);
+  assert.match(client.run("SORT", "list", "BY", `${"k".repeat(600_000)}*`), /^-TOO_LARGE SORT would take longer/);
+  withLimits({ multipliedBytesMax: 64 << 20 }, () => {
+    assert.match(client.run("SORT", "list", "GET", "value*", "STORE", "to"), /^-TOO_LARGE SORT may read/);
+    assert.match(client.run("SORT", "list", "BY", "value*", "ALPHA"), /^-TOO_LARGE SORT may read/);
+  });
   assert.equal(client.run("EXISTS", "to"), "0");
   assert.equal(client.run("SORT", "list", "LIMIT", 0, 2, ...gets, "GET", "value*", "STORE", "to"), "2002");
 });
@@ -36,13 +40,13 @@ test("SORT rejects patterns that multiply its work or its result", () => {
 test("set operations reject a large set that is named thousands of times", () => {
   const client = newestClient();
   client.run("SADD", "set", "m".repeat(1 << 20));
-  const keys = times(5000, () => "set");
-  assert.match(client.run("SUNIONSTORE", "to", ...keys), /^-TOO_LARGE SUNIONSTORE .* repeated keys/);
+  const keys = times(50_000, () => "set");
+  assert.match(client.run("SUNIONSTORE", "to", ...keys), /^-TOO_LARGE SUNIONSTORE would take longer/);
   assert.match(
     client.run("ZINTERSTORE", "to", keys.length, ...keys),
-    /^-TOO_LARGE ZINTERSTORE .* repeated keys/,
+    /^-TOO_LARGE ZINTERSTORE would take longer/,
   );
-  assert.equal(client.run("SUNIONSTORE", "to", ...keys.slice(0, 20)), "1");
+  assert.equal(client.run("SUNIONSTORE", "to", ...keys.slice(0, 300)), "1");
 });
 
 test("SINTER with many keys needs no stack for them", () => {
@@ -78,8 +82,8 @@ test("XREADGROUP rejects a long consumer name for many streams", () => {
       ...times(count, () => "stream"),
       ...times(count, () => ">"),
     );
-  assert.match(read(100), /^-TOO_LARGE the group and consumer names/);
-  assert.equal(read(2), "nil");
+  assert.match(read(2000), /^-TOO_LARGE the group and consumer names/);
+  assert.equal(read(30), "nil");
 });
 
 test("XCLAIM stops building a reply that no client can receive, and still claims every entry", () => {

@@ -158,12 +158,12 @@ const burdens: readonly Burden[] = [
   },
   {
     what: "SCAN with the largest COUNT",
-    commands: times(100, () => ["SCAN", 0, "COUNT", limits.scanCountMax]),
+    commands: times(100, () => ["SCAN", 0, "COUNT", 20_000]),
   },
   {
     what: "SCAN with a nasty pattern",
     before: [["SET", "a".repeat(60_000), "x"]],
-    commands: times(5, () => ["SCAN", 0, "COUNT", limits.scanCountMax, "MATCH", "*a*a*a*a*a*a*a*b"]),
+    commands: times(5, () => ["SCAN", 0, "COUNT", 20_000, "MATCH", "*a*a*a*a*a*a*a*b"]),
   },
   { what: "KEYS with a nasty pattern", commands: times(3, () => ["KEYS", "*k*e*y*1*2*3*4*5*x"]) },
   {

@@ -22,12 +22,6 @@ export const commandLimits = {
    */
   sparseSketchBytesMax: 3_000,
   /**
-   * Maximum total size of the values that one BITOP reads (about 20 ms of work). Enforced while applying log
-   * entries, so a change needs a new engine version (the version of the rules by which all members apply
-   * entries).
-   */
-  bitopBytesMax: 33_554_432, // 32 MiB
-  /**
    * The largest bulk string length that a request may declare, like proto-max-bulk-len in Redis. Above it the
    * connection is closed. Between `valueBytesMax` and this, the bytes are skipped and the reply is TOO_LARGE.
    */
@@ -117,17 +111,6 @@ export const commandLimits = {
    * event loop iteration.
    */
   scriptLogLinesMax: 100,
-  /**
-   * Maximum number of pending entries that one XREADGROUP redelivers, and of items of all kinds in one XINFO
-   * STREAM FULL reply. Processing that many takes about `scriptMs`. This and `trimmedReferencesMax` are
-   * enforced while applying log entries.
-   */
-  streamListingMax: 50_000,
-  /**
-   * Maximum number of (entry, consumer group) pairs that one stream trim with DELREF or ACKED checks
-   * individually (about 20 ms of work).
-   */
-  trimmedReferencesMax: 10_000,
   /** Maximum source size of one script or function library. Compiling this much takes about 20 ms. */
   scriptBytesMax: 262_144, // 256 KiB
   /**

@@ -42,25 +42,30 @@ export const dataLimits = {
   expiredPerTick: 2_000,
   /** Number of hash table entries rehashed on each write while the table is being resized. */
   migratedPerWrite: 32,
-  /** Maximum number of cells in the matrix that the LCS command computes (about 10 ms of work). */
-  lcsCellsMax: 4_194_304, // 4 Mi
   /**
-   * Maximum number of keys that KEYS scans per time slice, or in total inside a transaction (about 2 ms of
-   * work).
+   * Maximum number of cells in the table that LCS computes. Redis has the same limit: 512 MiB at 4 bytes per
+   * cell.
    */
+  lcsCellsMax: 134_217_728, // 2^27
+  /** Maximum number of keys that KEYS and SCAN visit per time slice (about 2 ms of work). */
   keysPerSlice: 10_000,
   /**
-   * Maximum length of a glob pattern in KEYS, SCAN and COMMAND LIST. Matching all command names against a
-   * worst-case pattern of this length takes under 10 ms.
+   * Maximum length of a glob pattern in PSUBSCRIBE, PUBSUB and COMMAND LIST. Matching all command names
+   * against a worst-case pattern of this length takes under 10 ms.
    */
   patternBytesMax: 1_024,
   /**
-   * Maximum glob matching steps per key and per time slice (about 2 ms of work). A pattern that needs more
-   * for one key is rejected. A 16-byte pattern never does, even on the longest key.
+   * Maximum glob matching steps per key or channel, and per time slice (about 2 ms of work). A 16-byte pattern
+   * never needs more, even on the longest key.
    */
   globStepsMax: 1_048_576,
-  /** The COUNT option of SCAN is capped at this value (about 5 ms of work). */
-  scanCountMax: 20_000,
+  /** Maximum length of a pattern in KEYS and the SCAN commands: the longest key with every byte escaped. */
+  keyPatternBytesMax: 131_072, // 128 KiB
+  /**
+   * Glob matching steps that one KEYS or SCAN command may spend, in total, on keys that need more than
+   * `globStepsMax` (about a second of work).
+   */
+  spareGlobSteps: 268_435_456, // 2^28
 
   /**
    * Number of tree nodes of deleted collections that are lazily freed on each write. This is more than a
@@ -122,51 +127,22 @@ export const dataLimits = {
   /** Maximum time that one long-running read may use per event loop iteration before it yields. */
   readMsPerTurn: 2,
   /**
-   * Maximum number of set members that SINTERSTORE, ZUNIONSTORE and similar commands may read, summed over
-   * all inputs. This, and `listingBytesMax` for LPOP and SPOP, are enforced while applying log entries, so a
-   * change needs a new engine version (the version of the rules by which all members apply entries).
+   * Work limit, in steps of about 1 ns, for a command outside a transaction that does not run in slices, such as
+   * BITOP or XREADGROUP. It blocks all clients of a member, so it gets as much time as a script. This and the
+   * next two limits are enforced while applying log entries, so a change needs a new engine version.
    */
-  setMembersMax: 1_000_000,
+  atOnceWorkMax: 5_000_000_000,
   /**
-   * Work budget in steps (deterministic CPU cost units of about 1 ns) for a SORT_RO that reads other keys and
-   * therefore cannot yield. It covers about 30,000 elements, and takes far less than an election timeout.
+   * Work limit for a set operation or SORT that runs in slices. Reads continue meanwhile, but writes wait. It
+   * covers more than ten million elements, and stops requests whose keys or patterns multiply the work.
    */
-  sortAtOnceWorkMax: 50_000_000,
+  slicedWorkMax: 30_000_000_000,
   /**
-   * Maximum number of lookups (elements × BY and GET patterns) in one SORT, and maximum bytes that they may
-   * fetch. That many lookups take about 10 s, in time slices. These and `repeatedBytesMax` are enforced while
-   * applying log entries, so a change needs a new engine version.
+   * Maximum bytes that one command creates by multiplying its arguments with stored data: the values that SORT
+   * collects through BY and GET, or the copies of a consumer name that XREADGROUP stores in its streams. A
+   * short request could otherwise exhaust the memory of every member.
    */
-  sortLookupsMax: 10_000_000,
-  sortBytesMax: 536_870_912, // 512 MiB
-  /**
-   * Maximum bytes that SUNION, ZINTER and similar commands may reread because the same key is listed more
-   * than once (about 50 ms of work).
-   */
-  repeatedBytesMax: 268_435_456, // 256 MiB
-  /**
-   * Maximum number of elements popped by one BLMPOP or BZMPOP (about 20 ms of work), since blocking commands
-   * are not time-sliced. Clients call again for the rest. Enforced while applying log entries, so a change
-   * needs a new engine version.
-   */
-  waitingPopMax: 10_000,
-  /**
-   * Maximum number of random elements that a command such as SRANDMEMBER returns for a negative count, which
-   * allows repeats (under 20 ms of work).
-   */
-  drawsMax: 65_536,
-  /**
-   * Maximum number and total size of the stream entries that one XREADGROUP or XAUTOCLAIM delivers (about 20
-   * ms of work). Clients call again for the rest. These and `claimedMax` are enforced while applying log
-   * entries, so a change needs a new engine version.
-   */
-  deliveredMax: 10_000,
-  deliveredBytesMax: 33_554_432, // 32 MiB
-  /**
-   * Maximum number of pending entries that one XAUTOCLAIM scans (about 20 ms of work). The client continues
-   * from the returned cursor.
-   */
-  claimedMax: 20_000,
+  multipliedBytesMax: 1_073_741_824, // 1 GiB
 
   /** Maximum for maxmemory-samples. More samples would make eviction slow. */
   evictionSamplesMax: 64,

@@ -12,12 +12,15 @@ export const storageLimits = {
   rdbPackedBytesMax: 1_048_576, // 1 MiB
 
   /**
-   * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes about
-   * 250 ms, half of the shortest default election timeout. Enforced while applying a RESTORE, so a change
-   * needs a new engine version (the version of the rules by which all members apply log entries).
+   * Maximum number of elements in one DUMP or RESTORE (a few seconds of work). This and `restoredRowsMax` are
+   * enforced while applying log entries, so a change needs a new engine version.
    */
-  dumpElementsMax: 100_000,
-  dumpBytesMax: 33_554_432, // 32 MiB
+  dumpElementsMax: 20_000_000,
+  /**
+   * Maximum number of pending entries and consumers in a stream that RESTORE decodes. Each takes about 300
+   * bytes of JavaScript heap until the stream is stored.
+   */
+  restoredRowsMax: 2_000_000,
 
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB

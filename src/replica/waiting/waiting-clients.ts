@@ -146,8 +146,7 @@ export class WaitingClients implements Callers, WaitingCommands {
     }
     // Restore the popped element, unless the command ran in a client session, which keeps the reply until the
     // client reconnects.
-    const back = session === 0 ? giveBack(args, reply) : undefined;
-    if (back !== undefined) this.#write(back, db);
+    if (session === 0) for (const back of giveBack(args, reply)) this.#write(back, db);
   }
 
   #mayAnswer({ origin, batch }: Client): boolean {

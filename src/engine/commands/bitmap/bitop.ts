@@ -1,7 +1,7 @@
 import { combineBits } from "../../../base/bits.ts";
-import { limits } from "../../../base/limits.ts";
 import { viewOf } from "../../../base/words.ts";
 import { bitsPerStep } from "../../costs.ts";
+import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
@@ -43,6 +43,7 @@ function bitop(x: Execution): void {
   const { arena } = x.keyspace;
   let size = 0;
   for (const handle of sources) if (handle !== 0) size = Math.max(size, valueLength(arena, handle));
+  if (refusesWork(x, (sources.length * size * 8) / bitsPerStep)) return;
   if (size === 0) {
     const old = findKey(x, 2);
     if (old !== 0) removeRecord(x, old);
@@ -91,7 +92,7 @@ function findSources(x: Execution): number[] | undefined {
     if (handle !== 0) bytes += valueLength(arena, handle);
     sources.push(handle);
   }
-  if (bytes <= limits.bitopBytesMax) return sources;
-  x.out.error(`TOO_LARGE BITOP would join ${bytes} bytes, it may join ${limits.bitopBytesMax}`);
+  if (bytes <= x.state.limits.bitopBytesMax) return sources;
+  x.out.error(`TOO_LARGE BITOP would join ${bytes} bytes, it may join ${x.state.limits.bitopBytesMax}`);
   return undefined;
 }

@@ -1,3 +1,4 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -115,11 +116,11 @@ test("BITOP combines values of any length, and deletes the destination if the re
   );
 });
 
-test("BITOP reads a bounded number of bytes", () => {
+test("before engine version 8, BITOP reads at most 32 MiB", () => {
   c.run("SET", "k", Buffer.alloc(limits.elementBytesMax, "v"));
-  const keys = Array<string>(limits.bitopBytesMax / limits.elementBytesMax).fill("k");
+  const keys = Array<string>(limitsOf(1).bitopBytesMax / limits.elementBytesMax).fill("k");
   assert.equal(c.run("BITOP", "OR", "to", ...keys), String(limits.elementBytesMax));
-  const [read, most] = [limits.bitopBytesMax + limits.elementBytesMax, limits.bitopBytesMax];
+  const [read, most] = [limitsOf(1).bitopBytesMax + limits.elementBytesMax, limitsOf(1).bitopBytesMax];
   assert.equal(
     c.run("BITOP", "OR", "to", ...keys, "k"),
     `-TOO_LARGE BITOP would join ${read} bytes, it may join ${most}`,

@@ -1,3 +1,4 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -158,7 +159,7 @@ test("a damaged payload changes nothing", () => {
 });
 
 test("values that are too large or of an unknown type are rejected with a specific error", () => {
-  const many: Value = { kind: "list", elements: Array(limits.dumpElementsMax + 1).fill("x") };
+  const many: Value = { kind: "list", elements: Array(limitsOf(1).dumpElementsMax + 1).fill("x") };
   assert.match(
     c.run(
       "RESTORE",

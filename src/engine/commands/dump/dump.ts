@@ -4,6 +4,7 @@ import { decodeDump, dumpFooterBytes, encodeDump, finishDump, isStreamDump } fro
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
+import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -101,6 +102,7 @@ function restore(x: Execution): void {
     check.begins(x);
     if (x.state.version >= introducedIn.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
+      if (refusesWork(x, value.entries.count * stepsPerChange)) return;
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
       if (x.changed) recordAccess(x);
@@ -134,7 +136,7 @@ function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   size.begins(x);
   const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFooterBytes, dumpBytesMaxOf(x));
   input.setRounding(roundsIntegers(x));
-  return takeStream(input, bytes[start[index]!]!, size);
+  return takeStream(x, input, bytes[start[index]!]!, size);
 }
 
 /**
@@ -160,7 +162,9 @@ function putChecked(x: Execution, old: number, deadline: number): void {
       });
       return;
     }
-    x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;
+    const steps = elements * stepsPerChange + bytes * stepsPerHashedByte;
+    if (refusesWork(x, steps)) return;
+    x.work += steps;
     if (abortIfOutOfWork(x)) return;
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));

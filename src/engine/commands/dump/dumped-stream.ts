@@ -1,12 +1,13 @@
+import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
 import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
-import { textsOf } from "../../../rdb/packed/stream-node.ts";
 import { readStream } from "../../../rdb/read-stream.ts";
 import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
 import { writeId, writeInt64 } from "../../../rdb/write-stream.ts";
 import { stepsPerChange } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
@@ -17,6 +18,7 @@ import { blocksPart, groupsPart } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "../shared/errors.ts";
 import type { DumpSize } from "./dumped-value.ts";
+import { GatheredEntries } from "./gathered-entries.ts";
 
 const stream = new Stream();
 const group = new Group();
@@ -102,25 +104,33 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
 }
 
 interface StreamValue extends StreamState {
-  readonly entries: readonly StreamEntry[];
+  readonly entries: GatheredEntries;
 }
 
 /**
  * Decodes a stream from `input`, which is positioned after the type, and counts its elements. Throws
  * KvorumError if it is corrupt or too large.
  */
-export function takeStream(input: RdbInput, type: number, size: DumpSize): StreamValue {
-  const entries: StreamEntry[] = [];
+export function takeStream(x: Execution, input: RdbInput, type: number, size: DumpSize): StreamValue {
+  const entries = new GatheredEntries();
+  const { restoredRowsMax } = limits;
+  let counted = 0;
   let taken: StreamValue | undefined;
+  const count = (bytes: number): void => {
+    size.add(bytes);
+    if (++counted - entries.count <= restoredRowsMax) return;
+    const most = `${restoredRowsMax} pending entries and consumers`;
+    throw new KvorumError("TOO_LARGE", `a stream payload may have ${most}: copy this one in parts`);
+  };
+  const entry = (each: StreamEntry): void => {
+    if (hasProductionSizes(x)) size.addFields(each.texts.length / 2 - 1);
+    entries.add(each);
+  };
   const end = (state: StreamState): void => {
     taken = { ...state, entries };
   };
-  readStream(
-    input,
-    type,
-    { entry: (entry) => entries.push(entry), end },
-    { count: (bytes) => size.add(bytes), fieldsMax: limits.dumpElementsMax },
-  ).next();
+  const fieldsMax = Math.min(x.state.limits.dumpElementsMax, restoredRowsMax / 2);
+  readStream(input, type, { entry, end }, { count, fieldsMax }).next();
   if (taken === undefined) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
   return taken;
@@ -147,8 +157,8 @@ export function continueStream(x: Execution, from: StreamValue): void {
   }
 }
 
-function startsAfter({ entries: [first], lastId }: StreamValue, id: StreamId): boolean {
-  return first === undefined ? lastId.compare(id) >= 0 : first.id.compare(id) > 0;
+function startsAfter({ entries, lastId }: StreamValue, id: StreamId): boolean {
+  return entries.count === 0 ? lastId.compare(id) >= 0 : entries.read(0).id.compare(id) > 0;
 }
 
 /**
@@ -160,8 +170,8 @@ function addTo(x: Execution, from: StreamValue): void {
   const isContinued = stream.exists;
   stream.touch();
   const { facts } = stream;
-  for (const { id, texts } of from.entries) {
-    addEntry(stream, { id, texts: textsOf(texts), first: 0, fields: texts.length / 2 });
+  for (let i = 0; i < from.entries.count; i++) {
+    addEntry(stream, from.entries.read(i));
     x.work += stepsPerChange;
   }
   facts.lastId.assign(from.lastId);

@@ -2,6 +2,7 @@ import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
@@ -95,9 +96,14 @@ function emitMembers(x: Execution, sink: ValueSink): void {
 }
 
 /** The largest uncompressed value that DUMP and RESTORE accept, in bytes. Any string fits. */
-export function dumpBytesMaxOf({ state }: Execution): number {
-  return Math.max(limits.dumpBytesMax, state.valueBytesMax);
+export function dumpBytesMaxOf(x: Execution): number {
+  return Math.max(
+    hasProductionSizes(x) ? limits.listingBytesMax : earlierDumpBytesMax,
+    x.state.valueBytesMax,
+  );
 }
+
+const earlierDumpBytesMax = 33_554_432;
 
 /** Counts the elements and bytes of a DUMP or RESTORE, and enforces their limits. */
 export class DumpSize {
@@ -118,6 +124,13 @@ export class DumpSize {
     this.addBytes(bytes);
   }
 
+  /** Counts `count` further fields of a stream entry as elements. Throws KvorumError if that exceeds a limit. */
+  addFields(count: number): void {
+    this.#elements += count;
+    this.#x.work += count * stepsPerDumpedElement;
+    this.addBytes(0);
+  }
+
   /**
    * Adds `bytes` to the size without counting another element. Throws KvorumError if that exceeds a limit.
    */
@@ -125,7 +138,7 @@ export class DumpSize {
     this.#bytes += bytes;
     this.#x.work += bytes * stepsPerDumpedByte;
     if (isOutOfWork(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
-    const { dumpElementsMax } = limits;
+    const { dumpElementsMax } = this.#x.state.limits;
     const dumpBytesMax = dumpBytesMaxOf(this.#x);
     if (this.#elements <= dumpElementsMax && this.#bytes <= dumpBytesMax) return;
     const name = this.#x.command.name.toUpperCase();

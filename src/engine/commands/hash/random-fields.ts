@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerDraw, stepsPerLookup } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -10,7 +9,7 @@ import type { Elements } from "../../structures/collections/elements.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { openToRead } from "../shared/lookup.ts";
-import { drawBelow, drawDistinct, readDraws } from "../shared/random.ts";
+import { drawBelow, drawDistinct, readDraws, refusesDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 
 /** HRANDFIELD, which returns random fields of a hash. */
@@ -61,10 +60,7 @@ function drawSeveral(x: Execution): void {
     x.out.array(0);
     return;
   }
-  if (-wanted > limits.drawsMax) {
-    x.out.error(`TOO_LARGE HRANDFIELD draws ${limits.drawsMax} fields at a time, use several calls`);
-    return;
-  }
+  if (refusesDraws(x, -wanted, "fields")) return;
   const drawn = wanted < 0 ? -wanted : Math.min(wanted, count);
   const expired = hash.elements.count - count;
   const draws = { drawn, areDifferent: wanted > 0, expired, isOver: expiredAsOf(x.state.context) };

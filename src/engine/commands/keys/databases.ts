@@ -153,7 +153,7 @@ function readIndex(x: Execution, index: number, which: string): number | undefin
 }
 
 function dbsize(x: Execution): void {
-  const count = x.keyspace.count();
+  const count = x.keyspace.count(x.state.limits.countedExpiredMax);
   addWork(x, (x.keyspace.records - count) * stepsPerElement);
   x.out.integer(count);
 }

@@ -77,7 +77,7 @@ test("a flush between slices ends the iteration", () => {
   assert.equal(out.buffer.toString("latin1", 0, out.length), "*0\r\n");
 });
 
-test("in a transaction KEYS is limited to small databases", () => {
+test("before engine version 8, KEYS in a transaction is limited to small databases", () => {
   fill(100);
   assert.match(c.transaction(["KEYS", "key:?"])[0]!, /^\["key:\d"(, "key:\d"){9}\]$/);
   fill(limits.keysPerSlice + 100);

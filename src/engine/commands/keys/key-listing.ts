@@ -5,11 +5,10 @@ import { stepsPerRandomKey, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
-import { runJob } from "../../executor/long/runner.ts";
 import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { findKey } from "../shared/lookup.ts";
 import { draw, mix } from "../shared/random.ts";
-import { KeyWalk, patternTooCostly, readPattern } from "./key-walk.ts";
+import { KeyWalk, patternTooCostly, readPattern, runWalk } from "./key-walk.ts";
 
 /** KEYS and RANDOMKEY. */
 export const keyListingCommands: EngineCommands = {
@@ -27,17 +26,7 @@ function keys(x: Execution): void {
     return;
   }
   const walk = new KeyWalk(x.keyspace, 0, glob, new ReplyWriter());
-  const steps = listKeys(walk, glob, x.out);
-  const { done } = steps.next();
-  x.work += walk.work;
-  if (done === true) return;
-  const error = `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`;
-  runJob(x, {
-    isolation: "none",
-    elements: Number.POSITIVE_INFINITY,
-    atOnceMax: { steps: 0, error },
-    steps: () => steps,
-  });
+  runWalk(x, walk, listKeys(walk, glob, x.out));
 }
 
 /**
@@ -54,16 +43,10 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
     if (isFinished) break;
     yield;
   }
-  out.array(walk.count);
-  while (!walk.writeTo(out, writtenBytesMax)) yield;
+  yield* walk.writeTo(out);
 }
 
 const headerBytes = 32;
-/**
- * Maximum bytes copied into the reply per time slice. This takes about 2 ms, and is more than the scan
- * collects in one slice.
- */
-const writtenBytesMax = 4 * limits.outputHighWaterBytes;
 const tooLarge = `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
 
 function randomkey(x: Execution): void {

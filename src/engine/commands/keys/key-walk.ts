@@ -1,8 +1,11 @@
-import { Glob, patternTooLong } from "../../../base/glob.ts";
+import { Glob } from "../../../base/glob.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerPatternStep, stepsPerWalkedKey } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { runJob } from "../../executor/long/runner.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
@@ -27,7 +30,8 @@ export class KeyWalk {
   readonly #glob: Glob | undefined;
   readonly #writer: ReplyWriter;
   readonly #chunks: Buffer[] = [];
-  #keysPassed = 0;
+  /** The number of keys visited so far, rounded up. */
+  keysPassed = 0;
 
   /**
    * If `glob` is undefined, every key matches. Keys are buffered in `writer`, which nothing else may use
@@ -53,34 +57,35 @@ export class KeyWalk {
     do {
       this.cursor = this.#keyspace.scan(this.cursor, Math.min(left, keysPerCheck), visit);
       left -= keysPerCheck;
-      this.#keysPassed += keysPerCheck;
+      this.keysPassed += keysPerCheck;
     } while (this.cursor !== 0 && left > 0 && this.bytes < bytesMax && this.#steps < stepsMax);
     return this.cursor === 0;
   }
 
   /** The CPU cost of the iteration so far, in the steps defined in costs.ts. */
   get work(): number {
-    return this.#keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
+    return this.keysPassed * stepsPerWalkedKey + this.#steps * stepsPerPatternStep;
   }
 
   get #steps(): number {
     return this.#glob?.steps ?? 0;
   }
 
-  /**
-   * Writes the collected keys to `out`, about `bytesMax` bytes per call. Returns true when all are written.
-   */
-  writeTo(out: ReplyWriter, bytesMax: number): boolean {
+  /** Writes the collected keys to `out` as an array. */
+  *writeTo(out: ReplyWriter): Steps {
     const writer = this.#writer;
+    out.array(this.count);
     for (let written = 0; this.#chunks.length > 0; ) {
-      if (written >= bytesMax) return false;
+      if (written >= writtenBytesMax) {
+        yield;
+        written = 0;
+      }
       const chunk = this.#chunks.shift()!;
       out.raw(chunk);
       written += chunk.length;
     }
     out.raw(writer.buffer.subarray(0, writer.length));
     writer.truncate(0);
-    return true;
   }
 
   #visit(handle: number): void {
@@ -110,15 +115,48 @@ export class KeyWalk {
  * if it is too long.
  */
 export function readPattern(x: Execution, index: number): Glob | undefined {
-  if (x.args.lengthOf(index) <= limits.patternBytesMax) return new Glob(x.args.copyOf(index));
-  x.out.error(patternTooLong);
+  const { keyPatternBytesMax, spareGlobSteps } = x.state.limits;
+  if (x.args.lengthOf(index) <= keyPatternBytesMax) return new Glob(x.args.copyOf(index), spareGlobSteps);
+  x.out.error(`TOO_LARGE a pattern may have ${keyPatternBytesMax} bytes`);
   return undefined;
 }
 
 export const patternTooCostly: string = `TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;
 
 /**
- * The number of keys visited between two checks of the limits. They take under 10 ms even with a worst-case
- * pattern and keys.
+ * Runs `steps`, which advances `walk` and writes the reply. Most calls end within their first batch. The others
+ * continue as a job that sees the changes made between its slices.
  */
+export function runWalk(x: Execution, walk: KeyWalk, steps: Steps): void {
+  let counted = 0;
+  const isDone = (own: Execution): boolean => {
+    const { done } = steps.next();
+    const work = walk.work + (hasProductionSizes(own) ? walk.bytes : 0);
+    own.work += work - counted;
+    counted = work;
+    return done === true;
+  };
+  if (isDone(x)) return;
+  if (!x.maySlice && !hasProductionSizes(x)) {
+    x.out.error(
+      `ERR KEYS over more than ${limits.keysPerSlice} keys is not allowed in a transaction, use SCAN`,
+    );
+    return;
+  }
+  runJob(x, {
+    isolation: "none",
+    elements: Number.POSITIVE_INFINITY,
+    *steps(own) {
+      while (!isDone(own)) yield;
+    },
+  });
+}
+
+/**
+ * Maximum bytes copied into the reply per time slice. This takes about 2 ms, and is more than one batch
+ * collects.
+ */
+const writtenBytesMax = 4 * limits.outputHighWaterBytes;
+
+/** The number of keys visited between two checks of the limits. */
 const keysPerCheck = 4;

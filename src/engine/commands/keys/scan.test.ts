@@ -1,3 +1,4 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -61,10 +62,10 @@ test("COUNT bounds the work of one call", () => {
   assert.deepEqual(scan("0", "COUNT", 100, "MATCH", "nothing*").keys, []);
 });
 
-test("COUNT is capped at the limit", () => {
-  fill(0, limits.scanCountMax + 1000);
+test("before engine version 8, COUNT is capped", () => {
+  fill(0, limitsOf(1).scanCountMax + 1000);
   const page = scan("0", "COUNT", "1000000");
-  assert.ok(page.keys.length < limits.scanCountMax + 20);
+  assert.ok(page.keys.length < limitsOf(1).scanCountMax + 20);
   assert.notEqual(page.cursor, "0");
 });
 

@@ -1,7 +1,11 @@
+import { limits } from "../../../base/limits.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { readCursor, readScanOptions } from "../shared/scan-options.ts";
-import { KeyWalk, patternTooCostly } from "./key-walk.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
+import { KeyWalk, patternTooCostly, runWalk } from "./key-walk.ts";
 
 export const scanCommands: EngineCommands = {
   scan: { run: scan, since: 1, allocates: "none", event: "none" },
@@ -12,16 +16,37 @@ function scan(x: Execution): void {
   if (cursor === undefined) return;
   const wanted = readScanOptions(x, 2, "type");
   if (wanted === undefined) return;
-  const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, x.scratch);
+  // Other commands reuse the scratch writer between slices.
+  const isOneBatch = wanted.count <= fewKeys || !hasProductionSizes(x);
+  const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, isOneBatch ? x.scratch : new ReplyWriter());
   walk.kind = wanted.kind;
-  walk.advance(wanted.count);
-  x.work += walk.work;
-  if (wanted.glob?.gaveUp) {
-    x.out.error(patternTooCostly);
+  if (isOneBatch) {
+    walk.advance(wanted.count);
+    x.work += walk.work;
+    for (const steps = reply(x.out, walk, wanted); steps.next().done !== true; );
+  } else runWalk(x, walk, scanInBatches(x.out, walk, wanted));
+}
+
+/**
+ * The largest COUNT that is served by a single batch. With long keys, a batch visits fewer, and the client
+ * continues from the cursor.
+ */
+const fewKeys = 1_000;
+
+function* scanInBatches(out: ReplyWriter, walk: KeyWalk, wanted: ScanOptions): Steps {
+  while (!walk.advance(Math.min(wanted.count - walk.keysPassed, limits.keysPerSlice))) {
+    if (walk.keysPassed >= wanted.count || walk.bytes >= limits.listingBytesMax || wanted.glob?.gaveUp) break;
+    yield;
+  }
+  yield* reply(out, walk, wanted);
+}
+
+function* reply(out: ReplyWriter, walk: KeyWalk, { glob }: ScanOptions): Steps {
+  if (glob?.gaveUp) {
+    out.error(patternTooCostly);
     return;
   }
-  x.out.array(2);
-  x.out.bulkText(String(walk.cursor));
-  x.out.array(walk.count);
-  walk.writeTo(x.out, Number.POSITIVE_INFINITY);
+  out.array(2);
+  out.bulkText(String(walk.cursor));
+  yield* walk.writeTo(out);
 }

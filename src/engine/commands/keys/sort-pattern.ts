@@ -1,3 +1,5 @@
+import { limits } from "../../../base/limits.ts";
+import { copyBytes } from "../../../base/words.ts";
 import { stepsPerHashedByte, stepsPerPatternKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -14,8 +16,6 @@ export class Pattern {
   readonly isConstant: boolean;
   /** Whether applying the pattern reads other keys. */
   readonly readsKeys: boolean;
-  /** Length of the pattern in bytes. */
-  readonly length: number;
   readonly #isElement: boolean;
   readonly #before: Buffer;
   readonly #after: Buffer;
@@ -26,13 +26,18 @@ export class Pattern {
     const star = pattern.indexOf("*");
     const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
     const hasField = arrow >= 0 && arrow + 2 < pattern.length;
-    this.length = pattern.length;
     this.isConstant = star < 0;
     this.#isElement = pattern.equals(hash);
     this.readsKeys = !this.#isElement && !this.isConstant;
     this.#before = pattern.subarray(0, Math.max(star, 0));
     this.#after = pattern.subarray(star + 1, hasField ? arrow : pattern.length);
     this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
+  }
+
+  /** Returns the steps to apply the pattern to an element of `bytes` bytes. */
+  stepsFor(bytes: number): number {
+    if (!this.readsKeys) return 0;
+    return stepsPerPatternKey + (this.#before.length + bytes + this.#after.length) * (1 + stepsPerHashedByte);
   }
 
   /**
@@ -42,10 +47,15 @@ export class Pattern {
   read(x: Execution, element: Span): boolean {
     if (this.#isElement) return true;
     if (this.isConstant) return false;
-    const key = Buffer.concat([this.#before, element.bytes.subarray(element.from, element.to), this.#after]);
     const { keyspace } = x;
-    x.work += stepsPerPatternKey + key.length * (1 + stepsPerHashedByte);
-    const handle = keyspace.find(key, 0, key.length);
+    const [before, after] = [this.#before, this.#after];
+    const length = before.length + element.length + after.length;
+    x.work += this.stepsFor(element.length);
+    if (length > key.length) return false;
+    copyBytes(before, 0, before.length, key, 0);
+    copyBytes(element.bytes, element.from, element.to, key, before.length);
+    copyBytes(after, 0, after.length, key, length - after.length);
+    const handle = keyspace.find(key, 0, length);
     if (handle === 0) return false;
     const { arena } = keyspace;
     if (this.#field !== undefined) {
@@ -63,4 +73,6 @@ export class Pattern {
 
 const hash: Buffer = Buffer.from("#");
 
+/** The key name that a pattern forms. No key is longer. */
+const key: Buffer = Buffer.alloc(limits.keyBytesMax);
 const fields: Hash = new Hash();

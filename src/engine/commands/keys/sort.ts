@@ -14,6 +14,7 @@ import { Elements } from "../../structures/collections/elements.ts";
 import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
 import { readInteger } from "../shared/arguments.ts";
+import { bulkBytes } from "../shared/element-reply.ts";
 import { syntaxError, wrongType } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
@@ -67,13 +68,6 @@ function readsKeys({ by, gets }: SortOptions): boolean {
   return [by, ...gets].some((pattern) => pattern?.readsKeys);
 }
 
-const sortAtOnceMax = {
-  get steps(): number {
-    return limits.sortAtOnceWorkMax;
-  },
-  error: "TOO_LARGE SORT_RO would read too many other keys at once: use SORT, which works in slices",
-};
-
 /** The job of one SORT. */
 class SortTask implements RetryJob {
   readonly isolation = "retry";
@@ -83,7 +77,7 @@ class SortTask implements RetryJob {
   readonly elements: number = 0;
   readonly bytes: number = 0;
   readonly lookups: number = 0;
-  readonly atOnceMax: RetryJob["atOnceMax"];
+  readonly work: number;
   isReading = true;
   readonly #count: number;
   readonly #collection: Elements;
@@ -100,9 +94,8 @@ class SortTask implements RetryJob {
     this.#collection.openRecord(x.keyspace, handle);
     this.#count = this.#collection.count;
     // A read that runs in time slices cannot detect changes to the keys that its patterns refer to. So
-    // SORT_RO with such patterns runs without yielding, under its own work limit.
-    if (readsKeys(options) && !x.command.isWrite && x.maySlice) this.atOnceMax = sortAtOnceMax;
-    else {
+    // SORT_RO with such patterns runs without yielding.
+    if (!readsKeys(options) || x.command.isWrite || !x.maySlice) {
       // Estimate the job's size. Each GET adds one result per element. Values read from other keys may have
       // any length, so such a job always counts as large.
       const times = Math.max(1, options.gets.length);
@@ -110,6 +103,7 @@ class SortTask implements RetryJob {
       this.elements = readsKeys(options) ? Number.POSITIVE_INFINITY : this.#count * times;
       this.bytes = this.#collection.bytes * times;
     }
+    this.work = stepsOfPatterns(this.#collection, options);
     this.#options = options;
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
   }
@@ -121,16 +115,12 @@ class SortTask implements RetryJob {
   *steps(x: Execution, budget: Budget): Steps {
     const found = this.#found;
     const { isDescending, offset, count, gets, store: target } = this.#options;
-    if (isContained(x) && hasTooManyLookups(this.#count, this.#options)) {
-      x.out.error(tooManyLookups);
-      return;
-    }
     while (found.count < this.#count) {
       if (!this.#weigh(x, budget)) {
         x.out.error("ERR One or more scores can't be converted into double");
         return;
       }
-      if (this.#patternBytes > limits.sortBytesMax && isContained(x)) {
+      if (this.#patternBytes > limits.multipliedBytesMax && isContained(x)) {
         x.out.error(tooManyBytes);
         return;
       }
@@ -150,13 +140,15 @@ class SortTask implements RetryJob {
     };
     const resultCount = chosen.length * parts;
     if (target > 0) {
-      // Building the list cannot be aborted halfway, so check its size first. In a transaction, the work
-      // limit already caps the size.
-      if (gets.length > 0 && x.maySlice && isContained(x) && !(yield* fits(resultCount, read, budget))) {
+      const readStored: Read = (i, into) => read(i, into) || into.set(none, 0, 0);
+      // Building the list cannot be aborted halfway, so first collect what the patterns return.
+      const stored =
+        gets.length > 0 && isContained(x) ? yield* collect(resultCount, readStored, budget) : readStored;
+      if (stored === undefined) {
         x.out.error(tooManyBytes);
         return;
       }
-      yield* storeList(x, target, resultCount, (i, into) => read(i, into) || into.set(none, 0, 0), budget);
+      yield* storeList(x, target, resultCount, stored, budget);
       x.out.integer(resultCount);
       return;
     }
@@ -221,33 +213,36 @@ class SortTask implements RetryJob {
   }
 }
 
-/**
- * Whether the BY and GET patterns would exceed the limit on lookups, or on the total bytes of the key names
- * that they form.
- */
-function hasTooManyLookups(elements: number, { by, gets, count }: SortOptions): boolean {
-  const chosen = count < 0 ? elements : Math.min(elements, count);
-  const nameBytes = elements * (by?.length ?? 0) + chosen * sumOf(gets.map(({ length }) => length));
-  return (
-    (by ? elements : 0) + chosen * gets.length > limits.sortLookupsMax || nameBytes > limits.sortBytesMax
-  );
+/** Estimates the steps to apply the BY and GET patterns, which multiply the work. */
+function stepsOfPatterns(
+  { count: elements, bytes }: Elements,
+  { by, gets, offset, count }: SortOptions,
+): number {
+  if (elements === 0) return 0;
+  const stepsOf = (pattern: Pattern): number => stepsPerElement + pattern.stepsFor(bytes / elements);
+  const chosen = Math.max(0, Math.min(elements - Math.max(offset, 0), count < 0 ? elements : count));
+  return (by === undefined ? 0 : elements * stepsOf(by)) + chosen * sumOf(gets.map(stepsOf));
 }
 
+/** Points `into` at the value with an index. */
+type Read = (index: number, into: Span) => unknown;
+
 /**
- * Whether the values that `read` returns for the indexes below `count` total at most `limits.sortBytesMax`
- * bytes.
+ * Copies the values that `read` returns for the indexes below `count`, and returns a function that reads the
+ * copies. Returns undefined if they exceed `limits.multipliedBytesMax`.
  */
-function* fits(count: number, read: (index: number, into: Span) => boolean, budget: Budget): Steps<boolean> {
-  for (let i = 0, bytes = 0; i < count; i++) {
-    if (read(i, span)) bytes += span.length;
-    if (bytes > limits.sortBytesMax) return false;
-    if (budget.spend(stepsPerElement)) yield;
+function* collect(count: number, read: Read, budget: Budget): Steps<Read | undefined> {
+  const values = new GatheredMembers();
+  for (let i = 0; i < count; i++) {
+    read(i, span);
+    if (values.bytes + span.length + i * bulkBytes > limits.multipliedBytesMax) return undefined;
+    values.add(span);
+    if (budget.spend(stepsPerElement + span.length)) yield;
   }
-  return true;
+  return (index, into) => values.read(index, into);
 }
 
-const tooManyLookups = `TOO_LARGE SORT may apply its patterns ${limits.sortLookupsMax} times, with ${limits.sortBytesMax} bytes in total: use LIMIT, or fewer or shorter patterns`;
-const tooManyBytes = `TOO_LARGE SORT may read ${limits.sortBytesMax} bytes through BY or GET: sort fewer elements`;
+const tooManyBytes = `TOO_LARGE SORT may read ${limits.multipliedBytesMax} bytes through BY or GET: sort fewer elements`;
 
 function readOptions(x: Execution): SortOptions | undefined {
   const { args } = x;

@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -20,8 +21,11 @@ import {
   elementsOfLookups,
   fewMembers,
   isQuicker,
+  stepsToCombine,
   stepsToLookUp,
   sumOf,
+  walkedByDifference,
+  walkedByIntersection,
   workOfDifference,
   workOfIntersection,
   workOfMerge,
@@ -31,15 +35,21 @@ import {
 interface Operation {
   /** Estimates the work, as a number of member lookups, for input sets of the given sizes. */
   readonly elements: (counts: readonly number[]) => number;
+  /** Returns the index of the set whose members are looked up in the others, or -1. Omitted if there is never one. */
+  readonly walked?: (counts: readonly number[]) => number;
   /** Collects the members of the result in `task.result`. Returns false after replying with an error. */
   readonly gather: (task: SetTask, budget: Budget) => Gathering;
 }
 
 type Gathering = Steps<boolean>;
 
-const intersection: Operation = { elements: workOfIntersection, gather: intersect };
+const intersection: Operation = {
+  elements: workOfIntersection,
+  walked: walkedByIntersection,
+  gather: intersect,
+};
 const union: Operation = { elements: workOfMerge, gather: unite };
-const difference: Operation = { elements: workOfDifference, gather: subtract };
+const difference: Operation = { elements: workOfDifference, walked: walkedByDifference, gather: subtract };
 
 /** Commands that combine several sets. */
 export const setAlgebraCommands: EngineCommands = {
@@ -108,6 +118,7 @@ class SetTask implements RetryJob {
   elements = 0;
   bytes = 0;
   lookups = 0;
+  work = 0;
   isReading = true;
   /** The sets in the order of their keys. An absent key is an empty set. */
   readonly sets: MemberSet[] = [];
@@ -147,11 +158,9 @@ class SetTask implements RetryJob {
     this.counts = sets.map(({ count }) => count);
     this.lookups = operation.elements(this.counts);
     this.elements = elementsOfLookups(x, this.lookups);
-    this.bytes = bytesOfLookups(
-      x,
-      sets.map(({ elements }) => elements.handle),
-      this.lookups,
-    );
+    const handles = sets.map(({ elements }) => elements.handle);
+    this.bytes = bytesOfLookups(x, handles, this.lookups);
+    this.work = stepsToCombine(x, handles, operation.walked?.(this.counts) ?? -1, this);
     return true;
   }
 
@@ -193,6 +202,8 @@ class SetTask implements RetryJob {
   isTooLong(): boolean {
     const { x, result } = this;
     if (result.bytes + result.count * bulkBytes <= limits.listingBytesMax) return false;
+    // A stored result is no larger than its inputs, which are in memory already.
+    if (x.command.isWrite && hasProductionSizes(x)) return false;
     x.out.error(tooLong(x.command.name, "use smaller sets"));
     return true;
   }
@@ -217,7 +228,7 @@ function sintercard(x: Execution): void {
   if (limit === undefined) return;
   let found = 0;
   const counting: Operation = {
-    elements: workOfIntersection,
+    ...intersection,
     *gather(task, budget) {
       yield* eachCommon(task, budget, () => ++found < limit);
       return true;

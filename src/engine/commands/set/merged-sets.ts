@@ -33,6 +33,32 @@ export function workOfDifference(counts: readonly number[]): number {
   return Math.min(counts[0]! * Math.max(1, counts.length - 1), workOfMerge(counts));
 }
 
+/** Returns the index of the set whose members an intersection looks up in the others, or -1 if it merges. */
+export function walkedByIntersection(counts: readonly number[]): number {
+  const smallest = counts.reduce((least, count) => Math.min(least, count), Number.POSITIVE_INFINITY);
+  return isQuicker(smallest * Math.max(1, counts.length - 1), counts) ? counts.indexOf(smallest) : -1;
+}
+
+/** Like `walkedByIntersection`, for a difference. */
+export function walkedByDifference(counts: readonly number[]): number {
+  return isQuicker(counts[0]! * (counts.length - 1), counts) ? 0 : -1;
+}
+
+/**
+ * Estimates the steps to read the sets in the records `handles`. `walked` is the index of the set whose members
+ * are hashed again for each of the others, or -1.
+ */
+export function stepsToCombine(
+  { keyspace: { arena } }: Execution,
+  handles: readonly number[],
+  walked: number,
+  { lookups, bytes }: { readonly lookups: number; readonly bytes: number },
+): number {
+  const handle = walked < 0 ? 0 : handles[walked]!;
+  const hashedBytes = handle === 0 ? 0 : itemBytesOf(arena, handle) * (handles.length - 1);
+  return lookups * stepsPerLookup + bytes + hashedBytes * stepsPerHashedByte;
+}
+
 /**
  * Estimates how many bytes an operation that costs `lookups` reads from the sets in the records `handles`.
  * The handle of a missing key is 0.

@@ -1,6 +1,6 @@
 import { int64Max } from "../../../base/int64.ts";
-import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup, stepsPerSetDraw } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -11,7 +11,7 @@ import { readCount, readInteger } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
-import { drawBelow, drawDistinct, seedWrite } from "../shared/random.ts";
+import { drawBelow, drawDistinct, refusesDraws, seedWrite } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 
 /** Commands that choose members of a set at random. */
@@ -145,15 +145,10 @@ function* replyAll(budget: Budget, opened: MemberSet, reply: ElementReply): Step
   return true;
 }
 
-/**
- * Counts the work of picking `drawn` members. Replies with an error and returns true if they exceed
- * limits.drawsMax.
- */
+/** Counts the work of picking `drawn` members. Replies with an error and returns true if they are too many. */
 function isTooMany(x: Execution, drawn: number): boolean {
-  if (drawn > 1) x.work += Math.min(drawn, limits.drawsMax) * stepsPerSetDraw;
-  if (drawn <= limits.drawsMax) return false;
-  x.out.error(
-    `TOO_LARGE ${x.command.name.toUpperCase()} draws ${limits.drawsMax} members at a time, use several calls`,
-  );
-  return true;
+  const isRefused = refusesDraws(x, drawn, "members");
+  if (drawn > 1 && !(isRefused && hasProductionSizes(x)))
+    x.work += Math.min(drawn, x.state.limits.drawsMax) * stepsPerSetDraw;
+  return isRefused;
 }

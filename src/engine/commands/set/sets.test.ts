@@ -1,7 +1,7 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
 
 let c: EngineClient;
 const typeError = "-WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -247,8 +247,8 @@ test("SRANDMEMBER returns distinct members, and allows repeats with a negative c
       "-ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
     ],
     [
-      `SRANDMEMBER s -${limits.drawsMax + 1}`,
-      `-TOO_LARGE SRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
+      `SRANDMEMBER s -${limitsOf(1).drawsMax + 1}`,
+      `-TOO_LARGE SRANDMEMBER draws ${limitsOf(1).drawsMax} members at a time, use several calls`,
     ],
   );
   assert.equal(c.run("SCARD", "s"), "500");

@@ -1,6 +1,6 @@
-import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerElement, stepsPerPatternStep } from "../../costs.ts";
+import { hasProductionSizes, isBatchFull } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
@@ -31,6 +31,8 @@ export function scanElements(
   write: (out: ReplyWriter) => number,
 ): void {
   const { out, scratch } = x;
+  const { scanBytesMax, scanStepsMax } = x.state.limits;
+  const workBefore = x.work;
   scratch.truncate(0);
   let bulks = 0;
   let passed = 0;
@@ -41,7 +43,7 @@ export function scanElements(
   for (; elements.isAtElement; elements.forward()) {
     if (elements.isTree && elements.hash !== hash) {
       ({ hash } = elements);
-      if (passed >= count || scratch.length >= limits.outputHighWaterBytes || isCostly()) {
+      if (passed >= count || isFull()) {
         next = hash;
         break;
       }
@@ -51,7 +53,7 @@ export function scanElements(
     pack.readKey(pack.at, key);
     if (glob === undefined || glob.matches(key.bytes, key.from, key.to)) bulks += write(scratch);
   }
-  x.work += passed * stepsPerElement + (glob?.steps ?? 0) * stepsPerPatternStep + scratch.length;
+  countWork();
   if (glob?.gaveUp) {
     out.error(patternTooCostly);
     return;
@@ -62,8 +64,15 @@ export function scanElements(
   out.raw(scratch.buffer.subarray(0, scratch.length));
   scratch.truncate(0);
 
-  function isCostly(): boolean {
-    return glob !== undefined && glob.steps >= limits.globStepsMax;
+  function countWork(): void {
+    x.work =
+      workBefore + passed * stepsPerElement + (glob?.steps ?? 0) * stepsPerPatternStep + scratch.length;
+  }
+
+  function isFull(): boolean {
+    if (!hasProductionSizes(x)) return scratch.length >= scanBytesMax || (glob?.steps ?? 0) >= scanStepsMax;
+    countWork();
+    return glob?.gaveUp === true || isBatchFull(x, scratch.length);
   }
 }
 

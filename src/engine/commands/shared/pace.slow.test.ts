@@ -104,16 +104,9 @@ test("the difference of one large set runs in slices", () => {
 
 test("SORT_RO reads a limited number of other keys, and SORT reads them in slices", () => {
   const sorting = ["many:list", "BY", "weight:*", "LIMIT", 0, 1];
-  withLimits({ sortAtOnceWorkMax: 1_000_000 }, () => {
-    assert.match(c.run("SORT_RO", ...sorting), /^-TOO_LARGE SORT_RO .* use SORT/);
+  withLimits({ atOnceWorkMax: 1_000_000 }, () => {
+    assert.match(c.run("SORT_RO", ...sorting), /^-TOO_LARGE SORT_RO would take longer/);
     assert.equal(c.run("SORT", ...sorting), '["0"]');
     assert.ok(c.turns > 4, `${c.turns} turns`);
   });
-});
-
-test("blocking pops remove a limited number of elements", () => {
-  const taken = (...words: Word[]): number => (c.reply(...words) as unknown[][])[1]!.length;
-  assert.equal(taken("BLMPOP", 0, 1, "many:list", "LEFT", "COUNT", 20_000), limits.waitingPopMax);
-  assert.equal(taken("BZMPOP", 0, 1, "many:zset", "MIN", "COUNT", 20_000), limits.waitingPopMax);
-  assert.equal(taken("LMPOP", 1, "many:list", "LEFT", "COUNT", 20_000), 20_000);
 });

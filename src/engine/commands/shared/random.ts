@@ -4,6 +4,7 @@ import { stepsPerDraw, stepsPerShortElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { readInteger } from "./arguments.ts";
+import { bulkBytes, refuseLength } from "./element-reply.ts";
 import { syntaxError } from "./errors.ts";
 
 /**
@@ -86,6 +87,21 @@ export function readDraws(x: Execution, option: "withvalues" | "withscores"): nu
     return Number(count);
   }
   return undefined;
+}
+
+/**
+ * Replies with an error, and returns true, if picking `count` random elements exceeds a limit. `noun` is what
+ * the error calls them.
+ */
+export function refusesDraws(x: Execution, count: number, noun: "members" | "fields"): boolean {
+  const { drawsMax } = x.state.limits;
+  if (count > drawsMax)
+    x.out.error(
+      `TOO_LARGE ${x.command.name.toUpperCase()} draws ${drawsMax} ${noun} at a time, use several calls`,
+    );
+  else if (count * bulkBytes > limits.listingBytesMax) refuseLength(x, "use a smaller count");
+  else return false;
+  return true;
 }
 
 /** The MurmurHash3 finalizer (Appleby): every bit of the result depends on every bit of the seed. */

@@ -1,5 +1,4 @@
 import type { Glob } from "../../../base/glob.ts";
-import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { kindNames } from "../../storage/trees/head.ts";
 import { readPattern } from "../keys/key-walk.ts";
@@ -55,7 +54,7 @@ export function readScanOptions(
       const count = readInteger(x, ++i);
       if (count === undefined) return undefined;
       if (count < 1) return rejectSyntax(x);
-      found.count = Math.min(Number(count), limits.scanCountMax);
+      found.count = Math.min(Number(count), x.state.limits.scanCountMax);
     } else if (hasNext && args.is(i, "match")) {
       found.glob = readPattern(x, ++i);
       if (found.glob === undefined) return undefined;

@@ -11,8 +11,11 @@ import {
   elementsOfLookups,
   fewMembers,
   isQuicker,
+  stepsToCombine,
   stepsToLookUp,
   sumOf,
+  walkedByDifference,
+  walkedByIntersection,
   workOfDifference,
   workOfIntersection,
   workOfMerge,
@@ -36,6 +39,8 @@ import { ScoredSet } from "./scored-set.ts";
 interface Operation {
   /** Estimates the work, as a number of member lookups, for input sets of the given sizes. */
   readonly elements: (counts: readonly number[]) => number;
+  /** Returns the index of the set whose members are looked up in the others, or -1. Omitted if there is never one. */
+  readonly walked?: (counts: readonly number[]) => number;
   /** Computes the operation and collects its members in `task.result`. */
   readonly gather: (task: UnionTask, budget: Budget) => Gathering;
   readonly isWeighed: boolean;
@@ -44,8 +49,18 @@ interface Operation {
 type Gathering = Steps;
 
 const union: Operation = { elements: workOfMerge, gather: unite, isWeighed: true };
-const intersection: Operation = { elements: workOfIntersection, gather: intersect, isWeighed: true };
-const difference: Operation = { elements: workOfDifference, gather: subtract, isWeighed: false };
+const intersection: Operation = {
+  elements: workOfIntersection,
+  walked: walkedByIntersection,
+  gather: intersect,
+  isWeighed: true,
+};
+const difference: Operation = {
+  elements: workOfDifference,
+  walked: walkedByDifference,
+  gather: subtract,
+  isWeighed: false,
+};
 
 /** Registration fields shared by the read-only commands below. */
 const reads = { since: 4, allocates: "none", event: "none" } as const;
@@ -100,6 +115,7 @@ class UnionTask implements RetryJob {
   readonly elements: number;
   readonly bytes: number;
   readonly lookups: number;
+  readonly work: number;
   isReading = true;
   readonly result: ScoredMembers = spare ?? new ScoredMembers();
   readonly options: Options;
@@ -116,13 +132,12 @@ class UnionTask implements RetryJob {
     this.x = x;
     this.sources = sources;
     this.handler = handler;
-    this.lookups = operation.elements(countsOf(sources));
+    const counts = countsOf(sources);
+    this.lookups = operation.elements(counts);
     this.elements = elementsOfLookups(x, this.lookups);
-    this.bytes = bytesOfLookups(
-      x,
-      sources.map(({ handle }) => handle),
-      this.lookups,
-    );
+    const handles = sources.map(({ handle }) => handle);
+    this.bytes = bytesOfLookups(x, handles, this.lookups);
+    this.work = stepsToCombine(x, handles, operation.walked?.(counts) ?? -1, this);
     this.options = options;
     this.#operation = operation;
   }

@@ -25,7 +25,7 @@ export const sortedSetWaitCommands: EngineCommands = {
       ...(pairs as [Buffer, Buffer][]).flatMap(([member, score]) => [score, member]),
     ],
     since: 7,
-    allocates: "elements",
+    allocates: "result",
     event: ["zset", "zpopmin"],
   },
 };

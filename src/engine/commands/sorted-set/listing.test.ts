@@ -1,3 +1,4 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -48,8 +49,8 @@ test("ZRANDMEMBER picks distinct members, and allows repeats with a negative cou
   const [member, score] = textsOf(c.reply("ZRANDMEMBER", "z", 1, "WITHSCORES"));
   assert.equal(Number(score), members.indexOf(member!) / 2);
   assert.equal(
-    c.run("ZRANDMEMBER", "z", -limits.drawsMax - 1),
-    `-TOO_LARGE ZRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`,
+    c.run("ZRANDMEMBER", "z", -limitsOf(1).drawsMax - 1),
+    `-TOO_LARGE ZRANDMEMBER draws ${limitsOf(1).drawsMax} members at a time, use several calls`,
   );
 });
 

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { formatDigits, formatDouble } from "../../../base/math/double.ts";
 import { stepsPerDraw } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -9,7 +8,7 @@ import { Item, Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { type Scanned, scanElements } from "../shared/element-scan.ts";
 import { openToRead } from "../shared/lookup.ts";
-import { drawBelow, drawDistinct, readDraws } from "../shared/random.ts";
+import { drawBelow, drawDistinct, readDraws, refusesDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
 import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
@@ -42,10 +41,7 @@ function zrandmember(x: Execution): void {
 function drawSeveral(x: Execution): void {
   const count = readDraws(x, "withscores");
   if (count === undefined || !openToRead(x, zset)) return;
-  if (zset.count > 0 && -count > limits.drawsMax) {
-    x.out.error(`TOO_LARGE ZRANDMEMBER draws ${limits.drawsMax} members at a time, use several calls`);
-    return;
-  }
+  if (zset.count > 0 && refusesDraws(x, -count, "members")) return;
   const drawn = zset.count === 0 ? 0 : count < 0 ? -count : Math.min(count, zset.count);
   runJob(x, {
     isolation: "snapshot",

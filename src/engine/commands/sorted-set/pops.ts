@@ -1,3 +1,4 @@
+import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -106,6 +107,8 @@ function take(x: Execution, taking: PopRequest): void {
     isolation: "write",
     collection: zset,
     elements,
+    // Only BZMPOP needs an estimate: the others run in slices, or stop with their transaction.
+    work: x.command.name === "bzmpop" ? elements * stepsPerChange : 0,
     from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",
     steps: (own, budget, opened) => replyAndRemove(own, budget, opened, taking),

@@ -17,25 +17,23 @@ const countIds = (reply: string): number => reply.match(/\d-0"/g)?.length ?? 0;
 
 test("new entries and claims are returned in limited batches, and pending entries all at once or not at all", () => {
   const { run } = withEntries();
-  withLimits({ deliveredMax: 100, streamListingMax: 200 }, () => {
+  withLimits({ atOnceWorkMax: 105_000 }, () => {
     const readNew = (): number => countIds(run("XREADGROUP GROUP g ann STREAMS s >"));
-    assert.deepEqual([readNew(), readNew()], [100, 100]);
+    assert.deepEqual([readNew(), readNew(), readNew()], [102, 102, 46]);
+    assert.match(run("XREADGROUP GROUP g ann STREAMS s 0"), /^-TOO_LARGE XREADGROUP would take longer/);
+    assert.match(run("XPENDING s g - + 1"), /, 1\]\]$/);
     run("XDEL s 7");
-    assert.equal(countIds(run("XREADGROUP GROUP g ann STREAMS s 0")), 200);
-    assert.equal(readNew(), 50);
-    assert.match(run("XREADGROUP GROUP g ann STREAMS s 0"), /^-TOO_LARGE .* use COUNT/);
-    assert.match(run("XPENDING s g - + 1"), /, 2\]\]$/);
-    assert.equal(countIds(run("XREADGROUP GROUP g ann COUNT 150 STREAMS s 0")), 150);
-    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["101-0"/);
+    assert.equal(countIds(run("XREADGROUP GROUP g ann COUNT 100 STREAMS s 0")), 100);
+    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["106-0".*\["7-0"\]\]$/);
   });
 });
 
 test("XINFO STREAM FULL lists a bounded number of entries", () => {
   const { run } = withEntries();
-  withLimits({ streamListingMax: 250 }, () => {
+  withLimits({ atOnceWorkMax: 60_000 }, () => {
     assert.match(run("XINFO STREAM s FULL COUNT 0"), /^\["length", 250/);
-    run("XREADGROUP GROUP g ann COUNT 1 STREAMS s >");
-    assert.match(run("XINFO STREAM s FULL COUNT 0"), /^-TOO_LARGE XINFO STREAM/);
+    run("XREADGROUP GROUP g ann COUNT 20 STREAMS s >");
+    assert.match(run("XINFO STREAM s FULL COUNT 0"), /^-TOO_LARGE XINFO STREAM would take longer/);
     assert.match(run("XINFO STREAM s FULL"), /^\["length", 250/);
   });
 });
@@ -85,7 +83,7 @@ test("only entries from the first pending one on count towards the trim limit", 
   const { run } = withEntries();
   run("XREADGROUP GROUP g ann COUNT 200 NOACK STREAMS s >");
   run("XREADGROUP GROUP g ann STREAMS s >");
-  withLimits({ trimmedReferencesMax: 30 }, () => {
+  withLimits({ atOnceWorkMax: 60_000 }, () => {
     assert.deepEqual([run("XTRIM s MAXLEN 0 DELREF"), run("XTRIM s MAXLEN 0 DELREF")], ["230", "20"]);
   });
 });

@@ -1,8 +1,9 @@
 import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange } from "../../costs.ts";
+import { isBatchFull } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
@@ -208,19 +209,21 @@ function xautoclaim(x: Execution): void {
   if (maxCount === undefined || !openGroup(x)) return;
   Object.assign(claim, { deliveredAt: now, deliveries: -1, isForced: false });
   beginClaim(x);
-  const deleted: StreamId[] = [];
-  const examinedMax = Math.min(maxCount * 10, limits.claimedMax);
-  const countMax = Math.min(maxCount, limits.deliveredMax);
-  let [count, examined, bytes] = [0, 0, 0];
+  const deleted = new ReplyWriter();
+  const { claimedMax, deliveredMax, deliveredBytesMax } = x.state.limits;
+  const examinedMax = Math.min(maxCount * 10, claimedMax);
+  const countMax = Math.min(maxCount, deliveredMax);
+  let [count, deletedCount, examined, bytes] = [0, 0, 0, 0];
   // The reply begins with the next cursor, which is only known at the end.
   scratch.truncate(0);
   let hasPending = seekPending();
-  for (; hasPending && examined < examinedMax && count + deleted.length < countMax; examined++) {
-    if (bytes > limits.deliveredBytesMax || isOutOfWork(x)) break;
+  for (; hasPending && examined < examinedMax && count + deletedCount < countMax; examined++) {
+    if (bytes > deliveredBytesMax || isBatchFull(x, bytes + examined * idBytesMax)) break;
     x.work += stepsPerChange;
     if (!walk.find(stream, next)) {
       if (pending.find(stream, group.number, next)) pending.remove(stream);
-      deleted.push(new StreamId().assign(next));
+      replyId(deleted, next);
+      deletedCount++;
     } else {
       const taken = claimEntry(x, next, scratch);
       if (taken > 0) count++;
@@ -234,10 +237,13 @@ function xautoclaim(x: Execution): void {
   out.array(count);
   out.raw(scratch.buffer.subarray(0, scratch.length));
   scratch.truncate(0);
-  out.array(deleted.length);
-  for (const id of deleted) replyId(out, id);
+  out.array(deletedCount);
+  if (deletedCount > 0) out.raw(deleted.buffer.subarray(0, deleted.length));
   endClaim();
 }
+
+/** The maximum bytes of an ID in a reply. */
+const idBytesMax = 48;
 
 /** The id of the pending entry that XAUTOCLAIM examines. */
 const next = new StreamId();

@@ -5,6 +5,7 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange } from "../../costs.ts";
+import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
@@ -70,13 +71,14 @@ function xreadgroup(x: Execution): void {
       if (!isMap) out.array(2);
       replySpan(x, readArgument(x, options.firstKey + i, keyName));
       const most = options.most || Number.POSITIVE_INFINITY;
-      const share = Math.ceil(limits.deliveredMax / after.length);
+      const share = Math.ceil(x.state.limits.deliveredMax / after.length);
       if (from === undefined) deliver(x, Math.min(most, share), options.isAcknowledged);
       else redeliver(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
     stream.save();
   }
+  releaseIds();
   if (served > 0) out.enclose(start, served, isMap);
   else if (options.blockMs < 0) out.nullArray();
   else {
@@ -92,12 +94,12 @@ function xreadgroup(x: Execution): void {
  */
 function hasShortNames(x: Execution, { group: at, keys }: Readonly<ReadOptions>): boolean {
   const bytes = (keys - 1) * (x.args.lengthOf(at) + x.args.lengthOf(at + 1));
-  if (bytes <= limits.itemBytesMax || !isContained(x)) {
+  if (bytes <= limits.multipliedBytesMax || !isContained(x)) {
     addWork(x, bytes);
     return true;
   }
   x.out.error(
-    `TOO_LARGE the group and consumer names may have ${limits.itemBytesMax} bytes in all streams together: use shorter names or fewer streams`,
+    `TOO_LARGE the group and consumer names may have ${limits.multipliedBytesMax} bytes in all streams together: use shorter names or fewer streams`,
   );
   return false;
 }
@@ -136,9 +138,10 @@ function serve(x: Execution, key: number): boolean {
   seekNew();
   if (!isMap) out.array(2);
   replySpan(x, readArgument(x, key, keyName));
-  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, limits.deliveredMax), isAcknowledged);
+  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax), isAcknowledged);
   consumer.write(stream, group.number, consumerName);
   stream.save();
+  releaseIds();
   out.enclose(start, 1, isMap);
   return true;
 }
@@ -214,13 +217,14 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
   const start = out.length;
   let count = 0;
   let bytes = 0;
+  const { deliveredBytesMax } = x.state.limits;
   do {
     group.advance(stream, walk.id, firstId);
     collectId(count++, walk.id);
     const size = replyEntry(out, walk.block);
     bytes += size;
     x.work += size + stepsPerChange;
-  } while (count < most && bytes < limits.deliveredBytesMax && !isOutOfWork(x) && walk.next());
+  } while (count < most && bytes < deliveredBytesMax && !isBatchFull(x, out.bulkBytes) && walk.next());
   out.enclose(start, count);
   group.write(stream, groupName);
   if (isAcknowledged) return;
@@ -246,7 +250,9 @@ function canRedeliver(
   options: Readonly<ReadOptions>,
   after: readonly (StreamId | undefined)[],
 ): boolean {
-  const { streamListingMax, listingBytesMax } = limits;
+  const { listingBytesMax } = limits;
+  const { streamListingMax } = x.state.limits;
+  const collectedMax = Math.min(streamListingMax, Math.ceil(workMaxOf(x) / stepsPerChange)) + 1;
   let entries = 0;
   let bytes = 0;
   for (const [i, from] of after.entries()) {
@@ -254,11 +260,9 @@ function canRedeliver(
     stream.open(x, options.firstKey + i);
     group.find(stream, groupName);
     if (!consumer.find(stream, group.number, consumerName)) continue;
-    const count = collectPendingIds(
-      from,
-      Math.min(options.most || Number.POSITIVE_INFINITY, streamListingMax + 1),
-    );
+    const count = collectPendingIds(from, Math.min(options.most || Number.POSITIVE_INFINITY, collectedMax));
     entries += count;
+    if (refusesWork(x, count * stepsPerChange)) return false;
     x.work += count * stepsPerChange;
     if (entries <= streamListingMax && !isOutOfWork(x)) {
       const size = replyCollected(discardingWriter, count, () => {});
@@ -266,7 +270,8 @@ function canRedeliver(
       x.work += size;
     }
     if (entries > streamListingMax || bytes > listingBytesMax || isOutOfWork(x)) {
-      const most = `${streamListingMax} pending entries or ${listingBytesMax} bytes`;
+      const mostEntries = Number.isFinite(streamListingMax) ? `${streamListingMax} pending entries or ` : "";
+      const most = `${mostEntries}${listingBytesMax} bytes`;
       x.out.error(`TOO_LARGE XREADGROUP would answer more than ${most}, use COUNT`);
       return false;
     }
@@ -342,6 +347,13 @@ function collectId(place: number, which: StreamId): void {
     idsView = viewOf(ids);
   }
   which.write(idsView, place * streamIdBytes);
+}
+
+/** Shrinks `ids` after a large delivery. */
+function releaseIds(): void {
+  if (ids.length <= limits.elementBytesAtOnce) return;
+  ids = Buffer.alloc(100 * streamIdBytes);
+  idsView = viewOf(ids);
 }
 
 function xack(x: Execution): void {

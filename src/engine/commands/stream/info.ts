@@ -1,6 +1,7 @@
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerElement } from "../../costs.ts";
+import { refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
@@ -156,10 +157,12 @@ function info(x: Execution): void {
   replyId(out, firstId);
   if (maxCount === undefined) replyEnds(x);
   else replyAll(x, maxCount);
-  if (isTooLong(x, start, "use COUNT") || listed <= limits.streamListingMax) return;
+  const { streamListingMax } = x.state.limits;
+  if (isTooLong(x, start, "use COUNT") || refusesWork(x, 0, false, start) || listed <= streamListingMax)
+    return;
   out.truncate(start);
   out.error(
-    `TOO_LARGE XINFO STREAM would list more than ${limits.streamListingMax} entries, use a smaller COUNT, or XRANGE and XPENDING`,
+    `TOO_LARGE XINFO STREAM would list more than ${streamListingMax} entries, use a smaller COUNT, or XRANGE and XPENDING`,
   );
 }
 
@@ -172,7 +175,8 @@ let listed = 0;
  */
 function mayList(x: Execution): boolean {
   x.work += 4 * stepsPerElement;
-  return ++listed <= limits.streamListingMax && x.out.bulkBytes <= limits.listingBytesMax && !isOutOfWork(x);
+  if (++listed > x.state.limits.streamListingMax || x.out.bulkBytes > limits.listingBytesMax) return false;
+  return !isOutOfWork(x) && x.work <= workMaxOf(x);
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
+import { workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
@@ -76,10 +77,21 @@ function chooseId({ out, now, state }: Execution): boolean {
   return false;
 }
 
+/**
+ * Returns how many lookups a trim with DELREF or ACKED may do. Each counts as at most two changes. A
+ * transaction gets enough to exceed its budget, so that it is rolled back rather than left partly trimmed.
+ */
+function lookupsMaxOf(x: Execution): number {
+  const lookups = workMaxOf(x) / (x.maySlice ? 2 * stepsPerChange : stepsPerChange);
+  return Math.min(x.state.limits.trimmedReferencesMax, lookups);
+}
+
 /** Trims the stream according to `trim`, and counts the work. Returns the number of removed entries. */
 function applyTrim(x: Execution): number {
   const removed =
-    trim.references === "keepref" ? trimStream(stream, trim) : trimByReferences(stream, trim, x);
+    trim.references === "keepref"
+      ? trimStream(stream, trim)
+      : trimByReferences(stream, trim, x, lookupsMaxOf(x));
   if (removed === 0) return 0;
   x.work += removed + stepsPerChange;
   stream.save();

@@ -1,7 +1,7 @@
+import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
 
 let c: EngineClient;
 
@@ -64,6 +64,6 @@ test("values that would take too long are refused", () => {
   c.run("APPEND", "b", "x");
   assert.equal(
     c.run("LCS", "a", "b", "LEN"),
-    `-TOO_LARGE LCS compares values whose lengths multiply to ${limits.lcsCellsMax} at most`,
+    `-TOO_LARGE LCS compares values whose lengths multiply to ${limitsOf(1).lcsCellsMax} at most`,
   );
 });

@@ -1,6 +1,6 @@
 import type { Int64 } from "../../../base/int64.ts";
-import { limits } from "../../../base/limits.ts";
 import { stepsPerCell } from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -29,8 +29,13 @@ function lcs(x: Execution): void {
   }
   const wanted = parse(x);
   if (wanted === undefined) return;
-  if ((a.length + 1) * (b.length + 1) > limits.lcsCellsMax) {
-    x.out.error(`TOO_LARGE LCS compares values whose lengths multiply to ${limits.lcsCellsMax} at most`);
+  const { lcsCellsMax } = x.state.limits;
+  if ((a.length + 1) * (b.length + 1) > lcsCellsMax) {
+    x.out.error(
+      hasProductionSizes(x)
+        ? "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len"
+        : `TOO_LARGE LCS compares values whose lengths multiply to ${lcsCellsMax} at most`,
+    );
     return;
   }
   x.work += (a.length + 1) * (b.length + 1) * stepsPerCell;

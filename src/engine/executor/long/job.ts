@@ -32,8 +32,10 @@ interface BaseJob<Opened> {
   readonly elements: number;
   /** Total bytes of the visited elements. Not needed with `collection`, which the runner measures. */
   readonly bytes?: number;
-  /** Number of member lookups that the job performs. The runner rejects more than limits.setMembersMax. */
+  /** Number of member lookups that the job performs. Engine versions before 8 limit them. */
   readonly lookups?: number;
+  /** Estimated steps of the job. The runner rejects it without starting if they exceed the work limit. */
+  readonly work?: number;
   /**
    * The open collection that the job reads or modifies. When run in slices, `steps` receives its own cursor
    * on it. A write then modifies copies of the nodes, which replace the originals in the last slice.
@@ -46,11 +48,6 @@ interface BaseJob<Opened> {
   readonly from?: number;
   /** The keyspace event of the job's changes, if it is not the one that the command is registered with. */
   readonly event?: string;
-  /**
-   * Work limit for a job that runs without slicing: it fails with `error` once `Execution.work` exceeds
-   * `steps`.
-   */
-  readonly atOnceMax?: { readonly steps: number; readonly error: string } | undefined;
   /**
    * Whether to buffer the reply until the last slice, so that an error can still replace it. Implied by
    * `collection`.

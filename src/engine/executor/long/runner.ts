@@ -1,13 +1,12 @@
 import { limits } from "../../../base/limits.ts";
 import { stepsPerLookup } from "../../costs.ts";
-import { isContained } from "../../structures/added-work.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
-import { treeBytesOf } from "../../structures/collections/size.ts";
+import { refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution } from "../execution.ts";
 import { abortIfOutOfWork } from "../work.ts";
 import { Budget } from "./budget.ts";
-import type { Collection, Job, RetryJob } from "./job.ts";
+import type { Collection, Job } from "./job.ts";
 import { runInSlices } from "./slices.ts";
 
 /**
@@ -18,10 +17,10 @@ export function runJob<Opened extends Collection | undefined = undefined>(
   x: Execution,
   job: Job<Opened>,
 ): void {
-  if (job.isolation === "retry" && refusesRepeatedKeys(x, job)) return;
   const isSliced = canSlice(x) && isLargeJob(job);
   // A sliced read does not block other commands, so the lookup limit does not apply to it.
   if (job.lookups !== undefined && (!isSliced || x.command.isWrite) && refusesLookups(x, job.lookups)) return;
+  if (job.work !== undefined && refusesWork(x, job.work, isSliced)) return;
   if (isSliced) runInSlices(x, job);
   else runToCompletion(x, job);
 }
@@ -44,9 +43,10 @@ export function elementsBeforeSlices(x: Execution): number {
   return canSlice(x) ? limits.elementsAtOnce : Number.POSITIVE_INFINITY;
 }
 
-/** Caps the COUNT of BLMPOP and BZMPOP, which never run in slices. */
-export function cappedPopCount({ command }: Execution, wanted: number): number {
-  return wanted > limits.waitingPopMax && command.flags.includes("blocking") ? limits.waitingPopMax : wanted;
+/** Caps the COUNT of BLMPOP and BZMPOP under engine versions before 8. */
+export function cappedPopCount({ command, state }: Execution, wanted: number): number {
+  const { waitingPopMax } = state.limits;
+  return wanted > waitingPopMax && command.flags.includes("blocking") ? waitingPopMax : wanted;
 }
 
 /**
@@ -54,7 +54,7 @@ export function cappedPopCount({ command }: Execution, wanted: number): number {
  * the lookup limit or the work limit, replies with an error and returns false.
  */
 export function admitLookups(x: Execution, lookups: number): boolean {
-  if (refusesLookups(x, lookups)) return false;
+  if (refusesLookups(x, lookups) || refusesWork(x, lookups * stepsPerLookup)) return false;
   x.work += lookups * stepsPerLookup;
   return !abortIfOutOfWork(x);
 }
@@ -87,50 +87,21 @@ function isLargeJob({ elements, bytes = 0, collection, from }: Job<Collection | 
 
 /** Runs a job to completion. No other command executes at a yield; only the work limits are checked there. */
 function runToCompletion<Opened extends Collection | undefined>(x: Execution, job: Job<Opened>): void {
-  const { event, atOnceMax } = job;
-  if (event !== undefined) setEvent(x, event);
+  if (job.event !== undefined) setEvent(x, job.event);
   const start = x.out.length;
   const steps = job.steps(x, new Budget(x), job.collection as Opened);
-  do {
-    if (atOnceMax !== undefined && x.work > atOnceMax.steps) {
-      x.out.truncate(start);
-      x.out.error(atOnceMax.error);
-      return;
-    }
-  } while (steps.next().done !== true && !abortIfOutOfWork(x, start));
+  while (steps.next().done !== true) {
+    if (abortIfOutOfWork(x, start)) return;
+    // A write must not stop halfway, unless a transaction rolls it back.
+    if (!x.command.isWrite && refusesWork(x, 0, false, start)) return;
+  }
 }
 
 /** Replies with an error, and returns true, if `lookups` are more than one command may do. */
-function refusesLookups({ command, out }: Execution, lookups: number): boolean {
-  if (lookups <= limits.setMembersMax) return false;
+function refusesLookups({ command, out, state }: Execution, lookups: number): boolean {
+  const { setMembersMax } = state.limits;
+  if (lookups <= setMembersMax) return false;
   const name = command.name.toUpperCase();
-  out.error(`TOO_LARGE ${name} may look at ${limits.setMembersMax} members, here it would be ${lookups}`);
+  out.error(`TOO_LARGE ${name} may look at ${setMembersMax} members, here it would be ${lookups}`);
   return true;
 }
-
-/**
- * Replies with an error and returns true if the command repeats keys of large collections so often that its
- * work is out of proportion to the data.
- */
-function refusesRepeatedKeys(x: Execution, { firstKey, endKey }: RetryJob<unknown>): boolean {
-  if (endKey - firstKey <= fewKeys || !isContained(x)) return false;
-  const { args, keyspace } = x;
-  const seen = new Set<number>();
-  let bytes = 0;
-  for (let key = firstKey; key < endKey; key++) {
-    const handle = keyspace.peek(args.bytes, args.start[key]!, args.end[key]!);
-    if (seen.has(handle)) bytes += treeBytesOf(keyspace, handle);
-    else if (handle !== 0) seen.add(handle);
-  }
-  if (bytes <= limits.repeatedBytesMax) return false;
-  x.out.error(
-    `TOO_LARGE ${x.command.name.toUpperCase()} would read more than ${limits.repeatedBytesMax} bytes from repeated keys: name each key once`,
-  );
-  return true;
-}
-
-/**
- * Maximum number of keys for which repeated keys are not checked, since they multiply the work only by a
- * small factor.
- */
-const fewKeys = 8;

@@ -4,6 +4,7 @@ import type { Command } from "../../../protocol/commands/definition.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { State } from "../../state/state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts";
 import { Budget } from "./budget.ts";
@@ -91,6 +92,7 @@ function restart(own: SlicedExecution, handler: Handler): boolean {
   const { out } = own;
   const { hits, misses } = out;
   own.elementsPerSlice *= 4;
+  own.work = 0;
   own.followDatabase();
   own.slice = undefined;
   handler(own);
@@ -145,7 +147,9 @@ class SlicedExecution implements Execution {
   start<Opened extends Collection | undefined>(job: Job<Opened>, cursor: Opened): Advance {
     const steps = job.steps(this, new Budget(this, this.elementsPerSlice), cursor);
     return () => {
-      const isDone = steps.next().done === true;
+      // A job that is still copying its input has neither changed nor written anything, so it can stop.
+      const isRefused = job.isolation === "retry" && job.isReading && refusesWork(this, 0, true);
+      const isDone = isRefused || steps.next().done === true;
       if (isDone) this.#buffered?.deliver(job);
       else this.#buffered?.endSlice();
       return isDone;

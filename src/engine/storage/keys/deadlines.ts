@@ -60,12 +60,12 @@ export class Deadlines {
   }
 
   /**
-   * Counts up to `limits.expiredPerTick` expired records. Sets `context.metOverdue` if more have expired by
+   * Counts up to `limit` expired records. Sets `context.metOverdue` if more have expired by
    * `context.estimate`, a read's estimate of the current time.
    */
-  countExpired(): number {
+  countExpired(limit: number): number {
     const context = this.#context;
-    const expired = this.countUpTo(context.now, limits.expiredPerTick);
+    const expired = this.countUpTo(context.now, limit);
     if (context.estimate > context.now && this.countUpTo(context.estimate, expired + 1) > expired)
       context.metOverdue = true;
     return expired;

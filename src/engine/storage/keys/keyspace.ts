@@ -116,9 +116,9 @@ export class Keyspace {
     return this.saver !== undefined || this.nodes.isHeld;
   }
 
-  /** Number of keys that a reader sees. Exact while at most `limits.expiredPerTick` expired keys await removal. */
-  count(): number {
-    return this.#index.size - this.deadlines.countExpired();
+  /** Number of keys that a reader sees. Exact while at most `expiredMax` expired keys await removal. */
+  count(expiredMax: number = limits.expiredPerTick): number {
+    return this.#index.size - this.deadlines.countExpired(expiredMax);
   }
 
   /** Returns the record of a key, or 0 if the key does not exist or has expired. Counts as an access for eviction. */

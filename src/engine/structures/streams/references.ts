@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -34,10 +33,15 @@ export function isNeeded(stream: Stream, id: StreamId, groups: readonly Reader[]
 
 /**
  * Trims with DELREF or ACKED, and adds the CPU cost to `counter.work`. Removes whole blocks up to the first
- * pending entry, and then single entries within `limits.trimmedReferencesMax` lookups. Returns the number of
+ * pending entry, and then single entries for up to `lookupsMax` lookups. Returns the number of
  * entries removed. The caller must then call `Stream.save`.
  */
-export function trimByReferences(stream: Stream, trim: Trim, counter: { work: number }): number {
+export function trimByReferences(
+  stream: Stream,
+  trim: Trim,
+  counter: { work: number },
+  lookupsMax: number,
+): number {
   const { facts } = stream;
   const { length } = facts;
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
@@ -52,7 +56,7 @@ export function trimByReferences(stream: Stream, trim: Trim, counter: { work: nu
   const id = new StreamId();
   const lookups = Math.max(1, groups.length);
   counter.work += groups.length * stepsPerChange;
-  for (let left = limits.trimmedReferencesMax; left > 0 && walk.seek(stream, id); left -= lookups) {
+  for (let left = lookupsMax; left > 0 && walk.seek(stream, id); left -= lookups) {
     id.assign(walk.id);
     const isFarEnough = trim.by === "length" ? facts.length <= trim.length : id.compare(trim.id) >= 0;
     if (isFarEnough || id.compare(last) > 0) break;

@@ -1,0 +1,52 @@
+import { limits } from "../../base/limits.ts";
+import { introducedIn } from "../version.ts";
+import type { Execution } from "./execution.ts";
+import { abortIfOutOfWork, isOutOfWork } from "./work.ts";
+
+/**
+ * Returns the most steps that one command may use. Outside a transaction there is no rollback, so a handler
+ * applies this limit before its first change, or stops at a point from which the client can continue.
+ */
+export function workMaxOf(x: Execution, isSliced: boolean = false): number {
+  // Earlier engine versions had no such limit, which matters wherever the result is replicated.
+  if (!hasProductionSizes(x) && (x.command.isWrite || !x.maySlice)) return Number.POSITIVE_INFINITY;
+  if (isSliced) return limits.slicedWorkMax;
+  // A transaction or script may have been given more time.
+  const isBudgeted = !x.maySlice && Number.isFinite(x.workLeft);
+  return isBudgeted ? Math.max(x.workLeft, limits.atOnceWorkMax) : limits.atOnceWorkMax;
+}
+
+/** Whether the work limits and the size of a reply have replaced the limits of individual commands. */
+export function hasProductionSizes({ state }: Execution): boolean {
+  return state.version >= introducedIn.productionSizes;
+}
+
+/**
+ * If `steps` more would exceed `workMaxOf`, replaces the reply from offset `start` with an error and returns
+ * true. An enclosing transaction or script is then rolled back.
+ */
+export function refusesWork(
+  x: Execution,
+  steps: number,
+  isSliced: boolean = false,
+  start: number = x.out.length,
+): boolean {
+  const workMax = workMaxOf(x, isSliced);
+  if (x.work + steps <= workMax) return false;
+  x.work += steps;
+  if (abortIfOutOfWork(x, start)) return true;
+  x.out.truncate(start);
+  x.out.error(
+    `TOO_LARGE ${x.command.fullName.replace("|", " ").toUpperCase()} would take longer than ${workMax / 1e9} s: split its work into several commands`,
+  );
+  return true;
+}
+
+/**
+ * Whether a command that returns its result in batches, such as XREADGROUP, must end this batch because it is
+ * out of time or its reply of `bytes` bytes is full.
+ */
+export function isBatchFull(x: Execution, bytes: number): boolean {
+  if (isOutOfWork(x)) return true;
+  return hasProductionSizes(x) && (bytes >= limits.listingBytesMax / 2 || x.work > workMaxOf(x));
+}
