@@ -1,4 +1,3 @@
-import { withLimits } from "../support/with-limits.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
@@ -10,6 +9,7 @@ import { encodeFunctions } from "../../src/rdb/functions.ts";
 import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { workedMs } from "../support/engine/work.ts";
 import { payload } from "../support/rdb/old-forms.ts";
+import { withLimits } from "../support/with-limits.ts";
 import { restored } from "./member.ts";
 import { times } from "./values.ts";
 
@@ -28,7 +28,10 @@ test("SORT rejects patterns that multiply its work or its result", () => {
   const gets = times(1000, () => ["GET", "#"]).flat();
   const lookups = times(2000, () => ["GET", "value*"]).flat();
   assert.match(client.run("SORT", "list", ...lookups, "STORE", "to"), /^-TOO_LARGE SORT would take longer/);
-  assert.match(client.run("SORT", "list", "BY", `${"k".repeat(600_000)}*`), /^-TOO_LARGE SORT would take longer/);
+  assert.match(
+    client.run("SORT", "list", "BY", `${"k".repeat(600_000)}*`),
+    /^-TOO_LARGE SORT would take longer/,
+  );
   withLimits({ multipliedBytesMax: 64 << 20 }, () => {
     assert.match(client.run("SORT", "list", "GET", "value*", "STORE", "to"), /^-TOO_LARGE SORT may read/);
     assert.match(client.run("SORT", "list", "BY", "value*", "ALPHA"), /^-TOO_LARGE SORT may read/);
@@ -39,14 +42,14 @@ test("SORT rejects patterns that multiply its work or its result", () => {
 
 test("set operations reject a large set that is named thousands of times", () => {
   const client = newestClient();
-  client.run("SADD", "set", "m".repeat(1 << 20));
-  const keys = times(50_000, () => "set");
+  client.run("SADD", "set", "m".repeat(8 << 20));
+  const keys = times(5000, () => "set");
   assert.match(client.run("SUNIONSTORE", "to", ...keys), /^-TOO_LARGE SUNIONSTORE would take longer/);
   assert.match(
     client.run("ZINTERSTORE", "to", keys.length, ...keys),
     /^-TOO_LARGE ZINTERSTORE would take longer/,
   );
-  assert.equal(client.run("SUNIONSTORE", "to", ...keys.slice(0, 300)), "1");
+  assert.equal(client.run("SUNIONSTORE", "to", ...keys.slice(0, 40)), "1");
 });
 
 test("SINTER with many keys needs no stack for them", () => {

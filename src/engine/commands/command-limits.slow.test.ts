@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
+import { ReplyError } from "../../protocol/reply.ts";
 import { Engine } from "../engine.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
 import { introducedIn } from "../version.ts";
@@ -32,7 +33,7 @@ function withCollections(version: number): EngineClient {
 /** Returns the number of elements in the array at `path` of a reply, or the reply as text if it is no array. */
 function sizeOf(client: EngineClient, line: string, path: readonly number[]): number | string {
   const reply = client.reply(...line.split(" "));
-  if (!Array.isArray(reply)) return reply instanceof Error ? reply.message.split(" ")[0]! : String(reply);
+  if (!Array.isArray(reply)) return reply instanceof ReplyError ? reply.code : String(reply);
   return path.reduce((part, index) => part[index], reply).length;
 }
 
@@ -78,7 +79,8 @@ test("a command that would take too long is refused before it changes anything",
   commands.push(["RESTORE", "to", 0, restores[0]!]);
   const before = stateHash(client.engine);
   withLimits({ atOnceWorkMax: 25_000_000, slicedWorkMax: 25_000_000 }, () => {
-    for (const words of commands) assert.match(client.run(...words), /^-TOO_LARGE \w+ would take longer/, `${words[0]}`);
+    for (const words of commands)
+      assert.match(client.run(...words), /^-TOO_LARGE \w+ would take longer/, `${words[0]}`);
   });
   assert.match(client.run("SRANDMEMBER", "set", -1e12), /^-TOO_LARGE SRANDMEMBER would answer/);
   assert.equal(stateHash(client.engine), before);

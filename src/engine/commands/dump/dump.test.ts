@@ -1,4 +1,3 @@
-import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -7,6 +6,7 @@ import { examples } from "../../../../test/support/rdb/examples.ts";
 import { payload } from "../../../../test/support/rdb/old-forms.ts";
 import { limits } from "../../../base/limits.ts";
 import { decodeDump, encodeDump } from "../../../rdb/dump.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { introducedIn } from "../../version.ts";
 

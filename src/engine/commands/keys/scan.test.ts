@@ -1,4 +1,3 @@
-import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
@@ -7,6 +6,7 @@ import { commandNamed } from "../../../protocol/commands/table.ts";
 import type { Reply } from "../../../protocol/reply.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 

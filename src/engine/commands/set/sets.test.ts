@@ -1,7 +1,7 @@
-import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 const typeError = "-WRONGTYPE Operation against a key holding the wrong kind of value";

@@ -1,8 +1,8 @@
-import { limitsOf } from "../../replicated-limits.ts";
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 
