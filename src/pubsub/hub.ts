@@ -64,7 +64,12 @@ export class PubSubHub {
         clock,
         topics: this.topics,
         deliver: (kind, channel, message, ageMs) =>
-          void this.#deliver(kind, channel, message, ageMs === undefined ? pushTo : this.#toOlderThan(ageMs)),
+          void this.#deliver(
+            kind,
+            channel,
+            message,
+            ageMs === undefined ? pushTo : this.#toSubscribedBy(clock.monotonicMs() - ageMs),
+          ),
       });
   }
 
@@ -103,6 +108,14 @@ export class PubSubHub {
   }
 
   /**
+   * Delivers a message that was held since the monotonic time `publishedAtMs` to this member's clients, except
+   * those that have subscribed since then.
+   */
+  publishDelayed(channel: Buffer, message: Buffer, publishedAtMs: number): void {
+    this.#deliver("channel", channel, message, this.#toSubscribedBy(publishedAtMs));
+  }
+
+  /**
    * Like `publish`, but for a transaction that may still be rolled back. The message is only delivered when
    * `send` is called, to the clients that are subscribed now. `channel` and `message` must not be modified
    * until then.
@@ -132,11 +145,10 @@ export class PubSubHub {
   }
 
   /**
-   * Returns a delivery function for a message delayed by `ageMs`. It skips clients that subscribed after it
+   * Returns a delivery function for a delayed message. It skips clients that subscribed after it
    * was published, since they may already have received it from another member.
    */
-  #toOlderThan(ageMs: number): Deliver {
-    const publishedAtMs = this.#clock.monotonicMs() - ageMs;
+  #toSubscribedBy(publishedAtMs: number): Deliver {
     return (subscribers, message) => {
       for (const subscriber of subscribers)
         if (this.#subscribedAtMs.get(subscriber)! <= publishedAtMs) subscriber.push(message);

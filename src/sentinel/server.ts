@@ -1,5 +1,4 @@
-import { type Address, formatAddress, isWildcardHost } from "../base/address.ts";
-import { limits } from "../base/limits.ts";
+import { type Address, isWildcardHost } from "../base/address.ts";
 import { Changes } from "../engine/state/changes.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Listener, Stream } from "../platform/net/net.ts";
@@ -9,9 +8,10 @@ import { hostOf } from "../server/access/host.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import type { Connection, Port } from "../server/connection/connection.ts";
 import type { Server } from "../server/server.ts";
+import { ClientHosts } from "./client-hosts.ts";
 import { ClusterView } from "./cluster-view.ts";
 import { SentinelCommands } from "./commands.ts";
-import { type ClusterSample, eventsBetween } from "./events.ts";
+import { EventPublisher } from "./event-publisher.ts";
 import type { SentinelHost } from "./host.ts";
 import { Leadership } from "./leadership.ts";
 
@@ -39,20 +39,12 @@ export class SentinelServer implements SentinelHost {
   address: Address | undefined;
 
   readonly #connections = new Set<Connection>();
-  /**
-   * Maps each client host that has asked any member for the master to the time when a member last reported
-   * that, in monotonic ms. A leader that steps down closes the Redis connections from these hosts.
-   */
-  readonly #clientHosts = new Map<string, number>();
+  readonly #clientHosts: ClientHosts;
+  readonly #events: EventPublisher;
   readonly #guard: PortGuard;
   readonly #port: Port;
-  readonly #pollTimer: Timer;
+  readonly #timers: readonly Timer[];
   #listener: Listener | undefined;
-  /**
-   * When a leader change was first seen, in monotonic ms. Undefined if no change is waiting to be published.
-   */
-  #newLeaderMs: number | undefined;
-  #lastSample: ClusterSample | undefined;
   #wasLeader = false;
   #enforcedUsers: unknown;
 
@@ -70,6 +62,13 @@ export class SentinelServer implements SentinelHost {
       events: new Changes(),
       isLoading: () => false,
     });
+    this.#clientHosts = new ClientHosts(server.clock);
+    this.#events = new EventPublisher({
+      name,
+      clock: server.clock,
+      hub: this.hub,
+      leadership: this.leadership,
+    });
     const commands = new SentinelCommands(this);
     this.#port = {
       inlineProtocol: "redis",
@@ -83,7 +82,10 @@ export class SentinelServer implements SentinelHost {
       push: (message) => this.#onHostAnnounced(message),
       disconnect: () => {},
     });
-    this.#pollTimer = server.clock.every(pollMs, () => this.#poll());
+    this.#timers = [
+      server.clock.every(pollMs, () => this.#poll()),
+      server.clock.every(expiryIntervalMs, () => this.#expireClientHosts()),
+    ];
   }
 
   get clients(): number {
@@ -104,7 +106,7 @@ export class SentinelServer implements SentinelHost {
   }
 
   async close(): Promise<void> {
-    this.#pollTimer.cancel();
+    for (const timer of this.#timers) timer.cancel();
     await this.#listener?.close();
     for (const connection of this.#connections) connection.closeWhenSent();
   }
@@ -112,18 +114,15 @@ export class SentinelServer implements SentinelHost {
   /** Announces the client's host to all members, so that the leader can disconnect it after a failover. */
   recordClientHost(remoteAddress: string): void {
     const host = hostOf(remoteAddress);
-    if (
-      this.server.clock.monotonicMs() - (this.#clientHosts.get(host) ?? Number.NEGATIVE_INFINITY) <
-      reannounceMs
-    )
-      return;
+    if (this.#clientHosts.ageMs(host) < reannounceMs) return;
     this.server.messages.publish("channel", Buffer.from(helloChannel), Buffer.from(host));
   }
 
   #onHostAnnounced({ body }: PushMessage): void {
+    // Clients can publish on this channel too.
+    if (body.length > announcementBytesMax) return;
     const [, , , , , , host = ""] = body.toString("latin1").split("\r\n");
-    if (this.#clientHosts.size < limits.sentinelAskersMax || this.#clientHosts.has(host))
-      this.#clientHosts.set(host, this.server.clock.monotonicMs());
+    this.#clientHosts.add(host);
   }
 
   #accept(stream: Stream): Connection {
@@ -156,33 +155,12 @@ export class SentinelServer implements SentinelHost {
     const { leads } = this.server.replica;
     if (this.#wasLeader && !leads) this.#disconnectClients();
     this.#wasLeader = leads;
-    const before = this.#lastSample;
-    const now = this.view.sample(before);
-    if (this.#isTooNew(before, now)) return;
-    this.#lastSample = now;
-    if (before !== undefined)
-      for (const [channel, message] of eventsBetween(this.name, before, now))
-        this.hub.publish("channel", Buffer.from(channel), Buffer.from(message));
+    this.#events.update(this.view.sample(this.#events.lastSample));
   }
 
-  /**
-   * Whether to postpone publishing events, because the leader changed so recently that clients may still be
-   * asking for the master. ioredis with `failoverDetector` gives up permanently if it receives +switch-master
-   * while it waits for that reply.
-   */
-  #isTooNew(before: ClusterSample | undefined, { lastLeader }: ClusterSample): boolean {
-    const former = before?.lastLeader;
-    if (
-      former === undefined ||
-      lastLeader === undefined ||
-      formatAddress(former) === formatAddress(lastLeader)
-    ) {
-      this.#newLeaderMs = undefined;
-      return false;
-    }
-    const nowMs = this.server.clock.monotonicMs();
-    this.#newLeaderMs ??= nowMs;
-    return nowMs - this.#newLeaderMs < publishDelayMs;
+  #expireClientHosts(): void {
+    const clients = [...this.server.clients.values()];
+    this.#clientHosts.expire(new Set(clients.map(({ state }) => hostOf(state.remoteAddress))));
   }
 
   /**
@@ -204,10 +182,10 @@ const helloChannel = "__sentinel__:hello";
  * Minimum time before a client host is announced again. Repeating it informs members that have started since.
  */
 const reannounceMs = 1_000;
+/** The maximum size of an announcement, as an encoded message. It has room for any IP address. */
+const announcementBytesMax = 256;
 
 /** The interval for sampling the cluster. */
 const pollMs = 25;
-/**
- * The delay before +switch-master is published, so that pending queries for the master are answered first.
- */
-const publishDelayMs = 1_000;
+/** The interval for forgetting client hosts. */
+const expiryIntervalMs = 60_000;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import { transferLead } from "../support/clients/leader.ts";
@@ -74,10 +73,6 @@ test("Sentinel clients follow the leader through a crash and a transfer", python
     await allGoOn();
     startMember(cluster, leader);
     await cluster.serving(leader);
-    // +switch-master is published a second after a failover. ioredis with `failoverDetector` gives up if that
-    // event arrives while it reconnects for the next failover, so the two must not overlap.
-    await sleep(2_000);
-    await allGoOn();
     const survivor = ids.find((id) => id !== leader)!;
     const second = await transferLead(cluster, survivor);
     // Connections to a member that has lost leadership are closed, and the clients find the new leader.
