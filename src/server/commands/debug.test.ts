@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { local } from "../../../test/support/server/conversation.ts";
 import { LiveServer } from "../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../test/support/server-harness.ts";
 import { limits } from "../../base/limits.ts";
+import { systemClock } from "../../platform/clock.ts";
 
 testBesideRedis({
   "DEBUG SLEEP keeps the order of the replies": [
@@ -92,14 +94,16 @@ test("DEBUG is disabled unless enabled at startup, except for DEBUG SLEEP", asyn
 });
 
 test("DEBUG RELOAD restores the state from its snapshot, and DEBUG OBJECT describes a value", async () => {
-  await using node = await LiveServer.start({ debugCommand: "yes" });
+  // Time stands still, so that the key is not idle however long the reload takes.
+  const clock = { ...systemClock, wallMs: () => 1_700_000_000_000, monotonicMs: () => 0 };
+  await using node = await LiveServer.start({ debugCommand: "yes" }, local, 0, clock);
   using client = await RawClient.connect(node.port);
   for (let i = 0; i < 300; i++) await client.call("zadd", "z", String(i), `member:${i}`.repeat(20));
   await client.call("hset", "h", "f", "v");
   assert.equal(await client.call("debug", "reload"), "OK");
   assert.match(
     String(await client.call("debug", "object", "h")),
-    /^Value at:0x[0-9a-f]+ refcount:1 encoding:listpack serializedlength:\d+ lru:\d+ lru_seconds_idle:\d$/,
+    /^Value at:0x[0-9a-f]+ refcount:1 encoding:listpack serializedlength:\d+ lru:5501184 lru_seconds_idle:0$/,
   );
 });
 

@@ -1,5 +1,5 @@
 import { Engine } from "../../../src/engine/engine.ts";
-import { systemClock } from "../../../src/platform/clock.ts";
+import { type Clock, systemClock } from "../../../src/platform/clock.ts";
 import { systemNet } from "../../../src/platform/net/net-system.ts";
 import { MemoryReplica } from "../../../src/replica/memory.ts";
 import type { Server } from "../../../src/server/server.ts";
@@ -19,9 +19,10 @@ export class LiveServer {
     changes: Partial<ServerSettings> = {},
     makeReplica: MakeReplica = local,
     port: number = 0,
+    clock: Clock = systemClock,
   ): Promise<LiveServer> {
-    const replica = makeReplica(new MemoryReplica(new Engine([1, 2]), systemClock), systemClock);
-    const server = makeServer({ replica, clock: systemClock, net: systemNet }, changes);
+    const replica = makeReplica(new MemoryReplica(new Engine([1, 2]), clock), clock);
+    const server = makeServer({ replica, clock, net: systemNet }, changes);
     await server.listen("127.0.0.1", port);
     return new LiveServer(server);
   }
