@@ -1,28 +1,81 @@
-import { readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { build } from "esbuild";
+import { setFlagsFromString } from "node:v8";
+import { Script } from "node:vm";
+import { type BuildOptions, build, type OutputFile } from "esbuild";
+import { codeCachePath } from "./code-cache.ts";
 
 /**
- * Bundles the hundreds of modules that `bin/kvorum.js` loads into a few files in dist/cli. Node.js takes
- * about a millisecond to load each file, so a bundled node starts in half the time and under a low limit of
- * open files. Packages are not bundled.
+ * Bundles the hundreds of modules of the `kvorum` program into one script in dist/cli, and compiles it to V8
+ * bytecode. Loading and compiling modules would otherwise take most of a node's startup time. Modules behind
+ * `import()` are still evaluated on first use. Packages are not bundled.
  */
 const output = join(import.meta.dirname, "..");
 const folder = join(output, "cli");
 
-const { metafile } = await build({
-  entryPoints: [join(output, "src/cli/main.js")],
-  outdir: folder,
-  bundle: true,
-  splitting: true,
+const program = await bundle("src/cli/main.js", {
+  entryNames: "kvorum-[hash]",
+  // Node.js 20 has a code cache only for scripts, so the bundle is a function that `launcher.ts` calls.
+  format: "cjs",
+  supported: { "dynamic-import": false },
+  define: { "import.meta.dirname": "__dirname" },
+  // Buffer and performance are getters, which V8 would otherwise call on every use.
+  banner: {
+    js: '(function (require, __dirname) { "use strict"; const { Buffer, performance } = globalThis;',
+  },
+  footer: { js: "})" },
+});
+const launcher = await bundle("scripts/launcher.js", {
+  entryNames: "main",
   format: "esm",
-  platform: "node",
-  packages: "external",
-  // These globals are getters, which V8 would otherwise call on every use.
-  banner: { js: "const { Buffer, performance } = globalThis;" },
-  metafile: true,
-  logLevel: "warning",
+  define: { BUNDLE_NAME: JSON.stringify(basename(program.path)) },
 });
 
-const written = new Set(Object.keys(metafile.outputs).map((path) => basename(path)));
-for (const name of readdirSync(folder)) if (!written.has(name)) rmSync(join(folder, name));
+mkdirSync(folder, { recursive: true });
+const cache = codeCachePath(program.path);
+if (!existsSync(cache) || !existsSync(program.path)) {
+  const source = toAscii(program.text);
+  replaceFile(program.path, source);
+  replaceFile(cache, compile(source, program.path));
+}
+replaceFile(launcher.path, launcher.text);
+
+const current = new Set([program.path, cache, launcher.path].map((path) => basename(path)));
+for (const name of readdirSync(folder)) if (!current.has(name)) rmSync(join(folder, name));
+
+async function bundle(entry: string, options: BuildOptions): Promise<OutputFile> {
+  const { outputFiles } = await build({
+    entryPoints: [join(output, entry)],
+    outdir: folder,
+    bundle: true,
+    platform: "node",
+    packages: "external",
+    logLevel: "warning",
+    ...options,
+    write: false,
+  });
+  return outputFiles[0]!;
+}
+
+/**
+ * Escapes the non-ASCII characters that esbuild leaves in comments and regular expressions. V8 keeps the
+ * source in memory, and a single such character would double its size.
+ */
+function toAscii(source: string): string {
+  return source.replace(/[\u0080-\uffff]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** Returns the bytecode of all functions of a script. By default, V8 compiles each on its first call. */
+function compile(source: string, filename: string): Buffer {
+  setFlagsFromString("--no-lazy");
+  const script = new Script(source, { filename });
+  // The cache records the flags, and a process with different flags rejects it.
+  setFlagsFromString("--lazy");
+  return script.createCachedData();
+}
+
+/** Writes a file atomically, so that a program that starts during the build never reads a partial one. */
+function replaceFile(path: string, contents: string | Buffer): void {
+  writeFileSync(`${path}.tmp`, contents);
+  renameSync(`${path}.tmp`, path);
+}

@@ -16,5 +16,9 @@ for (const stream of [process.stdout, process.stderr]) {
 for (const [name, value] of Object.entries(process.env))
   if (value === "" && name.startsWith("KVORUM_")) delete process.env[name];
 
-// Don't call process.exit, which would cut off output that is still being written.
-process.exitCode = await run(process.argv.slice(2));
+// The process has failed if it runs out of work before the command finishes.
+process.exitCode = exitCodes.failed;
+void run(process.argv.slice(2)).then((code) => {
+  // Don't call process.exit, which would cut off output that is still being written.
+  process.exitCode = code;
+});

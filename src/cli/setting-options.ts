@@ -2,10 +2,9 @@ import { type Command, Option } from "commander";
 import { limits } from "../base/limits.ts";
 import { type ConfigReading, readConfig } from "../node/config.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
+import type { FileReading } from "../settings/file-entries.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
-
-// Only `start` and `config` load this file, because loading yaml takes longer than the other commands take to run.
 
 /** Adds --config and a flag for each setting to a command. */
 export function addSettingOptions(command: Command): Command {
@@ -27,13 +26,17 @@ export function addSettingOptions(command: Command): Command {
 }
 
 /** Reads the configuration from a command's options, the environment and the file. */
-export function readConfigOf(command: Command): ConfigReading {
+export async function readConfigOf(command: Command): Promise<ConfigReading> {
   const options = command.optsWithGlobals<Record<string, unknown>>();
-  const path = typeof options.config === "string" ? expandPath(options.config) : undefined;
-  const file =
-    path === undefined ? undefined : { path, text: systemFiles.readSavedText(path, limits.configBytesMax) };
+  const file = typeof options.config === "string" ? await readFile(expandPath(options.config)) : undefined;
   const flags = Object.fromEntries(
     settings.map(({ name, flag }) => [name, options[new Option(flag).attributeName()]]),
   );
   return readConfig({ flags, environment: process.env, file });
+}
+
+async function readFile(path: string): Promise<FileReading> {
+  // Imported only here, because loading the YAML parser adds a sixth to the startup time of a node.
+  const { readConfigFile } = await import("../settings/config-file.ts");
+  return readConfigFile({ path, text: systemFiles.readSavedText(path, limits.configBytesMax) });
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfigError } from "../settings/config-error.ts";
+import { readConfigFile } from "../settings/config-file.ts";
 import { readConfig } from "./config.ts";
 
 /** The secrets that a file puts into effect, and all messages about it. */
@@ -9,7 +10,11 @@ function read(
   flags: Record<string, string> = {},
 ): { secrets: string[]; messages: readonly string[] } {
   try {
-    const { config, warnings } = readConfig({ flags, environment: {}, file: { path: "f", text } });
+    const { config, warnings } = readConfig({
+      flags,
+      environment: {},
+      file: readConfigFile({ path: "f", text }),
+    });
     return { secrets: [config.server.requirepass, config.place.secret], messages: warnings };
   } catch (error) {
     assert.ok(error instanceof ConfigError, String(error));

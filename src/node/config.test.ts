@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { ConfigError } from "../settings/config-error.ts";
+import { type ConfigFile, readConfigFile } from "../settings/config-file.ts";
 import type { ConfigInput } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
 import { type ConfigReading, readConfig } from "./config.ts";
@@ -395,11 +396,13 @@ test("the documentation names every setting with its flag, variable and default"
   }
 });
 
-function read(input: Partial<ConfigInput>): ConfigReading {
-  return readConfig({ flags: {}, environment: {}, ...input });
+type Input = Partial<Omit<ConfigInput, "file">> & { readonly file?: ConfigFile };
+
+function read({ file, ...input }: Input): ConfigReading {
+  return readConfig({ flags: {}, environment: {}, ...input, file: file && readConfigFile(file) });
 }
 
-function problems(input: Partial<ConfigInput>): readonly string[] {
+function problems(input: Input): readonly string[] {
   try {
     read(input);
   } catch (error) {

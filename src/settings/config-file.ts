@@ -1,23 +1,10 @@
 import { isAlias, isMap, isScalar, LineCounter, type Pair, parseDocument, type YAMLError } from "yaml";
 import { isSecretName, isWithinSecret, secretWarning } from "./config-secrets.ts";
+import { type FileEntry, type FileReading, Nested, Unquoted } from "./file-entries.ts";
 
 export interface ConfigFile {
   readonly path: string;
   readonly text: string;
-}
-
-/** One key of the file with its value. */
-export interface FileEntry {
-  readonly name: string;
-  readonly value: unknown;
-  /** The file and line, such as "kvorum.yaml:3". */
-  readonly source: string;
-}
-
-interface FileReading {
-  readonly entries: FileEntry[];
-  readonly problems: string[];
-  readonly warnings: string[];
 }
 
 /** Parses the settings in a YAML file. Syntax errors are returned as problems with line numbers. */
@@ -77,29 +64,6 @@ function plainValue(pair: Pair, document: ReturnType<typeof parseDocument>): unk
     : node === null || node === undefined
       ? null
       : new Nested("a list");
-}
-
-/**
- * An unquoted value that YAML reads as a number or boolean (0123, 1e3, true), together with its text in the
- * file.
- */
-export class Unquoted {
-  readonly value: unknown;
-  readonly text: string;
-
-  constructor(value: unknown, text: string) {
-    this.value = value;
-    this.text = text;
-  }
-}
-
-/** A list or a map, given where a single value is expected. */
-export class Nested {
-  readonly kind: string;
-
-  constructor(kind: string) {
-    this.kind = kind;
-  }
 }
 
 function describeError({ code, message }: { code: string; message: string }): string {

@@ -1,6 +1,6 @@
 import { ConfigError } from "./config-error.ts";
-import { type ConfigFile, type FileEntry, Nested, readConfigFile, Unquoted } from "./config-file.ts";
 import { Invalid } from "./definition.ts";
+import { type FileEntry, type FileReading, Nested, Unquoted } from "./file-entries.ts";
 import { ignoredVariables } from "./ignored-variables.ts";
 import { suggestSetting } from "./suggestions.ts";
 import { defaults, type Setting, type SettingValues, settings } from "./table.ts";
@@ -9,7 +9,7 @@ export interface ConfigInput {
   /** The values of the flags that were given, by setting name. */
   readonly flags: Readonly<Record<string, unknown>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly file?: ConfigFile | undefined;
+  readonly file?: FileReading | undefined;
 }
 
 export interface StartupSettings {
@@ -36,7 +36,9 @@ type Given = Pick<FileEntry, "value" | "source">;
  * default. Throws a ConfigError that lists all problems.
  */
 export function readSettings(input: ConfigInput): StartupSettings {
-  const { entries, problems, warnings } = readConfigFile(input.file ?? { path: "", text: "" });
+  const entries = input.file?.entries ?? [];
+  const problems = [...(input.file?.problems ?? [])];
+  const warnings = [...(input.file?.warnings ?? [])];
   const given = gather(input, entries);
   const values: Record<string, unknown> = { ...defaults };
   const sources: Record<string, string> = {};

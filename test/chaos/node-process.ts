@@ -14,7 +14,7 @@ import { WoundedDisk } from "./wounded-disk.ts";
  */
 const command = addSettingOptions(new Command("node")).exitOverride();
 command.parse();
-const { config, refusals } = readConfigOf(command);
+const { config, refusals } = await readConfigOf(command);
 assert.deepEqual(refusals, []);
 
 const disk = new WoundedDisk(systemPlatform.disk);

@@ -24,7 +24,7 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
 /** Reads the configuration and validates the certificate files that it refers to. */
 async function read(command: Command): Promise<ConfigReading> {
   const { readConfigOf } = await import("../setting-options.ts");
-  const reading = readConfigOf(command);
+  const reading = await readConfigOf(command);
   const { config, refusals, warnings } = reading;
   if (config.tls === undefined || config.tls.files.key === "") return reading;
   const { checkCertificates } = await import("../../node/tls.ts");

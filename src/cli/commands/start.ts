@@ -45,7 +45,7 @@ function exitSoon(error: unknown): never {
 
 async function start(command: Command): Promise<void> {
   const { readConfigOf } = await import("../setting-options.ts");
-  const { config, refusals, warnings } = readConfigOf(command);
+  const { config, refusals, warnings } = await readConfigOf(command);
   if (refusals.length > 0) throw new ConfigError(refusals);
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
