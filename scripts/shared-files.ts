@@ -1,12 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { pureModules } from "../test/layers.ts";
 import type { Outcome, TestLocation } from "./test-report.ts";
 
 /**
- * Runs the quick test files of a folder in one process if they leave no state behind, because most of them
+ * Runs the quick test files of a folder and its subfolders in one process if they leave no state behind, because most of them
  * take less time than starting a process. node:test runs a generated file that imports them, and its events
  * are translated so that the report shows each test file as if it had run alone.
  */
@@ -34,8 +34,7 @@ export class SharedFiles implements Disposable {
   join(files: readonly string[]): string[] {
     const together = new Map<string, string[]>();
     for (const file of files) {
-      const folder = dirname(this.#nameOf(file));
-      const key = mayShare(file, folder) ? folder : file;
+      const key = sharedFolderOf(file, this.#nameOf(file)) ?? file;
       together.set(key, [...(together.get(key) ?? []), file]);
     }
     return [...together].map(([folder, group]) =>
@@ -75,19 +74,40 @@ export class SharedFiles implements Disposable {
 }
 
 /**
- * Folders whose tests leave no state in their process: no signal handler, server or changed setting. Other
- * tests that start servers run in their own process, so that one that hangs does not block the others.
+ * Folders whose tests leave no state in their process: no signal handler, open server or changed setting. A
+ * file belongs to the first one that contains it.
  */
 const sharing = [
+  "src/engine/commands",
   ...pureModules.map((module) => `src/${module}`),
-  ...["src/cli/shell", "src/client/operations", "src/log", "src/peers", "src/replica", "src/server/commands"],
-  ...["bench", "sim", "test/adapters", "test/client", "test/museum", "test/paper"],
+  ...[
+    "src/cli/shell",
+    "src/client",
+    "src/etcd",
+    "src/log",
+    "src/peers",
+    "src/replica",
+    "src/sentinel",
+    "src/server",
+  ],
+  ...[
+    "bench",
+    "sim",
+    "test/adapters",
+    "test/client",
+    "test/etcd",
+    "test/museum",
+    "test/paper",
+    "test/replica",
+  ],
+  ...["test/scripts", "test/server"],
 ];
 
-function mayShare(file: string, folder: string): boolean {
-  if (file.endsWith(".slow.test.js") || !sharing.some((one) => `${folder}/`.startsWith(`${one}/`)))
-    return false;
+/** Returns the folder whose process runs a test file, or undefined if the file needs its own process. */
+function sharedFolderOf(file: string, name: string): string | undefined {
+  if (file.endsWith(".slow.test.js")) return undefined;
   // A test that uses `await import` first changes global state that other tests depend on, such as the
   // command table.
-  return !/^const .* = await import\(/m.test(readFileSync(file, "utf8"));
+  if (/^const .* = await import\(/m.test(readFileSync(file, "utf8"))) return undefined;
+  return sharing.find((folder) => name.startsWith(`${folder}/`));
 }

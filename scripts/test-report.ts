@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { inspect } from "node:util";
+import { withSourceLocations } from "./source-locations.ts";
 
 /** What node:test reports about one test, suite or file. */
 export interface Outcome {
@@ -169,8 +170,9 @@ export class TestReport {
   #fail(state: FileState, path: readonly string[], reason: string): void {
     state.failed++;
     this.#failed++;
-    console.log(`\nFAILED ${title(state, path)}\n${indent(reason, "    ")}`);
-    if (state.output !== "") console.log(`  it printed:\n${indent(state.output.trimEnd(), "  | ")}`);
+    console.log(`\nFAILED ${title(state, path)}\n${indent(withSourceLocations(reason), "    ")}`);
+    if (state.output !== "")
+      console.log(`  it printed:\n${indent(withSourceLocations(state.output.trimEnd()), "  | ")}`);
     state.output = "";
   }
 

@@ -13,6 +13,7 @@ import { type Outcome, type TestLocation, TestReport } from "./test-report.ts";
  *     npm test                    the quick files
  *     npm run test:slow           the slow files
  *     npm run test:all            all files
+ *     npm run test:long           all files, with more seeds and rounds in the randomized tests
  *     npm test -- keyspace        every file whose path contains the word, slow or not
  *
  * Node.js 20 does not expand globs after `--test`, so this script lists the files itself.
@@ -24,6 +25,7 @@ const { values: options, positionals: words } = parseArgs({
   options: {
     slow: { type: "boolean", default: false },
     all: { type: "boolean", default: false },
+    long: { type: "boolean", default: false },
     /** The folder of the built tests. The tests of this runner override it. */
     in: { type: "string", default: join(root, "dist") },
     /** The timeout per file. It is many times what the slowest file needs, so only a hang reaches it. */
@@ -33,6 +35,8 @@ const { values: options, positionals: words } = parseArgs({
 
 // Tests trust only the certificates that they create, and loading others adds 0.2 s to the start of each process.
 delete process.env.NODE_EXTRA_CA_CERTS;
+
+if (options.long) process.env.KVORUM_TESTS_LONG = "1";
 
 const folder = resolve(options.in);
 const files = testFiles(folder).filter(isWanted);

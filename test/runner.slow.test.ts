@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
@@ -60,6 +60,16 @@ test("a failure is told with file, name and error, and once", () => {
   assert.ok(lines.some((line) => line.includes("not five")));
   assert.equal(lines.at(-1), "1 passed, 1 failed");
   assert.equal(status, 1);
+});
+
+test("a stack trace shows the locations in the TypeScript sources", () => {
+  const helper = join(import.meta.dirname, "support/server/turn-clock.js");
+  const { lines } = runOn({
+    fails: `test("a", async () => new (await import("${helper}")).TurnClock().after());`,
+  });
+  const [, path, line] = /at TurnClock\.after \((.+\.ts):(\d+):\d+\)/.exec(lines.join("\n")) ?? [];
+  assert.ok(path !== undefined, lines.join("\n"));
+  assert.match(readFileSync(path, "utf8").split("\n")[Number(line) - 1]!, /throw new Error/);
 });
 
 test("a skipped test is told with its reason, and fails the run where all tests are asked for", () => {

@@ -106,7 +106,7 @@ export class Fleet {
       {
         stdio: ["ignore", log, log, "ipc"],
         execPath: launcher ?? process.execPath,
-        execArgv: [...inside, "--enable-source-maps"],
+        execArgv: inside,
       },
     );
     closeSync(log);

@@ -1,5 +1,6 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { type Ending, type Running, startKvorum } from "./command-line.ts";
@@ -155,7 +156,7 @@ export class Cluster {
       for (;;) {
         const reply = await client.call(...words);
         if (!/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply))) return reply;
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await sleep(20);
       }
     } finally {
       client.socket.destroy();
@@ -177,6 +178,7 @@ export class Cluster {
         client.socket.destroy();
         return leader;
       }
+      await sleep(10);
     }
   }
 
