@@ -6,6 +6,8 @@
  * on requests and values, never on a clock or a memory address, and changing one requires a new engine version.
  */
 
+export const stepsPerMs = 1_000_000;
+
 // Requests
 
 /** Fixed steps per command. */

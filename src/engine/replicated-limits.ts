@@ -11,6 +11,7 @@ const originalLimits = {
 
   // Transactions and scripts
   transactionWorkMax: 20_000_000,
+  libraryLoadWorkMax: 20_000_000,
 
   // Individual commands
   lcsCellsMax: 4_194_304,

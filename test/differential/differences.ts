@@ -53,8 +53,9 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: "-TOO_LARGE 'del' with 40001 arguments would take longer than 20 ms: split it",
   },
   {
-    title: "A transaction that would take longer than 20 ms",
+    title: "A transaction that takes longer than `busy-reply-threshold`",
     conversation: says(
+      step("CONFIG", "SET", "busy-reply-threshold", 20),
       step("SETRANGE", "a", limits.valueBytesMax - 1, "x"),
       step("MULTI"),
       step("COPY", "a", "b"),
@@ -63,7 +64,8 @@ export const knownDifferences: readonly KnownDifference[] = [
       step("EXEC"),
     ),
     redis: "*3",
-    kvorum: "-EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than 20 ms: split it",
+    kvorum:
+      "-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms (busy-reply-threshold): it was stopped and has changed nothing. Split its work, or raise that setting up to 60000",
   },
   {
     title: `A \`KEYS\` or \`SCAN\` pattern over 128 KiB, or a channel pattern over ${count(limits.patternBytesMax)} bytes`,

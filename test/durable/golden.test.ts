@@ -163,6 +163,7 @@ async function writeGolden(folder: string): Promise<void> {
     while (run.engine.waiters.count < waiters + waiting.length) await client.call("DBSIZE");
     if (isSaved) await run.durable.save(true);
   }
+  await client.call("KVORUM", "SCRIPTTIME", "20");
   assert.match(await client.call(...tooMuchWork), /^-EXECABORT /);
   while ((await client.call("EXISTS", "due")) === ":1\r\n");
   const files = new Map(disk.snapshotFiles());

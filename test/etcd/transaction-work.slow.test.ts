@@ -161,6 +161,7 @@ test("a transaction that exceeds the work limit is rolled back, and is not propo
   const ranges = nested(60, 60, (i) => ({ request_range: expensiveRanges.sorted!(i) }));
   const request = { success: [putOp("undone"), ...ranges] };
   const c = fill(current);
+  c.run("KVORUM", "SCRIPTTIME", 1_000);
   assert.throws(() => etcdTxn(c, request), /ETCD 8 .* too much data/);
   assert.equal(c.run("EXISTS", "undone"), "0");
 

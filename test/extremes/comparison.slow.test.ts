@@ -37,7 +37,7 @@ test("the comparison reports a command that exceeds the time bound", async (cont
   const strict = new Comparison({ ...defaults, blockedMsMax: 1 });
   context.after(() => strict.stop());
   assert.match(
-    String(await strict.run(scenario(single("EVAL", "while true do end", 0)), 1)),
+    String(await strict.run(scenario(single("EVAL", "for i = 1, 3e7 do end", 0)), 1)),
     /^step 0: time: /,
   );
 });

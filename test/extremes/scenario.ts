@@ -85,5 +85,12 @@ function commands(random: Prng): Scenario {
 }
 
 function etcd(random: Prng): Scenario {
-  return { steps: [...etcdDataset(random), ...times(12, () => etcdStep(random))], read: etcdRead };
+  return {
+    steps: [
+      single("KVORUM", "SCRIPTTIME", 1_000),
+      ...etcdDataset(random),
+      ...times(12, () => etcdStep(random)),
+    ],
+    read: etcdRead,
+  };
 }

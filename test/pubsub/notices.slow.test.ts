@@ -123,6 +123,7 @@ test("a rolled-back transaction emits no events and no messages", async () => {
   using client = await RawClient.connect(node.port);
   using listener = await RawClient.connect(node.port);
   await listener.call("psubscribe", "*");
+  await client.call("config", "set", "busy-reply-threshold", "20");
   await client.call("set", "long", "x".repeat(5_000_000));
   await listener.replies(2);
   await client.call("multi");

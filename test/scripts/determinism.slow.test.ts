@@ -4,7 +4,7 @@ import { Engine } from "../../src/engine/engine.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
-import { commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
+import { clientWithTimeLimit, commandOf, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { caseFiles, readCases, type ScriptCase, wordsOf } from "./cases.ts";
 import { list } from "./extremes.ts";
 
@@ -82,7 +82,7 @@ test("a NaN is packed with the same bytes wherever it came from", () => {
 test("a script that allocates too much is rolled back, and pcall cannot catch that", () => {
   const client = newestClient();
   const script = `redis.call('set', 'k', 'v') pcall(function() local t while true do t = {t, ${list(200, () => "1")}} end end)`;
-  assert.match(client.run("EVAL", script, 0), /^-TOO_LARGE the script allocates more than 128 MiB/);
+  assert.match(client.run("EVAL", script, 0), /^-TOO_LARGE the script uses more than 128 MiB/);
   assert.equal(client.run("EXISTS", "k"), "0");
 });
 
@@ -100,7 +100,7 @@ test("loading libraries and compiling wrong scripts counts as work of a transact
   const endless = ["FUNCTION", "LOAD", library("endless", "while true do end")];
   const wrong = ["EVAL", `${"local a ".repeat(100)}${"a = 1 ".repeat(20_000)} wrong`, "0"];
   for (const command of [endless, wrong]) {
-    const { engine } = newestClient();
+    const { engine } = clientWithTimeLimit(100);
     const args = encodeArguments(command.map((word) => Buffer.from(word)));
     let executed = 1;
     const isDone = engine.executor.transaction(new ReplyWriter(), (step) => {

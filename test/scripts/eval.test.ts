@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
-import { newestClient as newClient } from "../support/engine/harness.ts";
+import { clientWithTimeLimit, newestClient as newClient } from "../support/engine/harness.ts";
 
 const getKey = "return redis.call('get', KEYS[1])";
 const shaOfGetKey = "4e6d8fc8bb01276962cce5371fa795a7763657ae";
@@ -21,7 +21,7 @@ test("a script is known by its hash from EVAL or SCRIPT LOAD until SCRIPT FLUSH"
 });
 
 test("a script publishes, unless it is rolled back or read-only", () => {
-  const client = newClient();
+  const client = clientWithTimeLimit(10);
   const heard: string[] = [];
   client.engine.changes.messages.deliver = ({ message }) => void heard.push(String(message));
   const publish = "redis.call('publish', 'news', ARGV[1])";
@@ -33,10 +33,10 @@ test("a script publishes, unless it is rolled back or read-only", () => {
 });
 
 test("a script that never ends is stopped and leaves nothing behind", () => {
-  const client = newClient();
+  const client = clientWithTimeLimit(10);
   client.run("SET", "k", "before");
   const reply = client.run("EVAL", "redis.call('set', 'k', 'after') while true do end", 0);
-  assert.match(reply, /^-TOO_LARGE the script takes longer than 100 ms \(busy-reply-threshold\)/);
+  assert.match(reply, /^-TOO_LARGE the script takes longer than 10 ms \(busy-reply-threshold\)/);
   assert.equal(client.run("GET", "k"), '"before"');
   // Even with pcall, and with commands in the loop.
   const stubborn = "while true do pcall(function() while true do redis.call('incr', 'n') end end) end";
@@ -54,7 +54,7 @@ test("a script's writes before its error are kept, as in Redis", () => {
 });
 
 test("a script that is stopped in a transaction rolls the transaction back", () => {
-  const client = newClient();
+  const client = clientWithTimeLimit(10);
   const replies = client.transaction(
     ["SET", "k", "1"],
     ["EVAL", "while true do end", "0"],

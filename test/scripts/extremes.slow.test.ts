@@ -10,7 +10,11 @@ import { ReplyClient } from "./reply-client.ts";
 async function repliesAt(port: number, scripts: readonly Extreme[]): Promise<string[]> {
   const client = await ReplyClient.connect(port);
   const replies: string[] = [];
-  for (const { script } of scripts) replies.push(show(await client.call("EVAL", script, "0")));
+  for (const { script } of scripts) {
+    // Setting the limit also ends the reduction that follows an aborted script.
+    await client.call("CONFIG", "SET", "busy-reply-threshold", "100");
+    replies.push(show(await client.call("EVAL", script, "0")));
+  }
   client.close();
   return replies;
 }

@@ -11,7 +11,7 @@ export interface Extreme {
 const overflow = /^-ERR user_script:\d+: stack overflow script:/;
 const tooSlow = /^-TOO_LARGE the script takes longer/;
 const tooManyObjects =
-  /^-TOO_LARGE the script allocates more than 128 MiB of memory for tables and functions: it was stopped/;
+  /^-TOO_LARGE the script uses more than 128 MiB of memory for tables and functions: it was stopped/;
 const stopped = /^-TOO_LARGE the script/;
 
 /** `count` items, joined. */

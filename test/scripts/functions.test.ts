@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { introducedIn } from "../../src/engine/version.ts";
-import { EngineClient, newestClient } from "../support/engine/harness.ts";
+import { clientWithTimeLimit, EngineClient, newestClient } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { ReplyClient } from "./reply-client.ts";
 
@@ -21,7 +21,7 @@ test("library variables are reset for each call, so that all members count the s
 });
 
 test("a function that never ends is stopped and leaves nothing behind", () => {
-  const client = newestClient();
+  const client = clientWithTimeLimit(10);
   const body = "redis.call('set', 'k', 1) while true do end";
   client.run("FUNCTION", "LOAD", `#!lua name=x\nredis.register_function('f', function() ${body} end)`);
   assert.match(client.run("FCALL", "f", 0), /^-TOO_LARGE the script takes longer/);

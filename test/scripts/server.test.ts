@@ -17,8 +17,8 @@ test("CONFIG SET changes the script time limit, up to a maximum", async () => {
   using client = await connect();
   const limit = async (): Promise<string> =>
     String(await client.call("CONFIG", "GET", "busy-reply-threshold"));
-  assert.equal(await limit(), `busy-reply-threshold,${limits.scriptMs}`);
-  assert.equal(await client.call("CONFIG", "SET", "lua-time-limit", 5000), "OK");
+  assert.equal(await limit(), `busy-reply-threshold,5000`);
+  assert.equal(await client.call("CONFIG", "SET", "lua-time-limit", 100_000), "OK");
   assert.equal(await limit(), `busy-reply-threshold,${limits.scriptMsMax}`);
   assert.match(String(await client.call("CONFIG", "SET", "lua-time-limit", -1)), /CONFIG SET failed/);
   assert.equal(await client.call("CONFIG", "SET", "busy-reply-threshold", 2, "slowlog-max-len", 7), "OK");
@@ -29,7 +29,7 @@ test("CONFIG SET changes the script time limit, up to a maximum", async () => {
   await client.call("MULTI");
   await client.call("CONFIG", "SET", "busy-reply-threshold", 50);
   assert.match(String(await client.call("EXEC")), /send it alone/);
-  await client.call("CONFIG", "SET", "busy-reply-threshold", limits.scriptMs);
+  await client.call("CONFIG", "SET", "busy-reply-threshold", 5_000);
 });
 
 test("INFO counts scripts, functions, and the commands of scripts", async () => {

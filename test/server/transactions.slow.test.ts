@@ -97,8 +97,9 @@ const half = Buffer.alloc(limits.commandBytesMax / 2);
 
 /** Creates a long value with a short request. */
 const longest = `SETRANGE big ${limits.elementBytesMax - 1} x`;
+const lowLimit = "CONFIG SET busy-reply-threshold 20";
 const tooLong =
-  /^-EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than 20 ms: split it$/;
+  /^-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms /;
 
 /** Encodes lines as one pipeline of requests. */
 function inRequests(lines: readonly Line[]): Buffer {
@@ -272,6 +273,7 @@ for (const [name, makeReplica] of replicas) {
   test(`a transaction that would take too long is refused as a whole, and the connection stays usable${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
+    await say(one, [lowLimit]);
     const copies = Array.from({ length: 50 }, () => "COPY big copy REPLACE");
     const lines = ["SET k 1", "WATCH k", longest, "MULTI", "SET k 2", ...copies, "EXEC", "GET k"];
     one.send(inRequests([...lines, "MULTI", "SET k 3", "EXEC", "EXISTS copy"]));
@@ -283,6 +285,7 @@ for (const [name, makeReplica] of replicas) {
   test(`a transaction that would take too long is refused permanently under its sequence number${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
+    await say(one, [lowLimit]);
     const session = String(await one.call("SESSION", "OPEN", "10000"));
     await say(one, [longest, "MULTI", "COPY big a", "COPY big b", "COPY big c"]);
     assert.match(String(await one.call("SESSION", "ID", session, "1", "1", "EXEC")), tooLong);
@@ -296,6 +299,7 @@ for (const [name, makeReplica] of replicas) {
   test(`a rolled-back transaction does not change how the connection replies${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
+    await say(one, [lowLimit]);
     const copies = Array.from({ length: 3 }, () => "COPY big copy REPLACE");
     for (const before of ["CLIENT REPLY OFF", "HELLO 3"]) {
       await say(one, [longest, "MULTI", before, ...copies]);
@@ -308,6 +312,7 @@ for (const [name, makeReplica] of replicas) {
   test(`values that the transaction's own commands enlarge count too${name}`, async () => {
     await using live = await LiveServer.start({}, makeReplica);
     using one = await RawClient.connect(live.port);
+    await say(one, [lowLimit]);
     const gets = Array.from({ length: 50 }, () => "GET away");
     for (const lengthens of [[longest, "RENAME big away"], ["SETRANGE away 7999999 x"]]) {
       await say(one, ["MULTI", ...lengthens, ...gets]);
@@ -424,11 +429,12 @@ test("pipelined transactions of one client share a log entry", async () => {
 });
 
 test("a transaction's cost includes values that were enlarged right before it", async () => {
-  const lines = ["SETRANGE k 8000000 x", "MULTI", "GET k", "GET k", "GET k", "EXEC", "STRLEN k"];
+  const lines = [lowLimit, "SETRANGE k 8000000 x", "MULTI", "GET k", "GET k", "GET k", "EXEC", "STRLEN k"];
   const sends = Buffer.concat(lines.map((line) => encodeRequest(line.split(" "))));
   const [seen] = await holdDurably([{ client: 0, sends }], 1, 1);
-  const told = "-EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than 20 ms: split it";
-  assert.equal(seen!.received, `:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
+  const told =
+    "-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms (busy-reply-threshold): it was stopped and has changed nothing. Split its work, or raise that setting up to 60000";
+  assert.equal(seen!.received, `+OK\r\n:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
 });
 
 /** Each takes too long for a transaction only because of the commands right before it. */
@@ -452,7 +458,7 @@ for (const [what, front, command, count] of costlyOnes) {
         client: 0,
         sends: Buffer.concat(lines.map((line) => encodeRequest(line.split(" ")))),
       });
-    send(["SETRANGE long 8000000 x"]);
+    send([lowLimit, "SETRANGE long 8000000 x"]);
     const before = conversation.seen()[0]!.received.length;
     send([...front, "MULTI", ...Array<Line>(count).fill(command), "EXEC", "ECHO end"]);
     const lines = conversation.seen()[0]!.received.slice(before).split("\r\n");

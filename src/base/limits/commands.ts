@@ -71,42 +71,6 @@ export const commandLimits = {
    */
   commandWorkMax: 20_000_000,
   /**
-   * Work budget for a transaction in steps of about 1 ns, including all values that it reads and copies. A
-   * transaction that exhausts it is rolled back, except that its last command may overrun it. Executing and
-   * rolling back take far less than an election timeout.
-   */
-  transactionWorkMax: 20_000_000,
-  /**
-   * Default work budget for the scripts of one transaction, expressed in ms; CONFIG SET busy-reply-threshold
-   * changes it. It is large because job queue scripts process thousands of jobs at once and cannot be split.
-   * This and the next four limits are enforced while applying log entries.
-   */
-  scriptMs: 100,
-  /**
-   * Maximum value of busy-reply-threshold. It must stay well below the default election timeout of 500 ms,
-   * because a leader sends no heartbeats while a script runs, and some operations take three times their
-   * estimated cost.
-   */
-  scriptMsMax: 150,
-  /**
-   * After a script is stopped for exceeding its budget, its budget is reduced to `stoppedScriptMs` for
-   * `stoppedScriptForMs`. A client that keeps retrying an endless script then uses less than 1% of the
-   * server's time, while normal runs of the same script still finish.
-   */
-  stoppedScriptMs: 2,
-  stoppedScriptForMs: 10_000,
-  /**
-   * Maximum duration of a script's budget reduction, which starts at `stoppedScriptForMs` and doubles each
-   * time the script is stopped again. At this value, its full-budget runs use about 0.1% of the server's
-   * time.
-   */
-  stoppedScriptForMsMax: 80_000,
-  /**
-   * Maximum number of scripts with a reduced budget that are remembered. It is the number of scripts that can
-   * exhaust the default budget within `stoppedScriptForMs`.
-   */
-  stoppedScriptsMax: 100,
-  /**
    * Maximum number of lines that one script run may write with redis.log. Every member writes them within one
    * event loop iteration.
    */

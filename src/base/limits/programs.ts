@@ -49,11 +49,10 @@ export const programLimits = {
    */
   etcdOperationsMax: 128,
   /**
-   * Work budget for one etcd transaction or delete, in steps (deterministic CPU cost units of about 1 ns). It
-   * covers reading about two million keys, or one second. Enforced while applying log entries, so a change
-   * needs a new engine version (the version of the rules by which all members apply entries).
+   * Minimum work budget for one etcd transaction or delete, in steps (deterministic CPU cost units of about
+   * 1 ns), however low `busy-reply-threshold` is set for scripts. It covers reading about two million keys.
    */
-  etcdWorkMax: 1_000_000_000,
+  etcdWorkMin: 1_000_000_000,
   /**
    * Maximum size of a request to the etcd JSON gateway. It holds the largest message in base64, which is a
    * third longer, plus field names and whitespace.

@@ -1,8 +1,27 @@
 /**
- * Memory and stack limits for one script run. They are enforced while applying log entries, so a change needs
+ * Time, memory and stack limits of scripts and transactions. They are enforced while applying log entries, so a change needs
  * a new engine version (the version of the rules by which all members apply entries).
  */
 export const scriptLimits = {
+  /**
+   * Default work budget of a script or transaction, in steps of about 1 ns (see src/engine/costs.ts). One that
+   * exceeds it is rolled back. It covers what Redis executes in two seconds, and equals Redis' default for
+   * `busy-reply-threshold`, the setting that changes it.
+   */
+  transactionWorkMax: 5_000_000_000,
+  /** Minimum work budget of a transaction, however low `busy-reply-threshold` is set for scripts. */
+  transactionWorkMin: 20_000_000,
+  /**
+   * Maximum work of the writes and published messages of a script or transaction, whatever its time limit. It
+   * bounds the memory for new data, the undo log and pending notifications (see `heldWork`).
+   */
+  transactionWriteWorkMax: 5_000_000_000,
+  /** Maximum value of `busy-reply-threshold`. All other clients wait while a script runs. */
+  scriptMsMax: 60_000,
+  /** Lowest time limit to which a burst of aborts reduces the following calls. Typical scripts need a tenth. */
+  reducedScriptMsMin: 2,
+  /** Work budget for the top-level code of a function library while it is loaded: 500 ms, as in Redis. */
+  libraryLoadWorkMax: 500_000_000,
   /**
    * Maximum bytes of tables, closures and coroutines that one run may allocate, including garbage. It allows
    * about a million small tables.

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -27,7 +28,7 @@ export function etcdRefusalWhileUpgrading(state: State, command: Command, args: 
       else {
         const request = readTransaction(reader);
         checkTransaction(request);
-        measure(state, request, true, new WorkMeter(true).spend);
+        measure(state, request, true, new WorkMeter(limits.etcdWorkMin).spend);
       }
     });
     return "";

@@ -1,8 +1,10 @@
 import { limits } from "../../base/limits.ts";
-import type { Spend } from "../costs.ts";
+import { type Spend, stepsPerMs } from "../costs.ts";
+import type { State } from "../state/state.ts";
+import { introducedIn } from "../version.ts";
 import { EtcdFault } from "./fault.ts";
 
-/** A request has exceeded `limits.etcdWorkMax`. */
+/** A request has exceeded its work limit. */
 export class WorkFault extends EtcdFault {
   constructor() {
     super(
@@ -15,19 +17,28 @@ export class WorkFault extends EtcdFault {
 /** Counts the steps (deterministic units of CPU cost, see ../costs.ts) of one etcd request. */
 export class WorkMeter {
   steps = 0;
-  /**
-   * Whether the work limit is enforced. False for log entries from before the limit was introduced, which
-   * must replay with their original results.
-   */
-  readonly isLimited: boolean;
+  readonly #stepsMax: number;
 
-  constructor(isLimited: boolean) {
-    this.isLimited = isLimited;
+  constructor(stepsMax: number) {
+    this.#stepsMax = stepsMax;
+  }
+
+  /**
+   * Returns a meter with the budget of a transaction. Log entries from before the limit was introduced have
+   * none, because they must replay with their original results.
+   */
+  static of({ version, scriptTime }: State): WorkMeter {
+    if (version < introducedIn.containment) return new WorkMeter(Number.POSITIVE_INFINITY);
+    return new WorkMeter(Math.max(scriptTime.limitMs * stepsPerMs, limits.etcdWorkMin));
+  }
+
+  get isLimited(): boolean {
+    return this.#stepsMax < Number.POSITIVE_INFINITY;
   }
 
   /** Adds steps. Throws WorkFault when the request exceeds its limit. */
   readonly spend: Spend = (steps) => {
     this.steps += steps;
-    if (this.steps > limits.etcdWorkMax && this.isLimited) throw new WorkFault();
+    if (this.steps > this.#stepsMax) throw new WorkFault();
   };
 }

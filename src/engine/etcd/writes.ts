@@ -32,7 +32,7 @@ export class EtcdWrites {
   constructor(state: State, writer: ProtobufWriter) {
     this.#state = state;
     this.#writer = writer;
-    this.meter = new WorkMeter(state.version >= introducedIn.containment);
+    this.meter = WorkMeter.of(state);
   }
 
   /** The store's revision as a reader inside the request sees it. */

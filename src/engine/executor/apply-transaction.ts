@@ -1,7 +1,7 @@
-import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { legacyTransactionError } from "../state/scripts/transaction-budget.ts";
 import type { State } from "../state/state.ts";
 import type { Executor } from "./executor.ts";
 import { firstQueued, forEachQueued } from "./transaction.ts";
@@ -24,8 +24,7 @@ export function applyTransaction(
   else out.nullArray();
   if (!isDone) {
     out.undoesTransaction();
-    const { reason } = state.scriptTime;
-    out.error(reason === "" ? tooMuchWork : `EXECABORT Transaction discarded because of: ${reason}`);
+    out.error(discarded + state.budget.error);
   }
   out.endsTransaction(item);
   return isDone;
@@ -63,4 +62,7 @@ function applyCommands(
   });
 }
 
-export const tooMuchWork: string = `EXECABORT Transaction discarded because of: TOO_LARGE it takes longer than ${limits.transactionWorkMax / 1e6} ms: split it`;
+const discarded = "EXECABORT Transaction discarded because of: ";
+
+/** The reply to a transaction that exceeds the work limit of engine versions before 8. */
+export const tooMuchWork: string = discarded + legacyTransactionError;

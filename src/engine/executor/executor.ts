@@ -17,7 +17,7 @@ import { Branch } from "./branch.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { serveWaiters } from "./serving.ts";
 import { forEachWithin } from "./within.ts";
-import { requestWork } from "./work.ts";
+import { heldWork, requestWork } from "./work.ts";
 
 /** Executes one command of a transaction. Returns false once the transaction is over its work limit. */
 export type TransactionStep = (command: Command, args: Arguments, db: number) => boolean;
@@ -59,7 +59,7 @@ export class Executor implements NestedExecutor {
       const before = out.length;
       if (!this.transaction(out, (step) => step(command, args, db))) {
         out.truncate(before);
-        out.error(state.scriptTime.reason);
+        out.error(state.budget.error);
       }
       return undefined;
     }
@@ -98,15 +98,13 @@ export class Executor implements NestedExecutor {
 
   /**
    * Executes several commands as one transaction with one revision. `run` calls `step` for each command and
-   * stops when it returns false. Rolls back and returns false if the work (in the CPU cost units of costs.ts)
-   * of the scripts exceeds `State.scriptTime`, or that of the other commands exceeds
-   * `limits.transactionWorkMax`.
+   * stops when it returns false. Rolls back and returns false if they exceed `State.budget`.
    */
   transaction(out: ReplyWriter, run: (step: TransactionStep) => unknown): boolean {
     const x = this.#execution;
     const context = this.#context;
     const { state } = this;
-    const { scriptTime, changes } = state;
+    const { budget, changes } = state;
     const isBounded = this.#isDryRun || state.version >= introducedIn.boundedTransactions;
     context.revision = state.revision + 1;
     context.isUndoable = true;
@@ -116,28 +114,27 @@ export class Executor implements NestedExecutor {
     x.draws = Math.imul(state.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
     const changedDbs: number[] = [];
-    let workLeft = isBounded ? limits.transactionWorkMax : Number.POSITIVE_INFINITY;
-    let scriptWorkLeft = scriptTime.steps;
-    scriptTime.begin();
+    budget.begin(context.now, false, isBounded);
     run((command, args, db) => {
-      const isScript = this.table.isTransactionById[command.id];
-      x.workLeft = isScript ? scriptWorkLeft : workLeft;
+      const isScript = this.table.isTransactionById[command.id] === true;
+      x.workLeft = budget.stepsLeft(isScript);
       const { misses } = out;
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
-      if (x.changed) changedDbs.push(db);
-      if (isScript) scriptWorkLeft -= x.work + requestWork(command, args);
-      else workLeft -= x.work + requestWork(command, args);
-      return workLeft >= 0 && scriptWorkLeft >= 0;
+      const steps = x.work + requestWork(command, args);
+      const hasTime = budget.spend(steps, isScript);
+      if (!x.changed) return hasTime;
+      changedDbs.push(db);
+      return hasTime && (isScript || this.#hold(command, args, steps));
     });
     x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
-    const isDone = workLeft >= 0 && scriptWorkLeft >= 0;
+    const isDone = budget.error === "";
     const isCommitted = isDone && !this.#isDryRun;
     if (isCommitted) state.commit();
     else state.undo();
     context.isUndoable = false;
-    if (scriptWorkLeft < 0) scriptTime.undone(context.now);
+    if (!isDone && !this.#isDryRun) budget.recordAbort();
     if (!isCommitted || changedDbs.length === 0) {
       changes.messages.end(isCommitted);
       return isDone;
@@ -222,7 +219,14 @@ export class Executor implements NestedExecutor {
     const { command: outerCommand, args: outerArgs, out: outerOut, db: outerDb, changed, work, workLeft } = x;
     x.workLeft = steps;
     this.#run(command, args, db, out);
-    const stepsUsed = x.work + requestWork(command, args);
+    let stepsUsed = x.work + requestWork(command, args);
+    if (
+      x.changed &&
+      stepsUsed <= steps &&
+      !this.table.isTransactionById[command.id] &&
+      !this.#hold(command, args, stepsUsed)
+    )
+      stepsUsed = Number.POSITIVE_INFINITY;
     x.bind(outerCommand, outerArgs, outerDb, outerOut);
     x.changed ||= changed;
     x.work = work;
@@ -278,6 +282,13 @@ export class Executor implements NestedExecutor {
     });
     const reserved = demand.grows ? pagesReserved(pages) : 0;
     return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;
+  }
+
+  /** Charges the running transaction for the memory of a write that took `steps`. Returns false if it holds too much. */
+  #hold(command: Command, args: Arguments, steps: number): boolean {
+    const { state } = this;
+    if (!state.isInTransaction) return true;
+    return state.budget.hold(heldWork(command, args, steps, this.table.commandsById[command.id]!.allocates));
   }
 
   #run(command: Command, args: Arguments, db: number, out: ReplyWriter): void {

@@ -4,7 +4,9 @@ import { Chance } from "../../../test/support/chance.ts";
 import {
   addAllCollections,
   addCollections,
+  budgetMs,
   carryOut,
+  commandsMax,
   filled,
   itemOf,
   makers,
@@ -45,6 +47,7 @@ test("a transaction of commands that iterate over whole collections does not blo
   // Each transaction is rolled back, so all can share one engine.
   const engine = newestClient().engine;
   addAllCollections(engine);
+  engine.scriptTime.setLimit(budgetMs);
   const slow = slowness();
   for (const line of passingCommands) {
     const words = line.split(" ");
@@ -55,12 +58,12 @@ test("a transaction of commands that iterate over whole collections does not blo
   }
 });
 
-test("typical transactions with the maximum number of commands are executed", () => {
+test("10,000 typical commands fit into the lowest time limit", () => {
   const engine = filled();
   const plain = ["SET of a new key", "GET", "INCR", "DEL"].map((what) => [what, makers[what]!] as const);
   for (const [what, make] of [...Object.entries(ordinary), ...plain]) {
     addCollections(engine, make(0));
-    const queued = Array.from({ length: limits.transactionCommandsMax }, (_, i) => make(i));
+    const queued = Array.from({ length: commandsMax }, (_, i) => make(i));
     assert.match(carryOut(engine, itemOf(queued)), /^\*10000\r\n/, what);
   }
 });

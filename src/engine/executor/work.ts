@@ -2,6 +2,8 @@ import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
+import type { Allocation } from "../storage/memory/demand.ts";
+import { slabBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
 
 /**
@@ -15,6 +17,19 @@ export function requestWork(command: Command, args: Arguments): number {
     stepsPerArgument * args.count +
     (args.to - args.from)
   );
+}
+
+/** Minimum steps that a changed key counts for in `heldWork`. This bounds the number of pending notifications. */
+const heldStepsPerKey = 1_250;
+
+/**
+ * Returns what a write that took `steps` counts towards `limits.transactionWriteWorkMax`. Real memory use
+ * differs between members, so steps stand in for it: each accounts for at most about two bytes of pages. A
+ * large string counts twice, because it may occupy a page of four times its size.
+ */
+export function heldWork(command: Command, args: Arguments, steps: number, allocates: Allocation): number {
+  const isLargeString = steps > slabBytesMax && (allocates === "request" || allocates === "value");
+  return Math.max(isLargeString ? 2 * steps : steps, heldStepsPerKey * keysOf(command, args));
 }
 
 function keysOf({ firstKey, lastKey, keyStep, keyCount, keysAfter }: Command, args: Arguments): number {

@@ -1,6 +1,6 @@
 import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
-import { spend } from "../../lua/budget.ts";
+import { Exhausted, spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { stepsPerMessage } from "../costs.ts";
@@ -35,6 +35,7 @@ export function answerOwn(client: ScriptClient, command: Command): void {
  */
 function publish({ state, args, out }: ScriptClient, kind: "channel" | "shard"): void {
   spend(stepsPerMessage);
+  if (!state.budget.hold(stepsPerMessage + 2 * args.to)) throw new Exhausted();
   state.changes.messages.add({ kind, channel: args.copyOf(1), message: args.copyOf(2) });
   out.integer(0);
 }

@@ -42,8 +42,8 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   if (allowsFullMemory === true) client.isMemoryFull = false;
   const before = out.length;
   const isRead = !state.isInTransaction;
-  const allowed = state.scriptTime.stepsOf(name, now, isRead);
-  const steps = isRead ? allowed : Math.min(allowed, x.workLeft);
+  if (isRead) state.budget.begin(now, true);
+  const steps = state.budget.stepsOfScript(name, isRead ? state.budget.stepsLeft(true) : x.workLeft);
   start({ rules: rulesOf(state), keys, argv, steps, seed: state.nextScriptSeed() });
   const { randomState } = luaRun;
   client.begin(x, mayWrite);
@@ -55,14 +55,9 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     out.truncate(before);
     if (error instanceof Exhausted) {
       x.work = Number.POSITIVE_INFINITY;
-      state.scriptTime.stop(
-        name,
-        steps,
-        now,
-        isRead,
-        error instanceof OutOfMemory ? error.message : undefined,
-      );
-      out.error(state.scriptTime.reason);
+      state.budget.abortScript(name, steps, error instanceof OutOfMemory ? error.message : undefined);
+      if (isRead) state.budget.recordAbort();
+      out.error(state.budget.error);
     } else if (error instanceof LuaError) {
       x.work += steps - budget.steps;
       const text = `${messageOf(error)} script: ${name}, on ${error.source}:${error.line}.`;

@@ -22,6 +22,7 @@ import { type LongArgument, LongArguments } from "./long-arguments/long-argument
 import { Functions } from "./scripts/functions.ts";
 import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
+import { TransactionBudget } from "./scripts/transaction-budget.ts";
 import { Sessions } from "./sessions/session.ts";
 import { StoredSettings } from "./stored-settings.ts";
 import { Tables } from "./tables/tables.ts";
@@ -85,8 +86,10 @@ export class State {
   readonly waiters: Waiters;
   /** The script cache, for EVALSHA. */
   readonly scripts: Scripts;
-  /** The time limit of scripts. */
+  /** The time limit of scripts and transactions. */
   readonly scriptTime: ScriptTime;
+  /** What the running transaction or script may still use. */
+  readonly budget: TransactionBudget;
   readonly settings: StoredSettings;
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
@@ -128,7 +131,8 @@ export class State {
     this.leases = new Leases(this.tables, context);
     this.waiters = new Waiters(this.tables, context);
     this.scripts = new Scripts(this.tables);
-    this.scriptTime = new ScriptTime(this.tables);
+    this.scriptTime = new ScriptTime(this.tables, this);
+    this.budget = new TransactionBudget(this.scriptTime);
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);

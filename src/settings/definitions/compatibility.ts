@@ -14,9 +14,9 @@ export class CompatibilitySettings {
     name: "busy-reply-threshold",
     aliases: ["lua-time-limit"],
     type: count,
-    default: String(limits.scriptMs),
+    default: String(limits.transactionWorkMax / 1e6),
     scope: "cluster",
-    help: `time limit in milliseconds for the scripts of one transaction, at most ${limits.scriptMsMax}; 0: that maximum`,
+    help: `time limit in milliseconds for a script or transaction, at most ${limits.scriptMsMax}; 0: that maximum`,
   };
   readonly appendonly: Definition<string> = {
     name: "appendonly",

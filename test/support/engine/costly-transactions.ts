@@ -43,6 +43,9 @@ const values: Readonly<Record<string, number>> = {
   huge: limits.valueBytesMax,
 };
 
+/** The time limit under which transactions are measured. The default would only make that take longer. */
+export const budgetMs = 20;
+
 export function filled(): Engine {
   const engine = new Engine([1, 2]);
   engine.raiseVersion(engineVersionMax);
@@ -61,6 +64,7 @@ export function filled(): Engine {
   for (const [name, size] of Object.entries(values)) {
     carryOut(engine, itemOf([["SET", name, Buffer.alloc(size, "v")]]));
   }
+  engine.scriptTime.setLimit(budgetMs);
   return engine;
 }
 
@@ -209,15 +213,19 @@ export const makers: Readonly<Record<string, (i: number) => Words>> = {
   FLUSHALL: () => ["FLUSHALL"],
 };
 
-/** The longest transaction of such commands that a client can queue. */
+/** The size at which a transaction of any commands uses most of `budgetMs`. */
+export const commandsMax = 10_000;
+const bytesMax = 12 * 1_048_576;
+
+/** Returns a transaction of such commands that is as long as `commandsMax` and `bytesMax` allow. */
 function longest(make: (i: number) => Words): Arguments {
   const queued: Words[] = [];
   let bytes = 0;
-  while (queued.length < limits.transactionCommandsMax) {
+  while (queued.length < commandsMax) {
     const words = make(queued.length);
     const { from, to } = encode(words);
     bytes += to - from;
-    if (bytes > limits.transactionBytesMax) break;
+    if (bytes > bytesMax) break;
     queued.push(words);
   }
   return itemOf(queued);
@@ -231,5 +239,5 @@ export function shareOfTime(make: (i: number) => Words, engine: Engine = filled(
   const item = longest(make);
   const startMs = workedMs();
   carryOut(engine, item);
-  return (workedMs() - startMs) / (limits.transactionWorkMax / 1e6);
+  return (workedMs() - startMs) / engine.scriptTime.limitMs;
 }

@@ -90,6 +90,13 @@ export function newestClient(): EngineClient {
   return new EngineClient(engine);
 }
 
+/** Like `newestClient`, with a low `busy-reply-threshold`, so that tests reach it quickly. */
+export function clientWithTimeLimit(ms: number): EngineClient {
+  const client = newestClient();
+  assert.equal(client.run("KVORUM", "SCRIPTTIME", ms), "OK");
+  return client;
+}
+
 function argumentsOf(words: readonly Word[]): Arguments {
   return encodeArguments(words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word)))));
 }

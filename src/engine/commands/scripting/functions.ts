@@ -8,6 +8,7 @@ import { decodeFunctions, encodeFunctions } from "../../../rdb/functions.ts";
 import {
   stepsPerCompiledByte,
   stepsPerLookup,
+  stepsPerMs,
   stepsPerPackedByte,
   stepsPerPatternStep,
 } from "../../costs.ts";
@@ -131,7 +132,8 @@ function prepare(x: Execution, code: string): Loaded | string {
     if (error instanceof LuaError) return `ERR Error compiling function: ${String(error.value)}`;
     throw error;
   }
-  start({ rules, keys: [], argv: [], steps: x.workLeft, seed: 0 });
+  const steps = Math.min(x.workLeft, x.state.limits.libraryLoadWorkMax);
+  start({ rules, keys: [], argv: [], steps, seed: 0 });
   client.beginLoading(x);
   try {
     const functions = [...program.load().values()].map(({ name, description, flags }) => {
@@ -151,7 +153,7 @@ function prepare(x: Execution, code: string): Loaded | string {
     if (error instanceof LuaError) return `ERR Error registering functions: ${messageOf(error)}`;
     throw error;
   } finally {
-    if (!rules.isLegacy) x.work += x.workLeft - Math.max(budget.steps || 0, 0);
+    if (!rules.isLegacy) x.work += steps - Math.max(budget.steps || 0, 0);
     finish();
   }
 }
@@ -301,9 +303,11 @@ function restore(x: Execution): void {
 
 function add(x: Execution, codes: readonly string[], policy: string): string {
   const { functions } = x.state;
+  const { transactionWorkMax } = x.state.limits;
   const added: Loaded[] = [];
   for (const code of codes) {
-    if (x.work > x.workLeft) return tooMuchToLoad;
+    if (x.work > Math.min(x.workLeft, transactionWorkMax))
+      return `TOO_LARGE the libraries take longer than ${transactionWorkMax / stepsPerMs} ms to load: restore fewer at a time`;
     const loaded = prepare(x, code);
     if (typeof loaded === "string") return loaded;
     added.push(loaded);
@@ -328,8 +332,6 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   for (const { name, functions: facts, code, program } of added) functions.add(name, facts, code, program);
   return "";
 }
-
-const tooMuchToLoad = `TOO_LARGE the libraries take longer than ${limits.transactionWorkMax / 1e6} ms to load: restore fewer at a time`;
 
 function namesOf({ functions }: { readonly functions: readonly FunctionInfo[] }): string[] {
   return functions.map(({ name }) => name.toLowerCase());

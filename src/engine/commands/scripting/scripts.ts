@@ -84,8 +84,7 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
  */
 export function chargeCompilation(x: Execution, name: string, bytes: number): void {
   const { state } = x;
-  if (state.isInTransaction && !rulesOf(state).isLegacy)
-    x.work += state.scriptTime.stepsToCompile(name, bytes);
+  if (state.isInTransaction && !rulesOf(state).isLegacy) x.work += state.budget.stepsToCompile(name, bytes);
 }
 
 /**
@@ -127,7 +126,7 @@ function load(x: Execution): void {
 }
 
 /**
- * KVORUM SCRIPTTIME ms: sets the time limit for scripts. A cluster member writes it to the log for CONFIG SET
+ * KVORUM SCRIPTTIME ms: sets the time limit of scripts and transactions. A cluster member writes it to the log for CONFIG SET
  * busy-reply-threshold.
  */
 function setTime({ args, state, out }: Execution): void {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { introducedIn } from "../../version.ts";
 
 function repeat<T>(count: number, make: (i: number) => T): T[] {
@@ -52,10 +53,12 @@ const cases: readonly (readonly [line: string, prepare: (client: EngineClient) =
     ],
   ];
 
-/** Whether a transaction with `count` copies of a command stays within its work limit. */
+/** Whether a transaction with `count` copies of a command stays within a work limit of 20 ms. */
 function fits(client: EngineClient, words: readonly Word[], count: number): boolean {
   const before = client.engine.revision;
-  client.transaction(["INCR", "executed"], ...repeat(count, () => words));
+  withLimits({ transactionWorkMax: 20_000_000 }, () =>
+    client.transaction(["INCR", "executed"], ...repeat(count, () => words)),
+  );
   return client.engine.revision > before;
 }
 

@@ -178,9 +178,9 @@ test("a reply that proves too long in a later slice becomes one error, and nothi
 test("an iteration stops and is rolled back when its transaction or script reaches the work limit", () => {
   for (const line of ["ZREMRANGEBYRANK zset 1 -1", "LREM list 0 again", "COPY zset copy"]) {
     const words = line.split(" ");
-    const client = withLimits({ scriptMs: 0.09 }, () => filledFor(words));
+    const client = filledFor(words);
     const before = stateHash(client.engine);
-    withLimits({ ...small, transactionWorkMax: 90_000 }, () => {
+    withLimits({ ...small, transactionWorkMax: 90_000, transactionWorkMin: 90_000 }, () => {
       assert.match(client.transaction(words)[0]!, /^-TOO_LARGE \w+ takes too long/);
       assert.match(client.run("EVAL", "redis.pcall(unpack(ARGV))", 0, ...words), /^-TOO_LARGE the script/);
     });
@@ -191,7 +191,7 @@ test("an iteration stops and is rolled back when its transaction or script reach
 
 test("removing all members, or an element near an end, is little work", () => {
   const client = filledFor(["zset", "list"]);
-  withLimits({ ...small, transactionWorkMax: 90_000 }, () => {
+  withLimits({ ...small, transactionWorkMax: 90_000, transactionWorkMin: 90_000 }, () => {
     client.transaction(["ZREMRANGEBYRANK", "zset", 0, -1], ["LREM", "list", -1, "again"]);
     assert.deepEqual([client.run("EXISTS", "zset"), client.run("LLEN", "list")], ["0", "1999"]);
     assert.deepEqual([client.run("LREM", "list", 2, "again"), client.turns], ["2", 1]);

@@ -25,7 +25,7 @@ function withLimits(other: Partial<Record<keyof typeof limits, number>>, run: ()
   }
 }
 
-const little = { transactionWorkMax: 1_000_000 };
+const little = { transactionWorkMax: 1_000_000, transactionWorkMin: 1_000_000 };
 
 test("each command that iterates over a collection stops at its transaction's work limit", () => {
   const restore = ["RESTORE", "to", 0, c.reply("DUMP", "many:list") as Buffer, "REPLACE"];
@@ -79,7 +79,7 @@ test("a few long elements are processed in slices, with the same result as in a 
   for (const steps of [...lines.map((line) => [line]), ...removals, ["COPY long:list to", "RPOP to 7"]]) {
     const commands = ["DEL to", ...steps].map((line) => line.split(" "));
     let atOnce: string | undefined;
-    withLimits({ transactionWorkMax: 1e9 }, () => {
+    withLimits({ transactionWorkMin: 1e9 }, () => {
       atOnce = c.transaction(...commands).at(-1);
     });
     const stored = c.reply("DUMP", "to");

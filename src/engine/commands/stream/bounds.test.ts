@@ -51,7 +51,7 @@ for (const line of [
     const { client, run } = withEntries("v".repeat(5_000));
     run("XGROUP CREATE s h 0");
     run("XREADGROUP GROUP g ann STREAMS s >");
-    withLimits({ transactionWorkMax: 400_000 }, () => {
+    withLimits({ transactionWorkMax: 400_000, transactionWorkMin: 400_000 }, () => {
       const [reply] = client.transaction(line.split(" "));
       assert.ok(reply!.length < 500_000, `${reply!.length} bytes`);
     });

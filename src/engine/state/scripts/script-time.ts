@@ -1,165 +1,144 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerCompiledByte } from "../../costs.ts";
+import { stepsPerMs } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { introducedIn } from "../../version.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
+import {
+  legacyLimitMs,
+  legacyLimitMsMax,
+  Penalties,
+  type Penalty,
+  penaltyLimitMs,
+} from "./legacy-script-time.ts";
+
+/** Consecutive aborts: how many there were, and the cluster time until which they reduce the time limit. */
+interface Burst {
+  readonly aborts: number;
+  readonly until: number;
+}
+
+const noBurst: Burst = { aborts: 0, until: 0 };
+
+/** The stored form. Engine version 7 stores an array. */
+type Row = { readonly limitMs?: number; readonly burst: Burst } | [limitMs: number, penalties: Penalty[]];
 
 /**
- * Scripts that were recently stopped for exceeding a limit, keyed by script name, oldest first. Each has a
- * reduced time limit until the cluster time `until`; `forMs` is the length of that penalty period.
- */
-type Stopped = Map<string, readonly [until: number, forMs: number]>;
-
-/**
- * The time limit of scripts: `busy-reply-threshold`, or a reduced limit for a script that was recently
- * stopped for exceeding it. Time is counted in steps (deterministic units of CPU cost, about 1 ns each), and
- * the limits are replicated, since every member must stop a script at the same step.
+ * The time limit of scripts and transactions, `busy-reply-threshold`. Time is counted in steps (deterministic
+ * units of CPU cost, about 1 ns each), and the limit is replicated, since every member must abort at the same
+ * step. It is stored as JSON in one system table row, which is absent until something differs from the default.
  *
- * The limits are stored in one system table row with an empty key, as JSON:
- * [limit in ms, [[name, until, forMs] …]]. The row is absent until the limit is set or a script is penalized.
+ * Nodes throttle a client once its script was aborted, but by then the log may hold many more of its calls.
+ * Each abort therefore reduces the limit for the entries that were appended at about the same time.
  */
 export class ScriptTime {
-  /** The error reply for the script that was stopped last. Reset to "" when a transaction begins. */
-  reason = "";
   readonly #tables: Tables;
   readonly #rows: Rows;
-  #limitMs: number = limits.scriptMs;
-  #stopped: Stopped = new Map();
-  /** Scripts that were stopped while running as reads, which bypass the log. Local to this member. */
-  readonly #stoppedReads: Stopped = new Map();
-  /**
-   * The name of the script that was stopped in the running transaction. Its limit is reduced after the
-   * transaction is undone.
-   */
-  #stoppedScript: string | undefined;
-  /** The scripts and libraries that the running transaction has used. `#usedBytes` is their total size. */
-  readonly #used = new Set<string>();
-  #usedBytes = 0;
+  readonly #state: { readonly version: number };
+  /** The limit that an operator has set; undefined for the default. */
+  #configuredMs: number | undefined;
+  #burst = noBurst;
+  #legacyMs = legacyLimitMs;
+  #penalties = new Penalties();
+  /** Local: the same for read-only scripts, which bypass the log. */
+  #readBurst = noBurst;
+  #readPenalties = new Penalties();
 
-  constructor(store: Tables) {
+  constructor(store: Tables, state: { readonly version: number }) {
     this.#tables = store;
     this.#rows = new Rows(store);
+    this.#state = state;
+  }
+
+  /** Whether the limits of engine version 7 apply. */
+  get isLegacy(): boolean {
+    return this.#state.version < introducedIn.productionSizes;
   }
 
   get limitMs(): number {
-    return this.#limitMs;
+    return this.isLegacy ? this.#legacyMs : (this.#configuredMs ?? limits.transactionWorkMax / stepsPerMs);
   }
 
-  /** Maximum number of steps (about 1 ns each) for all scripts of one transaction together. */
-  get steps(): number {
-    return this.#limitMs * stepsPerMs;
+  /** The highest limit that can be set. */
+  get limitMsMax(): number {
+    return this.isLegacy ? legacyLimitMsMax : limits.scriptMsMax;
   }
 
-  /** Call this when a transaction begins. */
-  begin(): void {
-    this.reason = "";
-    if (this.#usedBytes === 0) return;
-    this.#used.clear();
-    this.#usedBytes = 0;
-  }
-
-  /**
-   * Returns the steps to charge for compiling a script or library. Each is charged once per transaction,
-   * whether or not this member has it cached, and only after the transaction has used more than
-   * `freeCompiledBytes` of source, which normal applications never do.
-   */
-  stepsToCompile(name: string, bytes: number): number {
-    if (this.#used.has(name)) return 0;
-    this.#used.add(name);
-    this.#usedBytes += bytes + 1;
-    return this.#usedBytes > freeCompiledBytes ? stepsPerCompiledByte * bytes : 0;
-  }
-
-  /** Sets the limit and lifts all reduced limits. As in Redis, 0 means the maximum. */
+  /** Sets the limit and ends all reductions. 0, which disables the threshold in Redis, means the maximum. */
   setLimit(ms: number): void {
-    this.#limitMs = Math.min(ms || limits.scriptMsMax, limits.scriptMsMax);
-    this.#stopped.clear();
-    this.#stoppedReads.clear();
+    const limitMs = Math.min(ms || this.limitMsMax, this.limitMsMax);
+    if (this.isLegacy) this.#load([limitMs, []]);
+    else this.#load({ limitMs, burst: noBurst });
+    this.#readBurst = noBurst;
+    this.#readPenalties = new Penalties();
     this.#write();
   }
 
-  /** Returns the current step limit of a script, which is reduced if it was recently stopped. */
-  stepsOf(name: string, now: number, isRead: boolean): number {
-    return this.#isStopped(name, now, isRead) ? Math.min(this.steps, stoppedSteps) : this.steps;
+  /** Returns the limit at a cluster time: `limitMs`, or a quarter of that for each abort in a current burst. */
+  limitMsAt(now: number, isRead: boolean): number {
+    const { aborts, until } = isRead ? this.#readBurst : this.#burst;
+    if (now >= until) return this.limitMs;
+    return Math.max(Math.floor(this.limitMs / 2 ** Math.min(2 * aborts, 30)), limits.reducedScriptMsMin);
   }
 
-  /**
-   * Records that a script with a budget of `steps` was stopped. If it exceeded a memory limit, `memory`
-   * describes that limit.
-   */
-  stop(name: string, steps: number, now: number, isRead: boolean, memory?: string): void {
-    if (memory !== undefined)
-      this.reason = `TOO_LARGE the script allocates more than ${memory}: ${undone}. Split its work`;
-    else if (steps === stoppedSteps && this.#isStopped(name, now, isRead)) this.reason = stoppedBefore;
-    else this.reason = this.#defaultReason;
-    // Do not penalize a script with a small budget: earlier scripts may have used up the transaction's time.
-    if (steps <= Math.max(stoppedSteps, this.steps / 2)) return;
-    if (isRead) penalize(this.#stoppedReads, name, now);
-    else this.#stoppedScript = name;
+  /** Whether a script has a reduced limit under engine version 7. */
+  isPenalized(name: string, now: number, isRead: boolean): boolean {
+    return (
+      this.isLegacy && (this.#penalties.has(name, now) || (isRead && this.#readPenalties.has(name, now)))
+    );
   }
 
-  get #defaultReason(): string {
-    const orRaise =
-      this.#limitMs < limits.scriptMsMax ? `, or raise that setting up to ${limits.scriptMsMax}` : "";
-    return `TOO_LARGE the script takes longer than ${this.#limitMs} ms (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
+  /** Records an abort, after its changes were rolled back. A low limit needs no reduction. */
+  recordAbort(now: number, isRead: boolean): void {
+    if (this.limitMs * stepsPerMs <= limits.transactionWorkMin) return;
+    const { aborts, until } = isRead ? this.#readBurst : this.#burst;
+    // Later aborts do not extend a burst, or calls that only exceed the reduced limit would keep it going.
+    const burst = now < until ? { aborts: aborts + 1, until } : { aborts: 1, until: now + this.limitMs / 10 };
+    if (isRead) this.#readBurst = burst;
+    else {
+      this.#burst = burst;
+      this.#write();
+    }
   }
 
-  /** Called after a transaction was undone for taking too long. Reduces the limit of the stopped script. */
-  undone(now: number): void {
-    this.reason ||= this.#defaultReason;
-    if (this.#stoppedScript === undefined) return;
-    penalize(this.#stopped, this.#stoppedScript, now);
-    this.#stoppedScript = undefined;
-    this.#write();
+  /** Records an abort under engine version 7, of a script that had a budget of `steps`. */
+  penalize(name: string, steps: number, now: number, isRead: boolean): void {
+    // A script with a small budget is not to blame: earlier scripts may have used up the transaction's time.
+    if (steps <= Math.max(penaltyLimitMs, this.#legacyMs / 2) * stepsPerMs) return;
+    (isRead ? this.#readPenalties : this.#penalties).add(name, now);
+    if (!isRead) this.#write();
   }
 
   /** Reloads the limits from the system table, after a snapshot was loaded or a transaction undone. */
   reload(): void {
     const exists = this.#rows.seek(tables.scriptTime, noKey);
-    const text = exists ? this.#rows.readValue(found).copy().toString("latin1") : `[${limits.scriptMs},[]]`;
-    const [limitMs, stopped] = JSON.parse(text) as [number, [string, number, number?][]];
-    this.#limitMs = limitMs;
-    this.#stopped = new Map(
-      stopped.map(([name, until, forMs = limits.stoppedScriptForMs]) => [name, [until, forMs]]),
+    this.#load(
+      exists ? JSON.parse(this.#rows.readValue(found).copy().toString("latin1")) : [legacyLimitMs, []],
     );
   }
 
-  #isStopped(name: string, now: number, isRead: boolean): boolean {
-    return has(this.#stopped, name, now) || (isRead && has(this.#stoppedReads, name, now));
+  #load(row: Row): void {
+    if (!Array.isArray(row)) {
+      this.#configuredMs = row.limitMs;
+      this.#burst = row.burst;
+      return;
+    }
+    const [limitMs, penalties] = row;
+    this.#legacyMs = limitMs;
+    this.#penalties = new Penalties(penalties);
+    // A limit that was lowered survives an upgrade. The old default and anything above it become the new default.
+    this.#configuredMs = limitMs < legacyLimitMs ? limitMs : undefined;
+    this.#burst = noBurst;
   }
 
   #write(): void {
-    const stopped = [...this.#stopped].map(([name, times]) => [name, ...times]);
-    const bytes = Buffer.from(JSON.stringify([this.#limitMs, stopped]), "latin1");
+    const row = this.isLegacy
+      ? [this.#legacyMs, this.#penalties]
+      : { limitMs: this.#configuredMs, burst: this.#burst };
+    const bytes = Buffer.from(JSON.stringify(row), "latin1");
     this.#tables.set(tables.scriptTime, noKey, value.clear().rest(bytes, 0, bytes.length));
   }
 }
-
-function has(stopped: Stopped, name: string, now: number): boolean {
-  return stopped.size > 0 && (stopped.get(name.slice(0, nameBytes))?.[0] ?? now) > now;
-}
-
-/**
- * Starts a penalty period, in which a script has the reduced limit. The period doubles if the script is
- * stopped again during or soon after its previous one.
- */
-function penalize(stopped: Stopped, name: string, now: number): void {
-  for (const [each, [until, forMs]] of stopped) if (until + forMs <= now) stopped.delete(each);
-  const key = name.slice(0, nameBytes);
-  const before = stopped.get(key)?.[1] ?? 0;
-  stopped.delete(key);
-  if (stopped.size >= limits.stoppedScriptsMax) stopped.delete(stopped.keys().next().value!);
-  const forMs = Math.min(2 * before || limits.stoppedScriptForMs, limits.stoppedScriptForMsMax);
-  stopped.set(key, [now + forMs, forMs]);
-}
-
-/** Maximum stored length of a script name. A function's name could otherwise be as long as its library. */
-const nameBytes = 128;
-const freeCompiledBytes = 1_048_576;
-const stepsPerMs = 1_000_000;
-const stoppedSteps: number = limits.stoppedScriptMs * stepsPerMs;
-const undone = "it was stopped and has changed nothing";
-const stoppedBefore = `TOO_LARGE the script takes longer than ${limits.stoppedScriptMs} ms, which is all that it gets for ${limits.stoppedScriptForMs / 1000} to ${limits.stoppedScriptForMsMax / 1000} s after it has passed busy-reply-threshold: ${undone}. Try again later`;
 
 const noKey: RowKey = new RowKey();
 const value: RowKey = new RowKey();

@@ -1,9 +1,8 @@
 import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Command } from "../../../protocol/commands/definition.ts";
-import { stepsPerArgument, stepsPerCommand } from "../../costs.ts";
 import { type PagePool, pageBytes } from "./pages.ts";
-import { classes, slabBytesMax } from "./size-classes.ts";
+import { classes } from "./size-classes.ts";
 
 /**
  * The kind of memory allocation that a command may make. The executor uses it to compute how many free pages
@@ -42,6 +41,9 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  *
  * Nodes are larger when sorted set members have equal scores and a common prefix of 200 bytes or more. The
  * reserve (`pagesReserved`) covers that excess.
+ *
+ * These bounds are far too high for long transactions, which copy a shared node only once, and a script's
+ * writes are not known in advance. Both are bounded by `pagesDemandedMax` instead.
  */
 export class Demand {
   /** Whether any of the commands has the `denyoom` flag, and so is rejected when memory is short. */
@@ -70,7 +72,8 @@ export class Demand {
     if (command.denyOom) this.grows = true;
     const bytes = args.to - args.from;
     if (allocates === "script") {
-      this.#addScript();
+      this.#hasScript = true;
+      this.grows = true;
       return;
     }
     if (allocates === "request") {
@@ -86,26 +89,11 @@ export class Demand {
     }
   }
 
-  /**
-   * Adds the demand of a script. All scripts of a transaction share one CPU limit, so only the first adds
-   * any.
-   */
-  #addScript(): void {
-    if (this.#hasScript) return;
-    this.#hasScript = true;
-    this.grows = true;
-    this.#puts += scriptWorkMax / stepsPerCommand;
-    this.#putBytes += scriptWorkMax;
-    this.#elements += elementsOfScriptMax;
-    this.#elementBytes += scriptWorkMax;
-    this.#copies += copiesOfScriptMax;
-    this.#hasResult = true;
-  }
-
   get pages(): number {
+    if (this.#hasScript) return pagesDemandedMax;
     let pages = this.#copies + pagesForPuts(this.#puts, this.#putBytes);
     if (this.#elements > 0) pages += pagesForElements(this.#elements, this.#elementBytes);
-    return this.#hasResult ? pages + pagesForResult : pages;
+    return Math.min(this.#hasResult ? pages + pagesForResult : pages, pagesDemandedMax);
   }
 }
 
@@ -117,39 +105,16 @@ function pagesForPuts(puts: number, bytes: number): number {
 export const pathBytesMax: number = 32 * 1024;
 
 function pagesForElements(elements: number, bytes: number): number {
-  const changed = Math.min(elements, elementsMax);
-  return classes + Math.ceil((6 * bytes + pathBytesMax * changed) / pageBytes);
+  return classes + Math.ceil((6 * bytes + pathBytesMax * elements) / pageBytes);
 }
-
-/**
- * Maximum number of elements that a transaction can change. A transaction is undone once it exceeds its work
- * limit (a budget of CPU cost), so only its last command can go beyond that limit.
- */
-const elementsMax: number = limits.transactionWorkMax / stepsPerArgument + limits.argumentsMax;
-
-const scriptWorkMax: number = limits.scriptMsMax * 1e6;
-/**
- * Maximum number of elements that a script can change: one per command within its work limit, plus
- * `limits.argumentsMax` for the last command.
- */
-const elementsOfScriptMax: number = scriptWorkMax / stepsPerCommand + limits.argumentsMax;
-/**
- * Maximum number of large records (one page each) that a script can copy. Each copied byte uses one unit of
- * the script's CPU budget.
- */
-const copiesOfScriptMax: number = Math.ceil(scriptWorkMax / slabBytesMax) + 1;
 
 const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) / pageBytes);
 
-/** Minimum request bytes per written record: `$0\r\n\r\n` for both the key and the value. */
-const putBytesMin = 12;
-
-/** Maximum number of pages that a command or transaction can demand: about 20,100. */
-const pagesDemandedMax: number =
-  limits.transactionCommandsMax +
-  pagesForResult +
-  pagesForPuts(limits.commandBytesMax / putBytesMin, limits.commandBytesMax) +
-  pagesForElements(elementsMax, limits.commandBytesMax);
+/**
+ * Maximum number of pages that a command, script or transaction can demand: about 10,000. Its writes are
+ * limited to `limits.transactionWriteWorkMax` steps of up to two bytes each, and the last one may exceed that.
+ */
+const pagesDemandedMax: number = Math.ceil((2 * limits.transactionWriteWorkMax) / pageBytes) + pagesForResult;
 
 /**
  * Pages (1 GiB) reserved for commands such as EXPIRE and RENAME, which must work even while commands that add

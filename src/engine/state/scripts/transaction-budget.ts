@@ -1,0 +1,136 @@
+import { limits } from "../../../base/limits.ts";
+import { stepsPerCompiledByte, stepsPerMs } from "../../costs.ts";
+import { limitsOf } from "../../replicated-limits.ts";
+import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
+import type { ScriptTime } from "./script-time.ts";
+
+/** Total size of the scripts that one transaction may compile free of charge. Applications stay below it. */
+const freeCompiledBytes = 1_048_576;
+
+const undone = "it was stopped and has changed nothing";
+
+/**
+ * What the running transaction or read-only script may still use, and why it was aborted. All amounts are in
+ * steps (deterministic units of CPU cost, see costs.ts), so every member aborts at the same point.
+ */
+export class TransactionBudget {
+  /** The error reply if the budget was exceeded, otherwise "". */
+  error = "";
+  readonly #time: ScriptTime;
+  #now = 0;
+  #isRead = false;
+  #limitMs = 0;
+  /** Steps left for all commands. Under engine version 7, scripts do not count towards it. */
+  #stepsLeft = 0;
+  #scriptStepsLeft = 0;
+  #writeStepsLeft = 0;
+  /** The name and the budget of the script that was aborted. */
+  #aborted: readonly [name: string, steps: number] | undefined;
+  /** The scripts and libraries that the transaction has used, and their total size. */
+  readonly #compiled = new Set<string>();
+  #compiledBytes = 0;
+
+  constructor(time: ScriptTime) {
+    this.#time = time;
+  }
+
+  /** Resets the budget. Unless `isBounded`, commands other than scripts may take any time. */
+  begin(now: number, isRead: boolean, isBounded: boolean = true): void {
+    const time = this.#time;
+    this.error = "";
+    this.#now = now;
+    this.#isRead = isRead;
+    this.#aborted = undefined;
+    this.#limitMs = time.limitMsAt(now, isRead);
+    this.#scriptStepsLeft = this.#limitMs * stepsPerMs;
+    this.#stepsLeft = isBounded ? this.#transactionSteps : Number.POSITIVE_INFINITY;
+    this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
+    if (this.#compiledBytes === 0) return;
+    this.#compiled.clear();
+    this.#compiledBytes = 0;
+  }
+
+  /** Returns the steps that the next command may use. */
+  stepsLeft(isScript: boolean): number {
+    if (!isScript) return this.#stepsLeft;
+    return this.#time.isLegacy ? this.#scriptStepsLeft : Math.min(this.#scriptStepsLeft, this.#stepsLeft);
+  }
+
+  /** Returns the steps that a script may use, of the `left` that its command has. */
+  stepsOfScript(name: string, left: number): number {
+    const isPenalized = this.#time.isPenalized(name, this.#now, this.#isRead);
+    return isPenalized ? Math.min(left, penaltyLimitMs * stepsPerMs) : left;
+  }
+
+  /** Charges for an executed command. Returns false if the budget is exceeded. */
+  spend(steps: number, isScript: boolean): boolean {
+    if (isScript) this.#scriptStepsLeft -= steps;
+    if (!isScript || !this.#time.isLegacy) this.#stepsLeft -= steps;
+    if (!(this.#scriptStepsLeft >= 0)) this.error ||= this.#timeError("script", this.#limitMs);
+    else if (!(this.#stepsLeft >= 0))
+      this.error ||= this.#time.isLegacy
+        ? legacyTransactionError
+        : this.#timeError("transaction", this.#transactionSteps / stepsPerMs);
+    return this.error === "";
+  }
+
+  /**
+   * Charges for a write or a published message, whose memory is held until the transaction ends. Returns false
+   * if the transaction holds too much.
+   */
+  hold(steps: number): boolean {
+    this.#writeStepsLeft -= steps;
+    if (this.#writeStepsLeft >= 0) return true;
+    this.error ||= `TOO_LARGE the script or transaction writes or publishes more than can be held for a rollback (about 3 million changes or 2 GB): ${undone}. Split its work`;
+    return false;
+  }
+
+  /**
+   * Returns the steps to charge for compiling a script or library. Each is charged once per transaction,
+   * whether or not this member has it cached.
+   */
+  stepsToCompile(name: string, bytes: number): number {
+    if (this.#compiled.has(name)) return 0;
+    this.#compiled.add(name);
+    this.#compiledBytes += bytes + 1;
+    return this.#compiledBytes > freeCompiledBytes ? stepsPerCompiledByte * bytes : 0;
+  }
+
+  /** Records that a script with a budget of `steps` was aborted. `memory` describes an exceeded memory limit. */
+  abortScript(name: string, steps: number, memory?: string): void {
+    this.#aborted = [name, steps];
+    if (memory !== undefined)
+      this.error ||= `TOO_LARGE the script uses more than ${memory}: ${undone}. Split its work`;
+    else if (steps === penaltyLimitMs * stepsPerMs && this.#time.isPenalized(name, this.#now, this.#isRead))
+      this.error = penaltyError;
+    else this.error ||= this.#timeError("script", this.#limitMs);
+  }
+
+  /** Reduces the time limit of later calls. Call this after an aborted transaction was rolled back. */
+  recordAbort(): void {
+    const time = this.#time;
+    if (!time.isLegacy) time.recordAbort(this.#now, this.#isRead);
+    else if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
+  }
+
+  /** The steps of a whole transaction. A low limit that is meant for scripts does not break small ones. */
+  get #transactionSteps(): number {
+    if (this.#time.isLegacy) return legacyTransactionSteps;
+    const stepsMin = this.#limitMs < this.#time.limitMs ? 0 : limits.transactionWorkMin;
+    return Math.max(this.#limitMs * stepsPerMs, stepsMin);
+  }
+
+  #timeError(subject: "script" | "transaction", ms: number): string {
+    const { limitMs, limitMsMax } = this.#time;
+    const exceeded = `TOO_LARGE the ${subject} takes longer than ${ms} ms`;
+    if (ms < limitMs)
+      return `${exceeded}, the reduced limit directly after other calls have exceeded busy-reply-threshold: ${undone}. Try again`;
+    const orRaise = limitMs < limitMsMax ? `, or raise that setting up to ${limitMsMax}` : "";
+    return `${exceeded} (busy-reply-threshold): ${undone}. Split its work${orRaise}`;
+  }
+}
+
+const legacyTransactionSteps: number = limitsOf(1).transactionWorkMax;
+
+/** The error of a transaction that exceeds the work limit of engine versions before 8. */
+export const legacyTransactionError: string = `TOO_LARGE it takes longer than ${legacyTransactionSteps / stepsPerMs} ms: split it`;
