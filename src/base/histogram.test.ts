@@ -11,13 +11,13 @@ test("each duration is counted in the smallest power-of-two bucket that holds it
   assert.deepEqual(histogram.classes().slice(0, 12), [2, 1, 2, 1, 0, 0, 0, 0, 0, 0, 1, 1]);
 });
 
-test("a percentile is an upper bound on the duration of that share of events", () => {
+test("a percentile is a close upper bound on the duration of that share of events", () => {
   const histogram = new Histogram();
   histogram.add(0.01, 98);
   histogram.add(3, 2);
   assert.deepEqual(
-    [0.5, 0.98, 0.99, 1].map((share) => histogram.micros(share)),
-    [16, 16, 4096, 4096],
+    [0, 0.5, 0.98, 0.99, 1].map((share) => Math.round(histogram.micros(share))),
+    [10, 10, 10, 3025, 3025],
   );
 });
 

@@ -1,50 +1,53 @@
 /**
- * Latency histogram with power-of-two buckets: up to 1 µs, 2 µs, 4 µs and so on. It uses constant memory, and
- * the histograms of several members can be summed.
+ * Latency histogram with logarithmic buckets, from 1 µs upward. It uses constant memory, and the histograms
+ * of several members can be summed.
  */
 export class Histogram {
   count = 0;
   sumMs = 0;
-  readonly #counts = new Float64Array(bucketCount);
+  /** Bucket i counts the durations up to 2 ** (i / bucketsPerPower) µs that no earlier bucket counts. */
+  readonly #counts = new Float64Array(lastBucket + 1);
 
   /** Records `times` events that each took `ms` milliseconds. */
   add(ms: number, times = 1): void {
-    const micros = Math.ceil(ms * 1000);
-    const bucket = micros <= 1 ? 0 : Math.min(bucketCount - 1, Math.ceil(Math.log2(micros)));
+    const micros = ms * 1000;
+    const bucket = micros <= 1 ? 0 : Math.min(lastBucket, Math.ceil(Math.log2(micros) * bucketsPerPower));
     this.#counts[bucket]! += times;
     this.count += times;
     this.sumMs += ms * times;
   }
 
-  /** Number of events that took at most 2 ** `power` µs. The last bucket also includes all longer events. */
+  /** Number of events that took at most 2 ** `power` µs. The highest power also includes all longer events. */
   countUpTo(power: number): number {
     let count = 0;
-    for (let bucket = 0; bucket <= power; bucket++) count += this.#counts[bucket]!;
+    for (let bucket = 0; bucket <= power * bucketsPerPower; bucket++) count += this.#counts[bucket]!;
     return count;
   }
 
-  /** Returns the count in each bucket. Bucket i covers durations above 2 ** (i - 1) µs, up to 2 ** i µs. */
+  /** Returns a count for each power of two. Element i covers durations above 2 ** (i - 1) µs, up to 2 ** i µs. */
   classes(): number[] {
-    return [...this.#counts];
+    const classes = new Array<number>(powerMax + 1).fill(0);
+    for (let bucket = 0; bucket <= lastBucket; bucket++)
+      classes[Math.ceil(bucket / bucketsPerPower)]! += this.#counts[bucket]!;
+    return classes;
   }
 
-  /** Returns, for each non-empty bucket, its upper bound in µs and the cumulative count. */
+  /** Returns, for each non-empty element of `classes`, its upper bound in µs and the cumulative count. */
   steps(): [micros: number, count: number][] {
-    const steps: [number, number][] = [];
-    let count = 0;
-    for (let bucket = 0; bucket < bucketCount; bucket++) {
-      if (this.#counts[bucket] === 0) continue;
-      count += this.#counts[bucket]!;
-      steps.push([2 ** bucket, count]);
-    }
-    return steps;
+    return this.classes().flatMap((count, power) =>
+      count === 0 ? [] : [[2 ** power, this.countUpTo(power)]],
+    );
   }
 
   /** Returns the quantile `share` (0.99 for p99) in µs, as the upper bound of the bucket that contains it. */
   micros(share: number): number {
-    let power = 0;
-    while (power < bucketCount - 1 && this.countUpTo(power) < share * this.count) power++;
-    return 2 ** power;
+    const rank = Math.max(1, share * this.count);
+    let count = 0;
+    for (let bucket = 0; bucket <= lastBucket; bucket++) {
+      count += this.#counts[bucket]!;
+      if (count >= rank) return 2 ** (bucket / bucketsPerPower);
+    }
+    return 0;
   }
 
   clear(): void {
@@ -54,5 +57,8 @@ export class Histogram {
   }
 }
 
-/** Number of buckets. The last one starts at 2 ** 35 µs, which is over nine hours. */
-const bucketCount = 37;
+/** The highest bucket ends at 2 ** 36 µs, which is 19 hours. */
+const powerMax = 36;
+/** Each bucket is 4.4 % wider than the previous one, which bounds the error of a quantile. */
+const bucketsPerPower = 16;
+const lastBucket: number = powerMax * bucketsPerPower;

@@ -129,7 +129,11 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       store.revision,
     ])
     .gauge("kvorum_memory_data_bytes", "Memory used by the data.", [store.residentBytes])
-    .gauge("kvorum_memory_used_bytes", "Memory in use that counts toward maxmemory.", [server.usedBytes()])
+    .gauge(
+      "kvorum_memory_used_bytes",
+      "Memory used by the process baseline, the data and client buffers. Client buffers do not count toward maxmemory.",
+      [server.usedBytes()],
+    )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
     .counter("kvorum_keys_expired_total", "Keys removed because they expired.", [
       store.expiredKeys - stats.expiredKeysBefore,

@@ -26,8 +26,8 @@ import type { Evictor } from "./memory/evictor.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
+import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
-import type { SlowLog } from "./stats/slowlog.ts";
 import type { Stats } from "./stats/stats.ts";
 
 /**
@@ -88,7 +88,7 @@ export interface ServerContext {
   readonly stats: Stats;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
-  readonly slowlog: SlowLog;
+  readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
   readonly backups: Backups;

@@ -3,7 +3,7 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { ClientContext } from "./context.ts";
-import { isSecret } from "./stats/slowlog.ts";
+import { isSecret } from "./stats/command-log.ts";
 
 /** The clients that have sent MONITOR. They receive the non-admin commands that this node's clients run. */
 export class Monitors {

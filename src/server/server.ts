@@ -33,17 +33,12 @@ import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
+import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
-import { SlowLog } from "./stats/slowlog.ts";
 import { Stats } from "./stats/stats.ts";
 
 /** The interval for updating `coarseMs` and checking for idle clients. Idle times need no more precision. */
 const coarseTickMs = 100;
-/**
- * The sampling rate for timing small, fast commands: one in this many. It is prime, so that each command of a
- * short repeating sequence gets sampled.
- */
-const commandsPerTiming = 251;
 
 /** The client connections of a node and their shared state. */
 export class Server implements ServerContext {
@@ -54,7 +49,7 @@ export class Server implements ServerContext {
   readonly settings: Settings;
   readonly replicatedSettings: ReplicatedSettings;
   readonly stats: Stats;
-  readonly slowlog: SlowLog;
+  readonly commandLogs: CommandLogs;
   readonly latency: LatencyMonitor;
   readonly loop: LoopWatch;
   readonly outputPool: OutputPool = new OutputPool(limits.outputSpareBytes);
@@ -94,8 +89,6 @@ export class Server implements ServerContext {
    * other clients are served.
    */
   readonly #subscribersToFlush: Connection[] = [];
-  /** The number of small, fast commands since the last timed one. */
-  #untimed = 0;
   readonly #ticks: Timer;
   #listener: Listener | undefined;
   #nextId = 1;
@@ -161,7 +154,7 @@ export class Server implements ServerContext {
     this.pause = new Pause(parts.clock);
     this.admission = new Admission(this, this.#memoryLimit);
     this.#connectionLimits = new ConnectionLimits(this.settings, this.stats);
-    this.slowlog = new SlowLog();
+    this.commandLogs = createCommandLogs(parts.clock, this.settings);
     this.latency = new LatencyMonitor();
     this.backups = new Backups(parts.clock);
     this.loop = parts.process.watchLoop();
@@ -272,9 +265,7 @@ export class Server implements ServerContext {
   timingOf(command: Command, args: Arguments): number {
     if (!isQuick(command) || this.settings.timesFastCommands) return 1;
     if (args.count > limits.quickArgumentsMax || args.to - args.from > limits.quickBytesMax) return 1;
-    if (++this.#untimed < commandsPerTiming) return 0;
-    this.#untimed = 0;
-    return commandsPerTiming;
+    return this.stats.sampleWeight(command);
   }
 
   /**
@@ -285,12 +276,9 @@ export class Server implements ServerContext {
     const { settings, clock } = this;
     connection.spent(spentMs);
     const micros = Math.round(spentMs * 1000);
-    this.stats.noteTime(command, spentMs, times);
-    if (settings.slowlogMicros >= 0 && micros >= settings.slowlogMicros) {
-      if (!command.flags.includes("skip_slowlog")) {
-        this.slowlog.add(clock.wallMs(), micros, command, args, connection.state, settings.slowlogEntries);
-      }
-    }
+    this.stats.noteTime(command, spentMs, times, settings.tracksLatency);
+    if (reachesThreshold(micros, settings.slowlogMicros))
+      this.commandLogs.slow.add(micros, command, args, connection.state);
     this.latency.noteCommand(clock, micros, command, settings.latencyThresholdMs);
   }
 

@@ -119,6 +119,17 @@ export const boolean: SettingType<boolean> = {
   },
 };
 
+/** A boolean that is written as in Redis. Its flag takes a value, so that a default of yes can be turned off. */
+export const yesOrNo: SettingType<boolean> = {
+  expected: "yes or no",
+  placeholder: "MODE",
+  parse: (text, syntax) =>
+    syntax === "start" || /^(?:yes|no)$/i.test(text)
+      ? boolean.parse(text, syntax)
+      : new Invalid("argument must be 'yes' or 'no'"),
+  format: (value) => (value ? "yes" : "no"),
+};
+
 /** A password or a shared secret. */
 export const secret: SettingType<string> = {
   expected: "text of at most 512 characters",

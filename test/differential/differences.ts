@@ -230,7 +230,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     conversation: readScript('CONFIG SET save "900 1"'),
     redis: "+OK",
     kvorum:
-      "-ERR CONFIG SET failed (possibly related to argument 'save') - only an empty value is possible here: there is no disk",
+      "-ERR CONFIG SET failed (possibly related to argument 'save') - only an empty value is possible here: snapshots are taken automatically as the log grows",
   },
   {
     title: "An invalid `DEBUG` inside `MULTI`",

@@ -11,6 +11,8 @@ type Words = readonly (string | Buffer)[];
 /** In this test, each clock reading advances the time by this much, and nothing else does. */
 const msPerLook = 5;
 
+const earlierCalls = 1_000_000;
+
 /** One client of a server whose slow log threshold is the interval between two clock readings. */
 async function watched(makeReplica: MakeReplica = local): Promise<Conversation> {
   const conversation = new Conversation(makeReplica, "calm", {
@@ -18,6 +20,8 @@ async function watched(makeReplica: MakeReplica = local): Promise<Conversation> 
     slowlogEntries: 1_000,
   });
   await conversation.open(1);
+  // A command's first calls are all timed. These tests are about commands that are already frequent.
+  conversation.server.stats.calls.fill(earlierCalls);
   return conversation;
 }
 
@@ -27,8 +31,8 @@ function say(conversation: Conversation, ...commands: readonly Words[]): void {
 
 /** The name and duration of each slow log entry, oldest first. */
 function slowCommands({ server }: Conversation): string[] {
-  const entries = server.slowlog.latest(1_000).reverse();
-  return entries.map(({ words, micros }) => `${words[0]} ${micros / 1_000}`);
+  const entries = server.commandLogs.slow.latest(1_000).reverse();
+  return entries.map(({ words, value: micros }) => `${words[0]} ${micros / 1_000}`);
 }
 
 const value = (bytes: number): string => "v".repeat(bytes);
@@ -52,7 +56,7 @@ test("a fast command with few arguments and bytes is seldom timed", async () => 
     return conversation.clock.looks - before;
   };
   // Each event loop iteration reads the clock once for the time of its commands, and 320 commands take a few
-  // iterations at most. One command is timed as a sample for all.
+  // iterations at most.
   const looks = looksFor(40);
   assert.ok(looks < 8, `${looks} looks for 320 commands`);
 });
@@ -106,7 +110,7 @@ for (const [name, makeReplica] of [
     const { calls, durations } = conversation.server.stats;
     const seen = ["set", "copy", "client|list", "get", "exec", "multi"].map((full) => {
       const { id } = commandNamed(full)!;
-      return [full, calls[id], (durations[id]?.sumMs ?? 0) / msPerLook];
+      return [full, calls[id]! - earlierCalls, (durations[id]?.sumMs ?? 0) / msPerLook];
     });
     // EXEC lasts from its own first clock reading to its last, with four readings in between.
     assert.deepEqual(seen, [
@@ -127,13 +131,13 @@ for (const [name, makeReplica] of [
       const pairs = Array.from({ length: Math.min(1_000, count - from) }, (_, i) => [`k${from + i}`, ""]);
       say(conversation, ["MSET", ...pairs.flat()]);
     }
-    conversation.server.slowlog.reset();
+    conversation.server.commandLogs.slow.reset();
     conversation.clock.msPerLook = msPerLook;
     say(conversation, ["KEYS", "nothing*"]);
     assert.deepEqual(slowCommands(conversation), [`KEYS ${slices * msPerLook}`]);
     const { id } = commandNamed("keys")!;
-    assert.deepEqual(conversation.server.stats.calls[id], 1);
-    assert.equal(conversation.server.slowlog.latest(1)[0]!.words[1], "nothing*");
+    assert.deepEqual(conversation.server.stats.calls[id], earlierCalls + 1);
+    assert.equal(conversation.server.commandLogs.slow.latest(1)[0]!.words[1], "nothing*");
   });
 }
 

@@ -78,7 +78,7 @@ test("a client that connected while the users were loading needs the default use
 
 test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait for the hash", async (t) => {
   await using node = await LiveServer.start({ slowlogMicros: 0 });
-  const { access, clock, slowlog } = node.server;
+  const { access, clock, commandLogs } = node.server;
   const [now, hash] = [clock.monotonicMs.bind(clock), access.passwords.hash.bind(access.passwords)];
   const hourMs = 3_600_000;
   t.mock.method(access.passwords, "hash", async (password: Buffer) => {
@@ -88,7 +88,7 @@ test("the slow log names ACL SETUSER, hides its rules, and leaves out the wait f
   });
   using client = await RawClient.connect(node.port);
   await client.call("ACL", "SETUSER", "shop", ">secret");
-  const { words, micros } = slowlog.latest(10).find((entry) => entry.words[0] === "ACL")!;
+  const { words, value: micros } = commandLogs.slow.latest(10).find((entry) => entry.words[0] === "ACL")!;
   assert.deepEqual(words, ["ACL", "SETUSER", "(redacted)", "(redacted)"]);
   assert.ok(micros < hourMs * 1000);
 });

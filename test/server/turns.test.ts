@@ -15,6 +15,8 @@ async function turnsFor(
   const conversation = new Conversation(makeReplica, "calm");
   await conversation.open(1);
   conversation.take({ client: 0, sends: encodeRequest(["SET", "big", Buffer.alloc(100_000, "v")]) });
+  // The first calls of a command are all timed. These tests are about commands that are already frequent.
+  conversation.server.stats.calls.fill(1_000_000);
   conversation.clock.msPerLook = limits.turnMsMax / 2;
   const { turns } = conversation;
   const request = Buffer.concat(commands.map((words) => encodeRequest(words)));

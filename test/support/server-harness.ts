@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
+import { basename } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
-import { type RedisServer, redis, startRedis } from "./redis-server.ts";
+import { type RedisServer, redis, startRedisFrom } from "./redis-server.ts";
 import { LiveServer } from "./server/live-server.ts";
 
 /**
@@ -30,26 +31,32 @@ function wordsOf(line: string): Buffer[] {
 }
 
 /**
- * Patterns that mask what differs between any two servers: client IDs and ports, and the ID, time and
+ * Patterns that mask what differs between any two servers: names, versions, client IDs and ports, and the ID, time and
  * duration of SLOWLOG entries.
  */
 const volatile: readonly (readonly [RegExp, string])[] = [
   [/(\$2\r\nid\r\n):\d+/g, "$1:<id>"],
+  // The name and version of the server, and its modules, in the reply to HELLO.
+  [/(server\r\n)\$\d+\r\n\w+\r\n\$7\r\nversion\r\n\$\d+\r\n[\d.]+/g, "$1<name, version>"],
+  [/(modules\r\n)\*1\r\n.*?args\r\n/gs, "$1"],
   [/127\.0\.0\.1:\d+/g, "<address>"],
   [/\$\d+\r\n<address>/g, "<address>"],
   [/(\*6\r\n):\d+\r\n:\d+\r\n:\d+\r\n/g, "$1<id, seconds, micros>"],
 ];
 
+/** The server to compare with, and the reason to skip the tests if it is not installed. */
+type Peer = typeof redis;
+
 /**
- * Defines tests that kvorum and the installed Redis reply with identical bytes to each command sequence, in
+ * Defines tests that kvorum and `peer` reply with identical bytes to each command sequence, in
  * RESP2 and RESP3.
  */
-export function testBesideRedis(conversations: Readonly<Record<string, Lines>>): void {
-  describe("beside redis-server", redis, () => {
+export function testBesideRedis(conversations: Readonly<Record<string, Lines>>, peer: Peer = redis): void {
+  describe(`beside ${basename(peer.path)}`, peer, () => {
     let theirs: RedisServer;
     let ours: LiveServer;
     before(async () => {
-      theirs = await startRedis("--enable-debug-command", "yes");
+      theirs = await startRedisFrom(peer.path, "--enable-debug-command", "yes");
       ours = await LiveServer.start({
         ...{ maxclients: 10_000, slowlogMicros: 10_000, tcpKeepAliveMs: 300_000 },
         debugCommand: "yes",

@@ -64,6 +64,8 @@ export interface NestedExecutor {
   readonly branch: Branch;
   /** Whether `command` is an engine command that the cluster's engine version supports. */
   has(command: Command): boolean;
+  /** Whether the current engine version defines the command, be it an engine command or a local one. */
+  isDefined(command: Command): boolean;
   /**
    * Executes the write or transaction that the running command, such as SESSION ID, wraps. Only the inner
    * command is assigned a revision. Its reply goes to `out`, immediately or when the returned slice function

@@ -239,6 +239,10 @@ export class Executor implements NestedExecutor {
     return known !== undefined && (known.since ?? 1) <= this.state.version;
   }
 
+  isDefined({ id, queuedSince = 1 }: Command): boolean {
+    return (this.table.commandsById[id]?.since ?? queuedSince) <= this.state.version;
+  }
+
   /**
    * Whether a write stays within the work limit and may be proposed. Engine versions before `boundedTransactions` execute a
    * transaction however long it takes. Under those, the member that received the transaction checks it with a dry run.

@@ -114,12 +114,17 @@ export class ScriptClient {
     );
   }
 
-  /** The command or subcommand in `args`. */
+  /**
+   * The command or subcommand in `args`. A command of a later engine version is unknown, as it is to the
+   * members of earlier releases, because a script can store the error.
+   */
   #find(): Command | undefined {
     const top = findCommand(this.args);
-    return top !== undefined && top.children.length > 0 && this.args.count > 1
-      ? findSubcommand(top, this.args)
-      : top;
+    const command =
+      top !== undefined && top.children.length > 0 && this.args.count > 1
+        ? findSubcommand(top, this.args)
+        : top;
+    return command !== undefined && this.#executor.isDefined(command) ? command : undefined;
   }
 
   #execute(command: Command): void {

@@ -16,10 +16,10 @@ import { debugHandlers } from "./debug.ts";
 import { writeHelp } from "./help.ts";
 import { aboutHandlers } from "./info/about.ts";
 import { commandHandlers } from "./info/command.ts";
+import { commandLogHandlers } from "./info/command-log.ts";
 import { infoHandlers } from "./info/info.ts";
 import { latencyHandlers } from "./info/latency.ts";
 import { memoryHandlers } from "./info/memory.ts";
-import { slowlogHandlers } from "./info/slowlog.ts";
 import { lockHandlers } from "./lock.ts";
 import { nodeHandlers } from "./node.ts";
 import { persistenceHandlers } from "./persistence.ts";
@@ -63,7 +63,7 @@ export const localHandlers: LocalHandlers = {
   ...persistenceHandlers,
   ...backupHandlers,
   ...scriptHandlers,
-  ...slowlogHandlers,
+  ...commandLogHandlers,
   ...latencyHandlers,
   ...memoryHandlers,
   ...debugHandlers,

@@ -30,6 +30,8 @@ export class ClientState {
   lastCommand = "NULL";
   /** Whether the client has sent READONLY, as Redis Cluster clients do on connections to replicas. */
   isReadonly = false;
+  /** Whether the client has sent CLIENT CAPA redirect. */
+  followsRedirects = false;
   noEvict = false;
   noTouch = false;
   /** Whether the client has sent MONITOR. */

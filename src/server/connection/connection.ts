@@ -450,7 +450,9 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   #writeToStream(): void {
-    this.server.stats.sentBytes += this.out.length + this.out.lentBytes;
+    const bytes = this.out.length + this.out.lentBytes;
+    this.server.stats.sentBytes += bytes;
+    this.out.sentBytes += bytes;
     this.memory.sendingBufferBytes += this.out.flush(this.#send);
   }
 

@@ -8,6 +8,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
 import type { Monitors } from "../monitors.ts";
 import type { Server } from "../server.ts";
+import { reachesThreshold } from "../stats/command-log.ts";
 import type { Stats } from "../stats/stats.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Connection } from "./connection.ts";
@@ -51,6 +52,10 @@ export class ClientReplies extends ReplyWriter {
   #onAnswered: (() => void) | undefined;
   /** The running script of a client with CLIENT TRACKING. */
   #script: { readonly command: Command; readonly args: Arguments; areKeysTracked: boolean } | undefined;
+  /** Total bytes passed to the client's stream. */
+  sentBytes = 0;
+  /** The value of `#writtenBytes` when the running command began. */
+  #writtenBefore = 0;
   #transactionStartMs = 0;
   /** The connection state before the transaction, for rolling back. */
   #before: Pick<ClientState, "db" | "replyMode"> & { readonly protocol: number; readonly muted: boolean } = {
@@ -123,6 +128,7 @@ export class ClientReplies extends ReplyWriter {
     // Monitors see a script before the commands that it runs.
     if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
+    this.#writtenBefore = this.#writtenBytes;
     this.#timing = this.#server.timingOf(command, args);
     if (this.#timing > 0) this.#startMs = this.#server.clock.monotonicMs();
   }
@@ -137,6 +143,7 @@ export class ClientReplies extends ReplyWriter {
 
   #record(command: Command, args: Arguments): void {
     this.#count(command);
+    this.#logIfLarge(command, args, this.#writtenBytes - this.#writtenBefore);
     this.#script = undefined;
     if (this.#monitors.isActive) this.#show(command, args);
     if (this.#isBlocking) this.#recordWhenUnblocked(command, args);
@@ -214,14 +221,18 @@ export class ClientReplies extends ReplyWriter {
     if (this.#mutesAccesses) this.#muteAccesses(false);
     this.#isInSlices = true;
     let spentMs = clock.monotonicMs() - this.#startMs;
+    let replyBytes = this.#writtenBytes - this.#writtenBefore;
     return (isGone) => {
+      const writtenBefore = this.#writtenBytes;
       const startMs = clock.monotonicMs();
       this.#errorsBefore = this.errors;
       if (this.length > limits.outputHighWaterBytes && this.mayLend) this.setAside();
       const isDone = slice(isGone);
       spentMs += clock.monotonicMs() - startMs;
+      replyBytes += this.#writtenBytes - writtenBefore;
       if (isDone) {
         this.#count(command);
+        this.#logIfLarge(command, savedArgs, replyBytes);
         this.#recordDuration(command, savedArgs, spentMs);
         this.#show(command, savedArgs);
         this.#isInSlices = false;
@@ -299,6 +310,19 @@ export class ClientReplies extends ReplyWriter {
   #count({ id }: Command): void {
     this.#stats.calls[id]!++;
     if (this.errors !== this.#errorsBefore) this.#stats.failed[id]!++;
+  }
+
+  /** Total bytes of output, sent or pending. */
+  get #writtenBytes(): number {
+    return this.sentBytes + this.length + this.lentBytes;
+  }
+
+  #logIfLarge(command: Command, args: Arguments, replyBytes: number): void {
+    const { settings, commandLogs } = this.#server;
+    if (reachesThreshold(args.to - args.from, settings.largeRequestBytes))
+      commandLogs["large-request"].add(args.to - args.from, command, args, this.#connection.state);
+    if (reachesThreshold(replyBytes, settings.largeReplyBytes))
+      commandLogs["large-reply"].add(replyBytes, command, args, this.#connection.state);
   }
 
   #recordDuration(command: Command, args: Arguments, spentMs: number): void {

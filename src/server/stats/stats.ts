@@ -45,7 +45,13 @@ export class Stats {
   missesBefore = 0;
   /** Number of executions, by command ID. */
   readonly calls: Float64Array = new Float64Array(commands.length);
-  /** Durations by command ID. Those of small, fast commands are estimated from samples. */
+  /** Total execution time by command ID. For small, fast commands, it is estimated from samples. */
+  readonly spentMs: Float64Array = new Float64Array(commands.length);
+  /** Number of executions that `spentMs` covers, by command ID. Commands in scripts are not timed. */
+  readonly timedCalls: Float64Array = new Float64Array(commands.length);
+  /** Number of executions since the last sample, by command ID. */
+  readonly #untimedCalls = new Int32Array(commands.length);
+  /** The distribution of execution times by command ID, recorded while `latency-tracking` is on. */
   readonly durations: (Histogram | undefined)[] = [];
   /** Number of executions that returned an error, by command ID. */
   readonly failed: Float64Array = new Float64Array(commands.length);
@@ -86,8 +92,23 @@ export class Stats {
     this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
   }
 
+  /**
+   * Decides whether to time an execution of a small, fast command. Returns the number of executions that the
+   * sample represents, or 0 to skip it. The first executions are all timed; then the interval between samples
+   * grows with the number of calls, so that rare commands have statistics and frequent ones cost little.
+   */
+  sampleWeight({ id }: Command): number {
+    const weight = this.#untimedCalls[id]! + 1;
+    const isSampled = weight >= sampleIntervalMax || weight * samplesMin > this.calls[id]!;
+    this.#untimedCalls[id] = isSampled ? 0 : weight;
+    return isSampled ? weight : 0;
+  }
+
   /** Records `times` executions of a command that took `ms` each. */
-  noteTime({ id }: Command, ms: number, times: number): void {
+  noteTime({ id }: Command, ms: number, times: number, tracksLatency: boolean): void {
+    this.spentMs[id]! += ms * times;
+    this.timedCalls[id]! += times;
+    if (!tracksLatency) return;
     this.durations[id] ??= new Histogram();
     this.durations[id].add(ms, times);
   }
@@ -123,6 +144,9 @@ export class Stats {
     this.hitsBefore = 0;
     this.missesBefore = 0;
     this.calls.fill(0);
+    this.spentMs.fill(0);
+    this.timedCalls.fill(0);
+    this.#untimedCalls.fill(0);
     this.durations.length = 0;
     this.failed.fill(0);
     this.rejected.fill(0);
@@ -132,6 +156,14 @@ export class Stats {
     this.sentRate.reset();
   }
 }
+
+/** Number of executions of a command that are all timed before sampling starts. */
+const samplesMin = 32;
+/**
+ * The longest interval between samples, in executions. It is prime, so that each element of a short repeating
+ * sequence gets sampled.
+ */
+const sampleIntervalMax = 251;
 
 /** The rate of a counter, averaged over the last samples, as in Redis. */
 class Rate {

@@ -61,7 +61,9 @@ const saveSchedule: SettingType<string> = {
     if (text === "") return text;
     const isValid = /^\s*[1-9]\d*\s+\d+(?:\s+[1-9]\d*\s+\d+)*\s*$/.test(text);
     return new Invalid(
-      isValid ? "only an empty value is possible here: there is no disk" : "Invalid save parameters",
+      isValid
+        ? "only an empty value is possible here: snapshots are taken automatically as the log grows"
+        : "Invalid save parameters",
     );
   },
 };

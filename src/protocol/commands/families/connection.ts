@@ -101,6 +101,16 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
         queuedSince: 7,
       },
       {
+        name: "capa",
+        arity: -3,
+        flags: ["noscript", "loading", "stale", "allow_busy"],
+        since: "8.0.0",
+        summary: "Declares capabilities of the client; unknown ones are ignored",
+        complexity: "O(1)",
+        syntax: "capability [capability ...]",
+        queuedSince: 8,
+      },
+      {
         name: "getredir",
         arity: 2,
         flags: ["noscript", "loading", "stale"],

@@ -17,6 +17,7 @@ export const clientHandlers: Readonly<Record<string, LocalHandler>> = {
   "client|getname": getName,
   "client|setname": setName,
   "client|setinfo": setInfo,
+  "client|capa": capabilities,
   "client|reply": reply,
   ...trackingHandlers,
   "client|no-evict": noEvict,
@@ -56,6 +57,15 @@ function setInfo({ out, state }: ClientContext, args: Arguments): void {
   }
   if (isName) state.libraryName = args.text(3);
   else state.libraryVersion = args.text(3);
+  out.ok();
+}
+
+/**
+ * CLIENT CAPA, as in Valkey. Its only capability, "redirect", says that the client can follow a REDIRECT error
+ * to the primary. Members forward writes to the leader instead, so it only appears in CLIENT LIST.
+ */
+function capabilities({ out, state }: ClientContext, args: Arguments): void {
+  for (let i = 2; i < args.count; i++) if (args.is(i, "redirect")) state.followsRedirects = true;
   out.ok();
 }
 

@@ -50,7 +50,7 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
 }
 
 /**
- * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0 and two from 7.2. Fields that do
+ * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0, two from 7.2 and one from Valkey. Fields that do
  * not apply to kvorum are 0, except that `fd` is -1, since 0 is a valid file descriptor.
  */
 export function describeClient(connection: ClientContext): string {
@@ -68,7 +68,8 @@ export function describeClient(connection: ClientContext): string {
     ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingBufferBytes > 0 ? 1 : 0}` +
     ` omem=${sendingBufferBytes} tot-mem=${memory.heldBytes}` +
     ` events=${waitingBytes > 0 ? "rw" : "r"} cmd=${state.lastCommand} user=${state.user} redir=${state.tracker?.isOn ? state.tracker.redirect : -1}` +
-    ` resp=${out.protocol} lib-name=${state.libraryName} lib-ver=${state.libraryVersion}\n`
+    ` resp=${out.protocol} lib-name=${state.libraryName} lib-ver=${state.libraryVersion}` +
+    ` capa=${state.followsRedirects ? "r" : ""}\n`
   );
 }
 

@@ -213,7 +213,11 @@ test("values that Redis supports but kvorum does not are rejected with the reaso
     `-ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}\r\n`;
   const cases: readonly (readonly [string, string, string])[] = [
     ["appendonly", "yes", "only no is possible here"],
-    ["save", '"900 1 300 10"', "only an empty value is possible here: there is no disk"],
+    [
+      "save",
+      '"900 1 300 10"',
+      "only an empty value is possible here: snapshots are taken automatically as the log grows",
+    ],
     ["port", "7000", "can't set immutable config"],
     ["bind", "0.0.0.0", "can't set immutable config"],
     ["proto-max-bulk-len", "1mb", "can't set immutable config"],

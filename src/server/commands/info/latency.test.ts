@@ -19,6 +19,16 @@ testBesideRedis({
     "latency history",
     "latency latest x",
   ],
+  "the settings of latency tracking": [
+    "config get latency-tracking",
+    "config set latency-tracking on",
+    ...["", "0 50.50 1e1 100", "1 x", "1  2", "101", "-1", "50 99 99.9"].flatMap((list) => [
+      `config set latency-tracking-info-percentiles "${list}"`,
+      "config get latency-tracking-info-percentiles",
+    ]),
+    ...["config set latency-tracking no", "config resetstat", "set a b", "info latencystats"],
+    ...["latency histogram", "config set latency-tracking yes", "latency histogram set"],
+  ],
 });
 
 test("a command over the threshold is an event, and one below it is not", async () => {
@@ -83,4 +93,18 @@ test("an event keeps the maximum of each recent second, and the all-time maximum
   assert.deepEqual(event.samples[0], { seconds: 2, latencyMs: 2 });
   assert.equal(event.latest.latencyMs, limits.latencySamples + 1);
   assert.equal(event.worstMs, 900);
+});
+
+test("a fast command has percentiles from its first call, and its histogram covers all calls", async () => {
+  await using node = await LiveServer.start({ latencyPercentiles: [0, 99.99] });
+  using client = await RawClient.connect(node.port);
+  await client.call("set", "a", "b");
+  assert.match(
+    String(await client.call("info", "latencystats")),
+    /^latency_percentiles_usec_set:p0=(\d+\.\d{3}),p99\.99=\1\r$/m,
+  );
+  client.send("*2\r\n$3\r\nget\r\n$1\r\na\r\n".repeat(1_000));
+  await client.replies(1_000);
+  const [, [, calls, , steps]] = (await client.call("latency", "histogram", "get")) as [string, number[][]];
+  assert.deepEqual([calls, steps!.at(-1)], [1_000, 1_000]);
 });

@@ -36,7 +36,7 @@ function histogram({ out, server }: ClientContext, args: Arguments): void {
       if (args.is(i, fullName) || args.is(i, fullName.slice(0, -name.length - 1))) return true;
     return args.count === 2;
   };
-  const found = commands.filter((command) => calls[command.id]! > 0 && isChosen(command));
+  const found = commands.filter((command) => durations[command.id] !== undefined && isChosen(command));
   out.map(found.length);
   for (const { id, fullName } of found) {
     out.bulkText(fullName);
@@ -44,11 +44,12 @@ function histogram({ out, server }: ClientContext, args: Arguments): void {
     out.bulkText("calls");
     out.integer(calls[id]!);
     out.bulkText("histogram_usec");
-    const steps = durations[id]?.steps() ?? [];
+    const steps = durations[id]!.steps();
     out.map(steps.length);
     for (const [micros, count] of steps) {
       out.integer(micros);
-      out.integer(count);
+      // Calls that were not timed are assumed to have the same distribution.
+      out.integer(Math.round((count / durations[id]!.count) * calls[id]!));
     }
   }
 }

@@ -267,22 +267,24 @@ function commandFields({ stats }: ServerContext): Field[] {
   return commands
     .filter(({ id }) => calls[id]! > 0 || rejected[id]! > 0)
     .map(({ id, fullName }) => {
-      const { sumMs = 0, count = 0 } = stats.durations[id] ?? {};
-      const micros = Math.round(sumMs * 1000);
+      const micros = stats.spentMs[id]! * 1000;
       return [
         `cmdstat_${fullName}`,
-        `calls=${calls[id]},usec=${micros},usec_per_call=${((sumMs * 1000) / Math.max(1, count)).toFixed(2)}` +
+        `calls=${calls[id]},usec=${Math.round(micros)},usec_per_call=${(micros / Math.max(1, stats.timedCalls[id]!)).toFixed(2)}` +
           `,rejected_calls=${rejected[id]},failed_calls=${failed[id]}`,
       ];
     });
 }
 
-/** Returns the Latencystats section. Percentiles are rounded up to powers of two. */
-function latencyFields({ stats }: ServerContext): Field[] {
+/** Returns the Latencystats section. */
+function latencyFields({ stats, settings }: ServerContext): Field[] {
+  if (!settings.tracksLatency) return [];
   return commands.flatMap(({ id, fullName }): Field[] => {
     const times = stats.durations[id];
     if (times === undefined) return [];
-    const shown = [50, 99, 99.9].map((percent) => `p${percent}=${times.micros(percent / 100).toFixed(3)}`);
+    const shown = settings.latencyPercentiles.map(
+      (percent) => `p${percent}=${times.micros(percent / 100).toFixed(3)}`,
+    );
     return [[`latency_percentiles_usec_${fullName}`, shown.join()]];
   });
 }

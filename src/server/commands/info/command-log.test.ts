@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../../../test/support/server/live-server.ts";
 import { RawClient } from "../../../../test/support/server/raw-client.ts";
 import { converse, testBesideRedis } from "../../../../test/support/server-harness.ts";
+import { encodeRequest } from "../../../protocol/request-encoder.ts";
 
 testBesideRedis({
   "SLOWLOG refuses": [
@@ -97,4 +98,43 @@ test("an entry records the time, duration and client", async () => {
     ),
     transcript,
   );
+});
+
+/** The size and command name of each entry of a log, oldest first. */
+async function sizesIn(client: RawClient, type: string): Promise<[number, string][]> {
+  const entries = (await client.call("commandlog", "get", "-1", type)) as [
+    number,
+    number,
+    number,
+    string[],
+  ][];
+  return entries.map(([, , size, [name]]): [number, string] => [size, name!]).reverse();
+}
+
+test("COMMANDLOG records requests and replies of 1 MiB or more, with their exact sizes", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  const set = ["set", "large", "v".repeat(2 ** 20)];
+  await client.call(...set);
+  await client.call("set", "small", "v".repeat(2 ** 19));
+  for (const words of ["get small", "get large", "multi", "get large", "exec", "mget small small"])
+    await client.call(...words.split(" "));
+  const bulkBytes = (length: number): number => `$${length}\r\n`.length + length + 2;
+  assert.deepEqual(await sizesIn(client, "large-request"), [[encodeRequest(set).length, "set"]]);
+  assert.deepEqual(await sizesIn(client, "large-reply"), [
+    [bulkBytes(2 ** 20), "get"],
+    [bulkBytes(2 ** 20), "get"],
+    [4 + 2 * bulkBytes(2 ** 19), "mget"],
+  ]);
+});
+
+test("the size of a reply that is written in slices is the sum of all slices", async () => {
+  await using node = await LiveServer.start({ largeReplyBytes: 1_000 });
+  using client = await RawClient.connect(node.port);
+  for (let batch = 0; batch < 30; batch++)
+    await client.call("rpush", "list", ...Array.from({ length: 1_000 }, (_, i) => `${i}`.repeat(20)));
+  const before = client.bytesReceived;
+  await client.call("lrange", "list", "0", "-1");
+  const replyBytes = client.bytesReceived - before;
+  assert.deepEqual(await sizesIn(client, "large-reply"), [[replyBytes, "lrange"]]);
 });

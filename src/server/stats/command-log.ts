@@ -1,50 +1,70 @@
 import { limits } from "../../base/limits.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import type { Settings } from "../../settings/settings.ts";
 import type { ClientState } from "../connection/client-state.ts";
 
-/** An entry of the slow log. Its strings are latin1. */
-export interface SlowLogEntry {
+/** The logs that COMMANDLOG shows, by type. SLOWLOG shows `slow`. */
+export type CommandLogs = Readonly<Record<"slow" | "large-request" | "large-reply", CommandLog>>;
+
+export function createCommandLogs(clock: Clock, settings: Settings): CommandLogs {
+  return {
+    slow: new CommandLog(clock, () => settings.slowlogEntries),
+    "large-request": new CommandLog(clock, () => settings.largeRequestEntries),
+    "large-reply": new CommandLog(clock, () => settings.largeReplyEntries),
+  };
+}
+
+/** Whether a duration or size must be logged. A negative threshold disables the log. */
+export function reachesThreshold(value: number, threshold: number): boolean {
+  return value >= threshold && threshold >= 0;
+}
+
+/** An entry of a command log. Its strings are latin1. */
+export interface CommandLogEntry {
   readonly id: number;
   readonly wallMs: number;
-  readonly micros: number;
+  /** The duration in microseconds, or the size of the request or reply in bytes. */
+  readonly value: number;
   /** The command's arguments, truncated as in Redis. */
   readonly words: readonly string[];
   readonly remoteAddress: string;
   readonly clientName: string;
 }
 
-/** The latest slow commands, for SLOWLOG. */
-export class SlowLog {
+/** The latest commands whose duration, request size or reply size reached a threshold. */
+export class CommandLog {
+  readonly #clock: Clock;
+  readonly #entriesMax: () => number;
   /** Entries by id. Ids only grow, so the oldest entry is the first. */
-  readonly #entries: Map<number, SlowLogEntry> = new Map();
+  readonly #entries: Map<number, CommandLogEntry> = new Map();
   #nextId = 0;
+
+  constructor(clock: Clock, entriesMax: () => number) {
+    this.#clock = clock;
+    this.#entriesMax = entriesMax;
+  }
 
   get length(): number {
     return this.#entries.size;
   }
 
-  add(
-    wallMs: number,
-    micros: number,
-    { secret }: Command,
-    args: Arguments,
-    state: ClientState,
-    entriesMax: number,
-  ): void {
-    const { remoteAddress, name } = state;
+  add(value: number, { flags, secret }: Command, args: Arguments, client: ClientState): void {
+    if (flags.includes("skip_slowlog")) return;
+    const { remoteAddress, name: clientName } = client;
     const id = this.#nextId++;
     const words = shownArguments(args, secret);
-    this.#entries.set(id, { id, wallMs, micros, words, remoteAddress, clientName: name });
+    this.#entries.set(id, { id, wallMs: this.#clock.wallMs(), value, words, remoteAddress, clientName });
     for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size <= entriesMax) break;
+      if (this.#entries.size <= this.#entriesMax()) break;
       this.#entries.delete(oldest);
     }
   }
 
   /** Up to `count` entries, the latest first. */
-  latest(count: number): SlowLogEntry[] {
-    const found: SlowLogEntry[] = [];
+  latest(count: number): CommandLogEntry[] {
+    const found: CommandLogEntry[] = [];
     const first = this.#nextId - Math.min(count, this.length);
     for (let id = this.#nextId - 1; id >= first; id--) found.push(this.#entries.get(id)!);
     return found;
