@@ -1,7 +1,18 @@
 import type { Disturbance } from "./measure/disturbance.ts";
 import type { Machine } from "./measure/machine.ts";
 
-export type Unit = "op/s" | "µs/op" | "ms" | "B/key" | "B/element" | "B/op" | "%" | "x" | "writes" | "errors";
+export type Unit =
+  | "op/s"
+  | "µs/op"
+  | "ms"
+  | "B/key"
+  | "B/element"
+  | "B/op"
+  | "%"
+  | "x"
+  | "writes"
+  | "errors"
+  | "elections";
 
 /** One metric, measured on both sides. */
 export interface Figure {

@@ -30,6 +30,8 @@ const launcher = await bundle("scripts/launcher.js", {
   format: "esm",
   define: { BUNDLE_NAME: JSON.stringify(basename(program.path)) },
 });
+// The liveness thread has a bundle of its own, so that it loads only the little that it needs.
+const worker = await bundle("src/peers/liveness/liveness-worker.js", { format: "esm" });
 
 mkdirSync(folder, { recursive: true });
 const cache = codeCachePath(program.path);
@@ -38,9 +40,10 @@ if (!existsSync(cache) || !existsSync(program.path)) {
   replaceFile(program.path, source);
   replaceFile(cache, compile(source, program.path));
 }
+replaceFile(worker.path, worker.text);
 replaceFile(launcher.path, launcher.text);
 
-const current = new Set([program.path, cache, launcher.path].map((path) => basename(path)));
+const current = new Set([program.path, cache, worker.path, launcher.path].map((path) => basename(path)));
 for (const name of readdirSync(folder)) if (!current.has(name)) rmSync(join(folder, name));
 
 async function bundle(entry: string, options: BuildOptions): Promise<OutputFile> {

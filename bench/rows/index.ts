@@ -28,6 +28,7 @@ import { quorumP16 } from "./quorum-p16.ts";
 import { rateLimiter } from "./rate-limiter.ts";
 import { readLinearizable, readStale } from "./reads.ts";
 import { recovery } from "./recovery.ts";
+import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
 
 /** All rows, in the order in which they run. */
@@ -63,5 +64,6 @@ export const rows: readonly Row[] = [
   failoverKill,
   failoverCut,
   transfer,
+  starved,
   client,
 ];

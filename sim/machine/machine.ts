@@ -1,7 +1,9 @@
 import { assert } from "../../src/base/assert.ts";
 import type { Peers } from "../../src/peers/contract.ts";
+import { BusyDetector } from "../../src/peers/liveness/busy-detector.ts";
 import type { Clock } from "../../src/platform/clock.ts";
 import type { Disk } from "../../src/platform/disk/disk.ts";
+import { tickMs } from "../../src/replica/tick.ts";
 import { type CrashKind, stopKinds } from "../disk/crash.ts";
 import { SimDisk } from "../disk/disk.ts";
 import { Prng } from "../prng.ts";
@@ -29,6 +31,9 @@ export type Program = (platform: Platform) => () => void;
 /** Wall time at which runs begin. */
 export const epochMs: number = Date.UTC(2030, 0, 1);
 
+/** The time after which a long command counts as hung. */
+const commandMsMax = 6_000;
+
 /** A node's machine: its clocks and its disk, which outlive the processes on it. */
 export class SimMachine {
   readonly id: string;
@@ -46,6 +51,8 @@ export class SimMachine {
   readonly #world: SimWorld;
   readonly #random: Prng;
   readonly #program: Program;
+  /** Changes when a long command begins or ends. */
+  #command = 0;
   #died: () => void = () => {};
 
   constructor(world: SimWorld, id: string, program: Program) {
@@ -110,6 +117,23 @@ export class SimMachine {
     this.process!.pause();
   }
 
+  /** Pauses the process until `resume`, except for its liveness thread, which reports that it is busy. */
+  beginLongCommand(): void {
+    const { scheduler, network, knobs, trace } = this.#world;
+    const process = this.process!;
+    const command = ++this.#command;
+    const detector = new BusyDetector();
+    const look = (): void => {
+      if (this.#command !== command || !process.isAlive) return;
+      // The limit is lower than in production, so that runs reach it.
+      if (detector.isBusy({ ticks: 0, command, commandMsMax }, scheduler.nowMs)) network.sendBusy(this.id);
+      scheduler.after(knobs.raft.heartbeatTicks * tickMs, look);
+    };
+    trace.note(`${this.id} begins a long command`);
+    process.pause();
+    look();
+  }
+
   /** Pauses the process and stops the clocks, as when a virtual machine is suspended. */
   suspend(): void {
     this.#world.trace.note(`${this.id} is suspended`);
@@ -126,6 +150,7 @@ export class SimMachine {
 
   resume(): void {
     this.#world.trace.note(`${this.id} goes on`);
+    this.#command++;
     this.time.goOn();
     this.process!.resume();
   }

@@ -138,7 +138,7 @@ export const elections: readonly Mutant[] = [
     point: 5,
     foundBy: ["simulator", "paper"],
     file: "raft/leader.js",
-    right: "return this.peers.ticksWithoutMajority >= this.#raft.config.checkQuorumTicks;",
+    right: "return this.peers.ticksWithoutMajority >= config.checkQuorumTicks + timer.marginTicks;",
     wrong: "return false;",
   },
   {

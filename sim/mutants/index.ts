@@ -2,6 +2,7 @@ import { applications } from "./applications.ts";
 import { collections } from "./collections.ts";
 import { coordination } from "./coordination.ts";
 import { elections } from "./elections.ts";
+import { liveness } from "./liveness.ts";
 import { membership } from "./membership.ts";
 import type { Finder, Mutant } from "./mutant.ts";
 import { reads } from "./reads.ts";
@@ -14,6 +15,7 @@ import { time } from "./time.ts";
 /** The catalogue of planted bugs. */
 export const mutants: readonly Mutant[] = [
   ...elections,
+  ...liveness,
   ...replication,
   ...storage,
   ...reads,

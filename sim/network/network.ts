@@ -1,6 +1,6 @@
 import { assert } from "../../src/base/assert.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
-import type { PeerListener, Peers } from "../../src/peers/contract.ts";
+import type { MemberStatus, PeerListener, Peers } from "../../src/peers/contract.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
 import { type Delay, drawMs } from "../chance.ts";
 import type { SimProcess } from "../machine/process.ts";
@@ -71,6 +71,8 @@ export interface Station {
   /** The node's current or most recent process. */
   process: SimProcess | undefined;
   listener: PeerListener | undefined;
+  /** What the process last reported for its liveness thread. */
+  status: MemberStatus | undefined;
   /** The highest engine version that the node advertises. */
   engineVersion: number;
   /** A machine that is off does not refuse connections: it does not respond at all. */
@@ -121,6 +123,7 @@ export class SimNetwork {
     station.engineVersion = isOld ? 1 : engineVersionMax;
     station.process = process;
     station.listener = undefined;
+    station.status = undefined;
     station.isMachineOn = true;
     for (const link of station.links.values()) link.renew();
     for (const { links } of this.#stations.values()) links.get(process.id)?.backThere();
@@ -136,10 +139,24 @@ export class SimNetwork {
       // Every node is reachable by its id, so addresses are not needed.
       setMembers() {},
       engineVersionOf: (id) => this.#station(id).engineVersion,
+      report: (status) => {
+        if (process.isAlive) station.status = status;
+      },
       listen: (listener) => {
         if (process.isAlive) station.listener = listener;
       },
     };
+  }
+
+  /** Sends `busy` to all peers of a node, as its liveness thread does. Old releases neither send nor get it. */
+  sendBusy(from: string): void {
+    const { process, status, links, engineVersion } = this.#station(from);
+    const { term = 0, isLeader = false } = status ?? {};
+    for (const [to, link] of links) {
+      if (Math.min(engineVersion, link.to.engineVersion) < engineVersionMax) continue;
+      const message: PeerMessage = { type: "busy", from, to, term, isLeader };
+      link.send(message, this.addressee(process!, message));
+    }
   }
 
   /**
@@ -204,6 +221,7 @@ export class SimNetwork {
         id,
         process: undefined,
         listener: undefined,
+        status: undefined,
         engineVersion: 1,
         isMachineOn: true,
         links: new Map(),

@@ -151,6 +151,11 @@ export class ClusterObserver implements NodeObserver {
 
   received(life: NodeProcess, message: PeerMessage): void {
     if (message.type === "consensus") this.hearing.received(life, message.message);
+    else if (message.type === "busy") this.hearing.busy(life, message);
+  }
+
+  wasRefused(life: NodeProcess, by: string): void {
+    this.hearing.patience.refused(life, by);
   }
 
   taken(life: NodeProcess): void {

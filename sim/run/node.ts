@@ -29,6 +29,8 @@ export interface NodeObserver {
   /** Called just before a node processes a message from another. */
   received(life: NodeProcess, message: PeerMessage): void;
   taken(life: NodeProcess): void;
+  /** Called when the node `by` has refused a connection from this one. */
+  wasRefused(life: NodeProcess, by: string): void;
   executed(life: NodeProcess, execution: Execution): void;
   partExecuted(life: NodeProcess, execution: Execution): void;
   carriedOut(life: NodeProcess, write: CarriedOut): void;
@@ -315,6 +317,7 @@ export class NodeProcess {
       },
       setMembers: (configuration) => peers.setMembers(configuration),
       engineVersionOf: (id) => peers.engineVersionOf?.(id),
+      report: (status) => peers.report?.(status),
       listen: (listener: PeerListener) =>
         peers.listen({
           received: (message) => {
@@ -323,7 +326,10 @@ export class NodeProcess {
             this.#observer.taken(this);
           },
           unreachable: (id) => listener.unreachable(id),
-          refused: (id) => listener.refused(id),
+          refused: (id) => {
+            this.#observer.wasRefused(this, id);
+            listener.refused(id);
+          },
         }),
     };
   }

@@ -1,3 +1,4 @@
+import type { Busy } from "../../src/peers/message.ts";
 import type { Configuration } from "../../src/raft/configuration.ts";
 import type { Config } from "../../src/raft/index.ts";
 import type { Message, PreVoteReply, ReadIndexReply } from "../../src/raft/message.ts";
@@ -8,6 +9,7 @@ import type { Violation } from "../checkers/checker.ts";
 import { Elected } from "../checkers/cluster/elected.ts";
 import { LeadersTime } from "../checkers/cluster/leaders-time.ts";
 import { Leadership } from "../checkers/cluster/leadership.ts";
+import { Patience } from "../checkers/cluster/patience.ts";
 import { PreVotes } from "../checkers/cluster/pre-votes.ts";
 import { type ReadQuestion, ReadRounds } from "../checkers/cluster/read-rounds.ts";
 import { Succession } from "../checkers/cluster/succession.ts";
@@ -25,6 +27,7 @@ const handOverLateMs = 200;
 export class RaftObserver {
   readonly preVotes: PreVotes;
   readonly leadership: Leadership;
+  readonly patience: Patience;
   readonly leadersTime: LeadersTime = new LeadersTime();
   readonly wallTime: WallTime = new WallTime();
   readonly succession: Succession;
@@ -48,6 +51,7 @@ export class RaftObserver {
     this.#machines = machines;
     this.preVotes = new PreVotes(electionTicksMin * tickMs, tickMs);
     this.leadership = new Leadership((checkQuorumTicks + 2) * tickMs);
+    this.patience = new Patience((electionTicksMin - 2) * tickMs);
     this.succession = new Succession(electionTicksMin * tickMs + handOverLateMs);
     this.#onVote = onVote;
     this.#committedIndex = committedIndex;
@@ -55,9 +59,9 @@ export class RaftObserver {
   }
 
   finish(): readonly Violation[] {
-    const { preVotes, leadership, leadersTime, wallTime, succession, elected, readRounds } = this;
-    return [preVotes, leadership, leadersTime, wallTime, succession, elected, readRounds].flatMap((checker) =>
-      checker.finish(),
+    const { preVotes, leadership, patience, leadersTime, wallTime, succession, elected, readRounds } = this;
+    return [preVotes, leadership, patience, leadersTime, wallTime, succession, elected, readRounds].flatMap(
+      (checker) => checker.finish(),
     );
   }
 
@@ -80,6 +84,7 @@ export class RaftObserver {
     // The node had given up on its leader, even if it heard from it again in the same step.
     else if (said.type === "preVote") this.readRounds.leaderGone(life);
     else if (said.type === "readIndexReply") this.#tellsWhereToRead(life, said);
+    if (said.type === "preVote") this.patience.campaigns(life, node, said.term, life.awakeMs);
     if (said.type !== "requestVote") return;
     this.#onVote({ node, term: said.term, candidate: node });
     if (!said.isTransfer) this.preVotes.campaigned(node, said.term, votersOf(configurationOf(life)));
@@ -87,7 +92,14 @@ export class RaftObserver {
 
   #leads(life: NodeProcess, term: Term, timeMs: number): void {
     const { id, awakeMs } = life;
-    this.leadership.leads(life, id, term, votersOf(configurationOf(life)), awakeMs);
+    this.leadership.leads(
+      life,
+      id,
+      term,
+      votersOf(configurationOf(life)),
+      awakeMs,
+      life.member!.consensus.marginMs,
+    );
     const { time } = life.node.machine;
     const upMs = time.upMs();
     this.leadersTime.told(life, id, { term, timeMs, upMs, sleptMs: upMs - time.monotonicMs() });
@@ -140,6 +152,16 @@ export class RaftObserver {
       this.readRounds.isTold(life, said.request);
   }
 
+  /** Records that another member is busy. That counts as contact only in the current term. */
+  busy(life: NodeProcess, { from, term, isLeader }: Busy): void {
+    const { awakeMs } = life;
+    const { consensus } = life.member!;
+    this.leadership.heard(life, from, term, awakeMs);
+    if (!isLeader || term !== consensus.term || from !== consensus.leaderId) return;
+    this.patience.busy(life, { leader: from, term, atMs: awakeMs });
+    this.preVotes.busy(life, awakeMs);
+  }
+
   /**
    * Records a message from a leader. After a long silence, the node had given up on it, possibly in the same
    * step.
@@ -162,7 +184,15 @@ export class RaftObserver {
     const isLogTrue = log!.lastIndex === lastIndex && saved.term === term && saved.vote === vote;
     const last = isLogTrue ? { term: log!.lastTerm, index: lastIndex } : undefined;
     const knowsMembers = configuration.members.length > 0;
-    const standing = { node, role, term, leaderId, last, knowsMembers };
+    const standing = {
+      node,
+      role,
+      term,
+      leaderId,
+      last,
+      knowsMembers,
+      marginMs: life.member!.consensus.marginMs,
+    };
     this.preVotes.answered(life, standing, to, isGranted, life.awakeMs);
   }
 }

@@ -22,6 +22,7 @@ export const machineFaults = [
   "clock freeze",
   "clock rate",
   "block",
+  "long command",
 ] as const;
 
 /** Actions of an operator on the cluster. run/operator.ts implements them. */

@@ -27,6 +27,8 @@ export function peerText(message: PeerMessage): string {
       return `STATE_HASH round=${message.term}.${message.round} ${message.hash || "missed"}`;
     case "repairRequest":
       return `REPAIR_REQUEST index=${message.index}`;
+    case "busy":
+      return `BUSY term=${message.term}${message.isLeader ? " leader" : ""}`;
     case "relayed":
     case "held":
     case "alive":

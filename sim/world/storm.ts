@@ -130,6 +130,8 @@ export class Storm {
         return goOnWith(machine);
       case "block":
         return this.#block(machine);
+      case "long command":
+        return this.#longCommand(machine);
       case "suspend":
         machine.suspend();
         return goOnWith(machine);
@@ -262,6 +264,23 @@ export class Storm {
     };
   }
 
+  /** Blocks one process with a long command, as a read does, or all of them, as a write does. */
+  #longCommand(victim: SimMachine): () => void {
+    const all = this.#random.chance(0.5) ? [victim] : this.#world.machines;
+    const ends = all
+      .filter(({ process }) => process?.isAlive === true && !process.isPaused)
+      .map((machine) => {
+        const end = goOnWith(machine);
+        machine.beginLongCommand();
+        return end;
+      });
+    // Each member needs a different time for the same command.
+    return () => {
+      for (const end of ends)
+        this.#world.scheduler.after(this.#random.below(this.#random.pick([1, 2_000])), end);
+    };
+  }
+
   #part(machine: SimMachine): (() => void) | undefined {
     const { network, machines } = this.#world;
     if (machines.length < 2) return undefined;
@@ -298,6 +317,7 @@ const needsProcess: ReadonlySet<MachineFault> = new Set([
   "suspend",
   "sleep",
   "block",
+  "long command",
 ]);
 
 function startAgain(machine: SimMachine): void {

@@ -39,6 +39,11 @@ export const points = {
       is: "campaigns with its own uncommitted removal in its log",
     },
     "silent-since-disk-hangs": { of: ["slow disk"], is: "does not campaign because its disk is stalled" },
+    "busy-follower-counted": {
+      of: ["long command"],
+      is: "a leader counts a busy follower toward its quorum",
+    },
+    "busy-leader-awaited": { of: ["long command"], is: "a follower keeps waiting for a busy leader" },
     "leader-gone": { of: ["crash"], is: "a connection to the leader was refused: its process is gone" },
     "leader-deposed": { of: [3, "partition"], is: "a leader learns of a later term" },
     "read-without-leader": { of: [11], is: "a read arrives while no leader is known" },
@@ -306,6 +311,7 @@ export const points = {
     },
   },
   "replica/apply/own-entries.ts": {
+    "leases-extended": { of: ["long command"], is: "a leader extends leases and sessions after a pause" },
     "engine-version-raised": { of: ["upgrade"], is: "all members know a newer engine version" },
     "wall-time-set-forward": {
       of: [18, "clock jump"],

@@ -24,7 +24,7 @@ export function metricsOf(server: ServerContext): string {
 }
 
 function aboutProcess(text: MetricsText, server: ServerContext): void {
-  const { parts, stats, loop } = server;
+  const { parts, stats, loop, replica } = server;
   const { user, system } = parts.process.cpuSeconds();
   text
     .gauge("kvorum_info", "The running version and the node ID.", [1, { version, node: parts.nodeId }])
@@ -38,6 +38,14 @@ function aboutProcess(text: MetricsText, server: ServerContext): void {
     ])
     .gauge("kvorum_event_loop_delay_seconds_max", "Longest event loop delay in about the last minute.", [
       loop.recentDelayMsMax / 1000,
+    ])
+    .counter(
+      "kvorum_pauses_total",
+      "Times that the node was blocked, or waited for a long command, for 250 ms or more.",
+      [replica.pauses?.longCount ?? 0],
+    )
+    .counter("kvorum_pause_seconds_total", "Total duration of those pauses.", [
+      (replica.pauses?.longMs ?? 0) / 1000,
     ]);
 }
 

@@ -6,6 +6,7 @@ import { HttpServer } from "../http/http-server.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
 import { outdatedCopyText } from "../log/directory/identity.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
+import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
 import { type Logger, unfailing } from "../platform/logger.ts";
@@ -14,6 +15,7 @@ import type { Config as RaftConfig } from "../raft/config.ts";
 import type { MemberChanges, Replica } from "../replica/contract.ts";
 import { DurableMember } from "../replica/durable-member.ts";
 import { MemoryReplica } from "../replica/memory.ts";
+import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
@@ -75,7 +77,7 @@ export async function startNode(
   const health = new HealthMonitor(config.id, platform.clock);
   const opened = config.memory
     ? inMemory(platform, logger)
-    : durable(config, logger, { ...platform, ...tls?.members }, health, (ending) => void stop(false, ending));
+    : durable(config, logger, platform, tls, health, (ending) => void stop(false, ending));
   const storage = await Promise.resolve(opened)
     .catch((error: unknown) => {
       tls?.close();
@@ -240,6 +242,7 @@ async function durable(
   config: NodeConfig,
   logger: Logger,
   platform: Platform,
+  tls: NodeTls | undefined,
   health: HealthMonitor,
   endedBy: (ending: Ending) => void,
 ): Promise<Storage> {
@@ -260,7 +263,27 @@ async function durable(
   }
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
-  const link = new ClusterLink(config.place, { ...platform, directory, boots, logger, health, removed });
+  const raft = raftConfigOf(config);
+  // A thread cannot use a dialer that the embedding program has supplied, and must not bypass it.
+  const liveness =
+    platform.dialer === systemPlatform.dialer
+      ? new LivenessThread({
+          secret: config.place.secret,
+          heartbeatMs: raft.heartbeatTicks * tickMs,
+          tls: tls?.memberTls,
+          logger,
+        })
+      : undefined;
+  const link = new ClusterLink(config.place, {
+    ...platform,
+    ...tls?.members,
+    liveness,
+    directory,
+    boots,
+    logger,
+    health,
+    removed,
+  });
   const engine = new Engine(directory.identity.hashKey);
   const traces =
     config.otlpEndpoint === ""
@@ -281,7 +304,7 @@ async function durable(
       bind: () => link.bind(),
       startAgain: () => endedBy({ reason: "the master has lost what this replica has", startsAgain: true }),
       exit: (reason) => endedBy({ reason, startsAgain: false }),
-      raft: raftConfigOf(config),
+      raft,
     },
   });
   return {
@@ -353,11 +376,15 @@ async function openPeerPorts({ network }: ClusterLink, config: NodeConfig): Prom
 const leaderWaitElections = 4;
 
 /** Derives Raft's timeouts, in ticks of 10 ms, from the election timeout. */
-function raftConfigOf({ electionTimeoutMs }: NodeConfig): Partial<RaftConfig> {
+function raftConfigOf({
+  electionTimeoutMs,
+}: NodeConfig): Partial<RaftConfig> & Pick<RaftConfig, "heartbeatTicks"> {
   const electionTicksMin = Math.round(electionTimeoutMs / 10);
   return {
     electionTicksMin,
     electionTicksMax: 2 * electionTicksMin,
+    // Members often share a disk, and a single slow sync is no reason for an election.
+    diskStallTicks: 2 * electionTicksMin,
     heartbeatTicks: Math.max(1, Math.round(electionTicksMin / 10)),
     checkQuorumTicks: Math.max(2, Math.round(electionTicksMin * 0.8)),
   };

@@ -1,13 +1,12 @@
-import { formatAddress } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
+import type { MemberTls } from "../peers/liveness/liveness-thread.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
-import { verificationFailure } from "../platform/net/certificate-checks.ts";
 import { type CertificateFiles, Certificates } from "../platform/net/certificates.ts";
-import { MemberNames, NotAMemberError } from "../platform/net/member-names.ts";
+import { MemberDialer, memberVerification } from "../platform/net/member-dialer.ts";
+import { MemberNames } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
-import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "../platform/net/net-connect.ts";
-import type { MemberVerification, TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
+import type { TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
 import type { Platform } from "../platform/platform.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
 import type { ServerSettings, Settings } from "../settings/settings.ts";
@@ -76,6 +75,8 @@ export class NodeTls {
   readonly net: Net;
   /** The network and dialer for connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
+  /** The TLS settings for connections between members; undefined if those do not use TLS. */
+  readonly memberTls: MemberTls | undefined;
   readonly facts: TlsInfo;
   readonly #timer: Timer;
   readonly #logger: Logger;
@@ -114,8 +115,9 @@ export class NodeTls {
     });
     if (cluster === "no") this.members = { net, dialer };
     else {
+      this.memberTls = { certificates, memberNames, isOptional: cluster === "optional" };
       const names = new MemberNames(certificates, memberNames);
-      const terms = memberTerms(names, this.#rejections);
+      const terms = memberVerification(names, this.#rejections);
       this.members = {
         net: withTls(net, {
           certificates,
@@ -174,92 +176,4 @@ function withTls(net: Net, tls: TlsPortOptions): Net {
         }),
       }),
   };
-}
-
-function memberTerms(names: MemberNames, logger: Logger): MemberVerification {
-  return {
-    refusalOf: (certificate) => names.refusalOf(certificate),
-    rejected(address, reason) {
-      logger.error(`rejected the TLS certificate of ${address}: ${reason}`);
-      // The returned line is sent to the rejected peer, which logs it even if it runs an earlier release.
-      return `REFUSED this node's TLS certificate was rejected: ${reason}\n`;
-    },
-    handshakeFailed(address, { code, message }) {
-      const reason =
-        code === "ECONNRESET"
-          ? "it closed the connection, probably because it rejected this node's certificate; see its log"
-          : (code ?? message);
-      logger.info(`the TLS handshake with ${address} failed: ${reason}`);
-    },
-  };
-}
-
-/**
- * Connects to other members with TLS. Certificates are not checked against the address, because a member's
- * address may change.
- */
-class MemberDialer implements Dialer {
-  readonly #dialer: Dialer;
-  readonly #certificates: Certificates;
-  readonly #terms: MemberVerification;
-  readonly #isOptional: boolean;
-  /** Addresses of members whose last TLS handshake failed. The next attempt is made without TLS. */
-  readonly #withoutTls: Set<string> = new Set();
-
-  constructor(dialer: Dialer, certificates: Certificates, terms: MemberVerification, isOptional: boolean) {
-    this.#terms = terms;
-    this.#dialer = dialer;
-    this.#certificates = certificates;
-    this.#isOptional = isOptional;
-  }
-
-  connect(options: ConnectOptions): DialledStream {
-    const peerAddress = formatAddress(options);
-    if (this.#withoutTls.delete(peerAddress)) return this.#dialer.connect(options);
-    const tls: ConnectOptions["tls"] = {
-      ...this.#certificates.options,
-      checkServerIdentity: (_host, certificate) => this.#terms.refusalOf(certificate),
-    };
-    const handler = new Attempt(options.handler, (error) => {
-      const reason =
-        error instanceof NotAMemberError ? error.message : verificationFailure(error?.code ?? "");
-      if (reason !== undefined) this.#terms.rejected(peerAddress, reason);
-      if (this.#isOptional) this.#withoutTls.add(peerAddress);
-    });
-    return this.#dialer.connect({ ...options, tls, handler });
-  }
-}
-
-/** Forwards the events of a connection, and reports if it closes before the handshake is complete. */
-class Attempt implements ConnectHandler {
-  readonly #handler: ConnectHandler;
-  readonly #failed: (error: NodeJS.ErrnoException | undefined) => void;
-  #isConnected = false;
-
-  constructor(handler: ConnectHandler, failed: (error: NodeJS.ErrnoException | undefined) => void) {
-    this.#handler = handler;
-    this.#failed = failed;
-  }
-
-  connected(): void {
-    this.#isConnected = true;
-    this.#handler.connected();
-  }
-
-  received(buffer: Buffer, length: number): boolean {
-    return this.#handler.received(buffer, length);
-  }
-
-  drained(): void {
-    this.#handler.drained();
-  }
-
-  ended(): void {
-    this.#handler.ended();
-  }
-
-  closed(error: Error | undefined): void {
-    if (!this.#isConnected) this.#failed(error);
-    this.#handler.closed(error);
-  }
 }

@@ -2,9 +2,10 @@ import type { PeerMessage } from "./message.ts";
 
 /**
  * The separate connections from one member to another: latency-sensitive messages (urgent), large messages
- * (bulk), snapshot transfers, and Pub/Sub messages (relay). Separating them avoids head-of-line blocking.
+ * (bulk), snapshot transfers, Pub/Sub messages (relay), and those of the liveness thread. Separating them
+ * avoids head-of-line blocking.
  */
-export const channels = ["urgent", "bulk", "snapshot", "relay"] as const;
+export const channels = ["urgent", "bulk", "snapshot", "relay", "liveness"] as const;
 
 export type Channel = (typeof channels)[number];
 

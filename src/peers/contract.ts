@@ -21,8 +21,22 @@ export interface Peers {
    * it has not reported one yet.
    */
   engineVersionOf?(id: NodeId): number | undefined;
+  /**
+   * Called at each tick and on each change of role. If the calls stop because a command blocks this thread,
+   * the transport may send `busy` messages with the last status.
+   */
+  report?(status: MemberStatus): void;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
+}
+
+/** What the transport needs to know to speak for a member that is busy. */
+export interface MemberStatus {
+  /** The member's term; 0 if it does not take part in consensus. */
+  readonly term: number;
+  readonly isLeader: boolean;
+  /** The time after which a command counts as hung, so that no more `busy` messages are sent. */
+  readonly commandMsMax: number;
 }
 
 /** Transport that forwards Pub/Sub messages to the other members, separately from replication traffic. */

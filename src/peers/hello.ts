@@ -61,6 +61,8 @@ export interface Hello {
    * relay them.
    */
   readonly relay?: number;
+  /** Set if the node accepts the liveness channel and its `busy` messages. */
+  readonly liveness?: true;
   /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;
 }
@@ -94,7 +96,7 @@ export function parseHello(json: string): Hello | { readonly protocol: number } 
 
 function isHello(value: Record<string, unknown>): value is Record<string, unknown> & Hello {
   const { cluster, id, incarnation, boot, run, purpose, peer, client, nonce } = value;
-  const { etcd, sentinel, http, syncsLate, engineVersion, frameFormat, relay } = value;
+  const { etcd, sentinel, http, syncsLate, engineVersion, frameFormat, relay, liveness } = value;
   return (
     (cluster === "" || isHex(cluster, 32)) &&
     typeof id === "string" &&
@@ -112,6 +114,7 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (engineVersion === undefined || Number.isSafeInteger(engineVersion)) &&
     (frameFormat === undefined || (Number.isSafeInteger(frameFormat) && (frameFormat as number) > 0)) &&
     (relay === undefined || (Number.isSafeInteger(relay) && (relay as number) > 0)) &&
+    (liveness === undefined || liveness === true) &&
     isHex(nonce, 32)
   );
 }

@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { activity } from "../platform/activity.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import { aliveFrames } from "./codec.ts";
 import { PeerDecoder } from "./decoder.ts";
@@ -36,8 +37,14 @@ export class Incoming implements StreamHandler {
 
   received(buffer: Buffer, length: number): boolean {
     this.#silentTicks = 0;
-    if (!this.#isClosed && !this.#decoder.push(buffer.subarray(0, length))) this.close(this.#decoder.damage!);
+    if (!this.#isClosed && !activity.during(() => this.#decoder.push(buffer.subarray(0, length))))
+      this.close(this.#decoder.damage!);
     return !this.#isClosed;
+  }
+
+  /** Restarts the silence timeout, because the member is known to be alive. */
+  resetSilence(): void {
+    this.#silentTicks = 0;
   }
 
   tick(): void {

@@ -102,6 +102,11 @@ export class PeerLane {
     this.#hasSent = false;
   }
 
+  /** Restarts the silence timeout, because the member is known to be alive. */
+  resetSilence(): void {
+    this.#silentTicks = 0;
+  }
+
   /**
    * Skips the backoff and dials the most likely address now, because the member was just heard from. Cancels
    * any attempt at another address.
@@ -232,4 +237,5 @@ const unsentBytesMax: Readonly<Record<Channel, number>> = {
   bulk: limits.peerBulkBytesMax,
   snapshot: limits.snapshotWindowBytes + 4 * limits.snapshotPieceBytesMax,
   relay: limits.peerRelayBytesMax,
+  liveness: limits.peerUrgentBytesMax,
 };

@@ -314,6 +314,15 @@ export const hostLayouts: HostLayouts = {
     },
     read: (from, ends) => ({ type: "held", ...ends, ageMs: from.u48(), payload: from.payload(from.left) }),
   },
+  busy: {
+    kind: 41,
+    ...fixed(7),
+    write(out, { term, isLeader }) {
+      out.u48(term);
+      out.flag(isLeader);
+    },
+    read: (from, ends) => ({ type: "busy", ...ends, term: from.u48(), isLeader: from.flag() }),
+  },
   alive: {
     kind: 38,
     ...fixed(0),

@@ -5,12 +5,14 @@ import { encodeFrame } from "./codec.ts";
 import type { AgedPayload } from "./held-messages.ts";
 import { type Hello, relayFormatOfHeld } from "./hello.ts";
 import { type LaneParts, PeerLane } from "./lane.ts";
+import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
 
 export interface LinkParts
   extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
   readonly logger: Logger;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
+  readonly liveness?: Pick<LivenessThread, "connect" | "disconnect"> | undefined;
   unreachable(id: NodeId): void;
   refused(id: NodeId): void;
   /** Called with the reason whenever an attempt to connect fails. */
@@ -20,8 +22,8 @@ export interface LinkParts
 }
 
 /**
- * The outbound connections to one member, one per channel. The Pub/Sub relay connection is only opened if the
- * member has advertised support for it.
+ * The outbound connections to one member, one per channel. The Pub/Sub relay connection and that of the
+ * liveness thread are only opened if the member has advertised support for them.
  */
 export class Link {
   readonly #id: NodeId;
@@ -43,7 +45,7 @@ export class Link {
   constructor(parts: LinkParts) {
     this.#id = parts.ends.to;
     this.#parts = parts;
-    const always = channels.filter((channel) => channel !== "relay");
+    const always = channels.filter((channel) => channel !== "relay" && channel !== "liveness");
     this.#lanes = new Map(always.map((channel) => [channel, this.#lane(channel)]));
   }
 
@@ -86,6 +88,11 @@ export class Link {
     for (const lane of this.#all) lane.tick();
   }
 
+  /** Restarts the silence timeouts, because the member is known to be alive. */
+  resetSilence(): void {
+    for (const lane of this.#all) lane.resetSilence();
+  }
+
   /** The address of the current connection to the member; undefined while it is unreachable. */
   get activeAddress(): string | undefined {
     return this.isUp ? this.#activeAddress : undefined;
@@ -102,6 +109,7 @@ export class Link {
 
   close(): void {
     for (const lane of this.#all) lane.close();
+    this.#parts.liveness?.disconnect(this.#id);
   }
 
   get #all(): readonly PeerLane[] {
@@ -117,6 +125,7 @@ export class Link {
       hello: () => hello(channel),
       opened: (_channel, address, theirs) => this.#opened(channel, address, theirs),
       lost: (_channel, reason) => {
+        if (channel === "urgent") this.#parts.liveness?.disconnect(this.#id);
         if (channel !== "relay") unreachable(this.#id);
         this.#failed(channel, reason, this.#addresses[0]);
       },
@@ -153,6 +162,7 @@ export class Link {
       this.#relay?.close();
       this.#relay = undefined;
     }
+    if (theirs.liveness) this.#parts.liveness?.connect(this.#id, address, this.#parts.hello("liveness"));
     this.#parts.logger.info(`connected to ${this.#id} (${address})`);
     this.#loggedFailures.clear();
   }

@@ -15,6 +15,7 @@ export type PeerMessage =
   | RepairRequest
   | Relayed
   | Held
+  | Busy
   | Alive;
 
 interface Envelope {
@@ -157,6 +158,17 @@ export interface Held extends Envelope {
   /** How long the sender buffered the payload, in ms. */
   readonly ageMs: number;
   readonly payload: Buffer;
+}
+
+/**
+ * Sent by the liveness thread while a command blocks the sender's main thread. It only postpones timeouts: it
+ * acknowledges no entry and confirms no read.
+ */
+export interface Busy extends Envelope {
+  readonly type: "busy";
+  /** The sender's term; 0 if it does not take part in consensus, as during log replay. */
+  readonly term: number;
+  readonly isLeader: boolean;
 }
 
 /** A keepalive. It is handled by the connection and is not passed to the replication layer. */

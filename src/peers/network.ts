@@ -9,7 +9,7 @@ import type { Random } from "../platform/random.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type AdvertisedAddresses, decodeAbout, type MemberMetadata } from "./about.ts";
-import type { PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
+import type { MemberStatus, PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
 import { HandshakeConnection } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { type AgedPayload, HeldMessages } from "./held-messages.ts";
@@ -17,6 +17,7 @@ import type { Hello, Purpose } from "./hello.ts";
 import { engineVersionSupportedBy, frameFormatMax, protocolVersion, relayFormatMax } from "./hello.ts";
 import { Incoming } from "./incoming.ts";
 import { Link } from "./link.ts";
+import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
 import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
 
@@ -47,6 +48,8 @@ export interface NetworkParts {
    * directory.
    */
   readonly boots: Boots;
+  /** Speaks for this node while a command blocks it. It is closed with the network. */
+  readonly liveness?: LivenessThread | undefined;
   /** Called with the reason whenever an attempt to connect to a member fails. */
   readonly connectFailed?: (reason: string) => void;
 }
@@ -131,6 +134,10 @@ export class PeerNetwork implements Peers, Relay {
 
   listen(listener: PeerListener): void {
     this.#listener = listener;
+  }
+
+  report(status: MemberStatus): void {
+    this.#parts.liveness?.report(status);
   }
 
   get isAlone(): boolean {
@@ -220,6 +227,7 @@ export class PeerNetwork implements Peers, Relay {
     this.#links.clear();
     for (const handshake of this.#handshakes) handshake.cancel();
     for (const incoming of [...this.#incoming]) incoming.close("this node stops");
+    await this.#parts.liveness?.close();
   }
 
   #hello(purpose: Purpose): Hello {
@@ -229,7 +237,8 @@ export class PeerNetwork implements Peers, Relay {
       frameFormat: frameFormatMax,
       engineVersion: engineVersionMax,
       relay: relayFormatMax,
-    };
+      liveness: true,
+    } as const;
     return { ...versions, ...this.self, run: this.#run, purpose, nonce };
   }
 
@@ -316,6 +325,7 @@ export class PeerNetwork implements Peers, Relay {
       hello,
       { from: id, to: this.self.id },
       (message) => {
+        if (message.type === "busy") this.#resetSilence(id);
         if (message.type === "relayed") this.#relayListener?.relayed(id, message.payload);
         else if (message.type === "held") this.#relayListener?.relayed(id, message.payload, message.ageMs);
         else this.#listener?.received(message);
@@ -328,8 +338,16 @@ export class PeerNetwork implements Peers, Relay {
       },
     );
     this.#incoming.add(incoming);
-    this.#onInboundHello(hello);
+    this.#parts.logger.debug(`the ${purpose} channel from ${id} is open`);
+    // The liveness thread repeats an earlier greeting, whose addresses may be outdated.
+    if (purpose !== "liveness") this.#onInboundHello(hello);
     return incoming;
+  }
+
+  /** Keeps all connections with a busy member open, although it sends no keepalives. */
+  #resetSilence(id: NodeId): void {
+    this.#links.get(id)?.resetSilence();
+    for (const incoming of this.#incoming) if (incoming.hello.id === id) incoming.resetSilence();
   }
 
   /**

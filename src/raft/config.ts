@@ -19,6 +19,11 @@ export interface Config {
   readonly electionTicksMax: number;
   /** A leader steps down if it has not heard from a majority for this many ticks (Raft thesis 6.2). */
   readonly checkQuorumTicks: number;
+  /**
+   * A member whose disk completes no write for this many ticks neither leads nor campaigns. Default:
+   * `electionTicksMin`.
+   */
+  readonly diskStallTicks?: number;
   /** Maximum random delay before a pre-vote when the leader's process is known to have exited. */
   readonly refusedTicksMax: number;
 

@@ -8,6 +8,8 @@ import type { Config } from "./config.ts";
  * Restarting it on other messages could keep the member from ever campaigning.
  */
 export class ElectionTimer {
+  /** Ticks that are added to a normal timeout. See `RawNode.marginTicks`. */
+  marginTicks = 0;
   readonly #config: Config;
   #elapsed = 0;
   #timeout: number;
@@ -27,7 +29,7 @@ export class ElectionTimer {
     // A paused process could not receive heartbeats. Count a pause as at most one heartbeat interval, to give
     // the leader a chance to be heard.
     this.#elapsed += Math.min(elapsed, this.#config.heartbeatTicks);
-    return this.#elapsed >= this.#timeout;
+    return this.#elapsed >= this.#timeout + (this.#shortTimeoutMax === 0 ? this.marginTicks : 0);
   }
 
   /**

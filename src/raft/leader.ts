@@ -242,7 +242,8 @@ export class Leader implements RoleState {
    * thesis 6.2).
    */
   get #hasLostMajority(): boolean {
-    return this.peers.ticksWithoutMajority >= this.#raft.config.checkQuorumTicks;
+    const { config, timer } = this.#raft;
+    return this.peers.ticksWithoutMajority >= config.checkQuorumTicks + timer.marginTicks;
   }
 
   /** Whether this leader cannot write to its disk while other voters could lead. */

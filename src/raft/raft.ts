@@ -146,6 +146,11 @@ export class Raft {
     return this.#state instanceof Leader ? this.#state : undefined;
   }
 
+  /** Returns the ticks since `at` that count toward a timeout, which excludes the margin. */
+  ticksSince(at: number): number {
+    return this.now - at - this.timer.marginTicks;
+  }
+
   // Input
 
   tick(elapsed: number): void {
@@ -239,6 +244,21 @@ export class Raft {
     this.timer.shorten();
   }
 
+  /** Called when a member is alive but cannot send messages. See `RawNode.reportBusy`. */
+  busy(id: NodeId, term: Term, isLeader: boolean): void {
+    if (term !== this.#term) return;
+    const follower = this.leader?.peers.get(id);
+    if (follower !== undefined) {
+      reached("busy-follower-counted");
+      follower.heardAt = this.now;
+    } else if (isLeader && id === this.#leaderId) {
+      reached("busy-leader-awaited");
+      this.timer.restart();
+      // A busy leader cannot check its quorum, so its last confirmation stays valid.
+      if (this.#isSticky) this.heardConfirmation();
+    }
+  }
+
   /** Called when the leader's log conflicts with this member's committed entries. */
   diverged(index: LogIndex): void {
     assert(this.config.toleratesLostTail(), "a leader has all that was ever committed");
@@ -277,11 +297,12 @@ export class Raft {
   }
 
   /**
-   * Whether a write has been in flight for at least an election timeout. Other members should then not depend
+   * Whether a write has been in flight for `diskStallTicks`. Other members should then not depend
    * on this one.
    */
   get isDiskHanging(): boolean {
-    return this.outbox.isWriting && this.now - this.#diskSeenAt >= this.config.electionTicksMin;
+    const { electionTicksMin, diskStallTicks = electionTicksMin } = this.config;
+    return this.outbox.isWriting && this.ticksSince(this.#diskSeenAt) >= diskStallTicks;
   }
 
   /**
@@ -383,7 +404,7 @@ export class Raft {
    * timeout. A leader without a quorum does not count, since the others must be able to replace it.
    */
   get #isSticky(): boolean {
-    return this.leader !== undefined || this.now - this.#confirmedAt < this.config.electionTicksMin;
+    return this.leader !== undefined || this.ticksSince(this.#confirmedAt) < this.config.electionTicksMin;
   }
 
   #answerPreVote(message: PreVote): void {

@@ -62,6 +62,19 @@ export class RawNode {
     this.#raft.tick(elapsed);
   }
 
+  /**
+   * Ticks that are added to the timeouts for a silent leader, a silent majority and a stalled disk; 0 at
+   * first. A host can raise it while its machine is overloaded. It does not delay the election after
+   * `reportRefused`.
+   */
+  get marginTicks(): number {
+    return this.#raft.timer.marginTicks;
+  }
+
+  set marginTicks(ticks: number) {
+    this.#raft.timer.marginTicks = ticks;
+  }
+
   /** Processes a message from another member. */
   step(message: Message): void {
     this.#raft.step(message);
@@ -114,6 +127,14 @@ export class RawNode {
   /** Reports that a connection to a member was refused, which means that its process has exited. */
   reportRefused(id: NodeId): void {
     this.#raft.refused(id);
+  }
+
+  /**
+   * Reports that a member is alive but cannot send messages for now, with its term and whether it leads. This
+   * postpones timeouts like a heartbeat or its reply, but acknowledges and confirms nothing.
+   */
+  reportBusy(id: NodeId, term: Term, isLeader: boolean): void {
+    this.#raft.busy(id, term, isLeader);
   }
 
   /** Reports that a snapshot transfer to a member has finished (`isDone`) or failed. */

@@ -57,6 +57,9 @@ export interface Replica {
   /** Membership changes and leadership transfers; undefined with --memory. */
   readonly administration: Administration | undefined;
 
+  /** The periods in which this node could not serve clients; undefined during recovery. */
+  readonly pauses?: PauseStats | undefined;
+
   /** Whether this node believes that it is the leader. Always true with --memory. */
   readonly leads: boolean;
 
@@ -68,6 +71,15 @@ export interface Replica {
 
   /** Answers all accepted commands, then rejects new ones. */
   close(): Promise<void>;
+}
+
+/** The periods in which a node was blocked, or waited for a long command. */
+export interface PauseStats {
+  /** Number and total duration of the pauses of at least `limits.longPauseMs`. */
+  readonly longCount: number;
+  readonly longMs: number;
+  /** Returns the age at which an operation has timed out: `timeoutMs` plus the pauses within that age. */
+  extend(timeoutMs: number): number;
 }
 
 /** Samples batches of writes for tracing and receives their timings. Its methods must not throw. */

@@ -6,6 +6,7 @@ import {
   type Administration,
   type Count,
   DONE,
+  type PauseStats,
   type Persistence,
   type Replica,
   type Request,
@@ -70,6 +71,10 @@ export class DurableReplica implements Replica {
 
   get status(): NodeStatus | undefined {
     return this.member?.status;
+  }
+
+  get pauses(): PauseStats | undefined {
+    return this.member?.pauses;
   }
 
   get leads(): boolean {

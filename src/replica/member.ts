@@ -3,6 +3,7 @@ import type { Histogram } from "../base/histogram.ts";
 import type { Engine } from "../engine/engine.ts";
 import { routedScript } from "../engine/scripts/route.ts";
 import type { Wal } from "../log/wal/wal.ts";
+import { activity } from "../platform/activity.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import { mayWait } from "../protocol/commands/table.ts";
 import type { Change } from "../raft/configuration.ts";
@@ -15,6 +16,7 @@ import {
   type Administration,
   type Count,
   FULL,
+  type PauseStats,
   type Persistence,
   type Replica,
   type Request,
@@ -103,7 +105,12 @@ export class Member implements Replica, Administration {
     const { command } = request;
     if (this.#reads.isBusyWith(origin) || this.#writes.refuses(origin)) return FULL;
     const isWrite = command.isLogged || mayWait(command, args);
-    return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
+    activity.begin();
+    try {
+      return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
+    } finally {
+      activity.end();
+    }
   }
 
   get trouble(): Unavailability | undefined {
@@ -116,6 +123,10 @@ export class Member implements Replica, Administration {
     return this.#condition.hasFailed
       ? { ...status, role: "follower", leaderId: undefined, peers: [] }
       : status;
+  }
+
+  get pauses(): PauseStats {
+    return this.consensus.pauses;
   }
 
   get leads(): boolean {

@@ -5,7 +5,10 @@ import { engineVersionMax } from "../engine/version.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import { commandOf, mayWait } from "../protocol/commands/table.ts";
+import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
+import { commandMsMaxOf, extensionCommand, needsExtension } from "./apply/extension.ts";
+import { Pauses } from "./consensus/pauses.ts";
 import {
   type Count,
   DONE,
@@ -36,6 +39,7 @@ export class MemoryReplica implements Replica {
   readonly status = undefined;
   readonly administration = undefined;
   readonly leads = true;
+  readonly pauses: Pauses;
 
   readonly #engine: Engine;
   readonly #clock: Clock;
@@ -51,6 +55,7 @@ export class MemoryReplica implements Replica {
     this.#clock = clock;
     engine.raiseVersion(engineVersionMax);
     this.#time = new ClusterTime(clock, engine, true);
+    this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
     this.#longReads = new LongReads(clock, () => this.#refreshTime());
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
@@ -153,10 +158,26 @@ export class MemoryReplica implements Replica {
   #refreshTime(): void {
     if (this.#isTimeFresh || this.#longWrite.isRunning) return;
     this.#isTimeFresh = true;
-    this.#engine.advance(this.#time.estimate(), limits.expiredPerTurn);
+    this.#engine.advance(this.#timeAfterPauses(), limits.expiredPerTurn);
     this.#clock.nextTurn(() => {
       this.#isTimeFresh = false;
     });
+  }
+
+  /**
+   * Returns the cluster time, after extending the leases that could not be renewed since the last call. A
+   * write that runs in slices counts as a pause, because there are no calls meanwhile.
+   */
+  #timeAfterPauses(): number {
+    const engine = this.#engine;
+    const timeMs = this.#time.estimate();
+    const pauseMs = this.pauses.uncompensatedMs();
+    this.pauses.compensated(pauseMs);
+    if (pauseMs > 0 && needsExtension(engine, timeMs)) {
+      const args = extensionCommand(engine, timeMs, pauseMs);
+      engine.executor.execute(commandOf(args), args, 0, new ReplyWriter());
+    }
+    return timeMs;
   }
 
   #tick(): void {
@@ -164,7 +185,7 @@ export class MemoryReplica implements Replica {
     if (!this.#isOpen || this.#longWrite.isRunning) return;
     this.#engine.maintain();
     this.waiting.tick();
-    const now = this.#time.estimate();
+    const now = this.#timeAfterPauses();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);
     if (wallAheadMs !== undefined) {
       this.#engine.advance(now, limits.expiredPerTick);

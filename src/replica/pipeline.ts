@@ -325,6 +325,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       case "forward":
         this.consensus.send(this.#proposer.forwarded(message));
         break;
+      case "busy":
+        if (message.isLeader) this.#proposer.numbering.postponeResend();
+        break;
       case "forwardReply":
         if (this.#proposer.numbering.answered(message)) this.#proposer.runSoon();
         break;

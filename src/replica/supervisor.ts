@@ -7,6 +7,7 @@ import type { Clock, Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { defaultConfig } from "../raft/config.ts";
 import type { Snapshot } from "../raft/types.ts";
+import { commandMsMaxOf } from "./apply/extension.ts";
 import type { Condition } from "./condition.ts";
 import type { ConsensusParts } from "./consensus/consensus.ts";
 import type { FailureHandler, SnapshotKeeper } from "./consensus/host.ts";
@@ -94,7 +95,7 @@ export class Supervisor implements SnapshotKeeper {
   }
 
   #consensusParts({ log, hardState, first, state }: Recovered): ConsensusParts {
-    const { directory, clock, logger, failures } = this.#parts;
+    const { engine, directory, clock, logger, failures } = this.#parts;
     const { cluster } = this.#parts.options;
     const { nodeId: id, boot } = directory.identity;
     const { term, vote, lostEntries } = hardState;
@@ -119,6 +120,7 @@ export class Supervisor implements SnapshotKeeper {
       snapshotPieceBytes: cluster?.snapshotPieceBytes ?? limits.snapshotPieceBytes,
       clock,
       logger,
+      commandMsMax: () => commandMsMaxOf(engine),
       keeper: this,
       failures,
     };

@@ -25,11 +25,18 @@ export class Leadership {
 
   /** Resolves with the leader, or with undefined if none can be found in time. */
   find(): Promise<Leader | undefined> {
-    const { clock } = this.#server;
-    if (clock.monotonicMs() - this.#confirmedMs < freshMs && this.#known !== undefined)
+    const { clock, replica } = this.#server;
+    const startMs = clock.monotonicMs();
+    if (startMs - this.#confirmedMs < freshMs && this.#known !== undefined)
       return Promise.resolve(this.#known);
     return new Promise((resolve) => {
-      const timer: Timer = clock.after(timeoutMs, () => settle(undefined));
+      // A leader that is busy with a long command is worth waiting for.
+      const expire = (): void => {
+        const leftMs = startMs + (replica.pauses?.extend(timeoutMs) ?? timeoutMs) - clock.monotonicMs();
+        if (leftMs > 0) timer = clock.after(leftMs, expire);
+        else settle(undefined);
+      };
+      let timer: Timer = clock.after(timeoutMs, expire);
       const settle = (leader: Leader | undefined): void => {
         timer.cancel();
         this.#waiting.delete(settle);

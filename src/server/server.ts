@@ -90,6 +90,7 @@ export class Server implements ServerContext {
    */
   readonly #subscribersToFlush: Connection[] = [];
   readonly #ticks: Timer;
+  #hasSkippedTimeouts = false;
   #listener: Listener | undefined;
   #nextId = 1;
   #isOpen = true;
@@ -354,6 +355,7 @@ export class Server implements ServerContext {
   }
 
   #tick(): void {
+    const lastMs = this.coarseMs;
     this.coarseMs = this.clock.monotonicMs();
     this.#memoryLimit.forget();
     this.stats.sample(this.coarseMs, this.usedBytes());
@@ -364,8 +366,12 @@ export class Server implements ServerContext {
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();
-    this.#connectionLimits.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
     if (this.replica.leads) this.#history.trim(this.budget.overdueChanges());
+    // After a pause, clients only seem idle: what they sent meanwhile has not been read yet.
+    this.#hasSkippedTimeouts =
+      !this.#hasSkippedTimeouts && this.coarseMs - lastMs > coarseTickMs + limits.longPauseMs;
+    if (this.#hasSkippedTimeouts) return;
+    this.#connectionLimits.enforce(this.coarseMs, ({ state }) => this.mustAuthenticate(state));
     const { idleMsMax } = this.settings;
     if (idleMsMax === 0) return;
     for (const connection of this.clients.values()) {

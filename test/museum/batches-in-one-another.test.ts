@@ -86,7 +86,7 @@ class Line {
       consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      ownEntries: { beginTerm() {} },
+      ownEntries: { prepareAppend() {} },
       host: { readsSealed() {}, proposed() {} },
     });
     this.proposer.numbering.opened(7, "n1:i:1");

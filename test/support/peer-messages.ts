@@ -101,6 +101,7 @@ const host: {
   repairRequest: record({ index: u48 }),
   relayed: record({ payload: bytes }),
   held: record({ ageMs: u48, payload: bytes }),
+  busy: record({ term: u48, isLeader: fc.boolean() }),
   alive: fc.constant({}),
 };
 

@@ -67,13 +67,16 @@ spec:
             - { name: etcd, containerPort: 2379 }
             - { name: http, containerPort: 8379 }
           # Both probe endpoints are served without TLS, regardless of the TLS settings.
+          # A node answers no probe while it executes a long command, so both wait for their responses.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 30
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
+            timeoutSeconds: 10
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }

@@ -38,10 +38,17 @@ export class Leadership implements Checker {
     if (office?.term === term) office.heardMs.set(from, atMs);
   }
 
-  /** Checks a leader that sends a heartbeat. */
-  leads(process: object, node: NodeId, term: Term, voters: readonly NodeId[], atMs: number): void {
+  /** Checks a leader that sends a heartbeat. `marginMs` is what it currently adds to its timeouts. */
+  leads(
+    process: object,
+    node: NodeId,
+    term: Term,
+    voters: readonly NodeId[],
+    atMs: number,
+    marginMs = 0,
+  ): void {
     const office = this.#officeOf(process, term);
-    const silent = this.#silent(office, node, voters, atMs);
+    const silent = this.#silent(office, node, voters, atMs, marginMs);
     if (voters.length - silent > voters.length / 2) office.lateness.end();
     else if (office.lateness.step(atMs))
       this.#violations.add(
@@ -79,13 +86,19 @@ export class Leadership implements Checker {
   }
 
   /** Counts the voters that the leader has not heard from for too long. */
-  #silent({ heardMs }: Office, node: NodeId, voters: readonly NodeId[], atMs: number): number {
+  #silent(
+    { heardMs }: Office,
+    node: NodeId,
+    voters: readonly NodeId[],
+    atMs: number,
+    marginMs: number,
+  ): number {
     let silent = 0;
     for (const voter of voters) {
       if (voter === node) continue;
       const lastMs = heardMs.get(voter);
       if (lastMs === undefined) heardMs.set(voter, atMs);
-      else if (atMs - lastMs > this.#mostMs) silent++;
+      else if (atMs - lastMs > this.#mostMs + marginMs) silent++;
     }
     return silent;
   }

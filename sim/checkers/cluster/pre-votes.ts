@@ -11,6 +11,8 @@ export interface Standing {
   readonly last: EntryId | undefined;
   /** Whether it knows the membership, which shows that it has not lost its log. */
   readonly knowsMembers: boolean;
+  /** What it currently adds to its timeouts because of recent stalls. */
+  readonly marginMs?: number;
 }
 
 /** The arrival of a heartbeat from a leader that was in contact with a majority. */
@@ -18,6 +20,8 @@ interface Confirmation {
   readonly leader: NodeId;
   readonly term: Term;
   readonly atMs: number;
+  /** Whether it was renewed so late that it may have expired before. */
+  readonly isUncertain?: boolean;
 }
 
 interface Question {
@@ -63,6 +67,16 @@ export class PreVotes implements Checker {
   /** Records that a leader told the process that it has a majority. */
   confirmed(process: object, confirmation: Confirmation): void {
     this.#memoryOf(process).confirmation = confirmation;
+  }
+
+  /** Records that the process's leader is busy, which renews a confirmation that is still valid. */
+  busy(process: object, atMs: number): void {
+    const memory = this.#memoryOf(process);
+    const { confirmation } = memory;
+    if (confirmation === undefined) return;
+    const lateMs = atMs - confirmation.atMs - this.#stickyMs;
+    const isUncertain = confirmation.isUncertain === true || lateMs >= -2 * this.#tickMs;
+    memory.confirmation = { ...confirmation, atMs, isUncertain };
   }
 
   /** Records that the process knows no leader, which invalidates earlier confirmations. */
@@ -126,11 +140,15 @@ export class PreVotes implements Checker {
    * Whether the node must reject pre-votes because it has a live leader. Undefined if too close to the
    * timeout to decide.
    */
-  #isSticky({ confirmation }: Memory, { role, term, leaderId }: Standing, atMs: number): boolean | undefined {
+  #isSticky(
+    { confirmation }: Memory,
+    { role, term, leaderId, marginMs = 0 }: Standing,
+    atMs: number,
+  ): boolean | undefined {
     if (role === "leader") return true;
     if (confirmation?.leader !== leaderId || confirmation?.term !== term) return false;
-    const passedMs = atMs - confirmation.atMs;
-    if (Math.abs(passedMs - this.#stickyMs) <= 2 * this.#tickMs) return undefined;
+    const passedMs = atMs - confirmation.atMs - marginMs;
+    if (confirmation.isUncertain || Math.abs(passedMs - this.#stickyMs) <= 2 * this.#tickMs) return undefined;
     return passedMs < this.#stickyMs;
   }
 

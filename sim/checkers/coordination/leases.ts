@@ -1,3 +1,4 @@
+import { limits } from "../../../src/base/limits.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 
@@ -11,7 +12,7 @@ interface Lease {
 /**
  * Checks that a lease's keys are deleted exactly when it expires: not before its TTL has passed in cluster
  * time since the last renewal, and with the first log entry at or after that time, regardless of leader and
- * membership changes.
+ * membership changes. Only a logged extension after a pause postpones that time.
  */
 export class LeaseChecker implements Checker {
   readonly name = "leases";
@@ -19,6 +20,7 @@ export class LeaseChecker implements Checker {
   readonly #areClocksRight: boolean;
   readonly #violations: Violations = new Violations(this.name);
   readonly #leases: Map<number, Lease> = new Map();
+  readonly #extensions: Set<string> = new Set();
   /** The distinct timestamps of the applied entries. */
   readonly #times: number[] = [];
   /** For each key value, a function that returns whether its owner currently relies on the key. */
@@ -45,6 +47,19 @@ export class LeaseChecker implements Checker {
     if (lease === undefined || timeMs <= lease.renewedMs || timeMs >= lease.deadlineMs) return;
     lease.renewedMs = timeMs;
     lease.deadlineMs = timeMs + lease.ttlMs;
+  }
+
+  /** Records KVORUM EXTEND, applied at cluster time `timeMs`. Every member reports it, but it counts once. */
+  extended(timeMs: number, nowMs: number, pauseMs: number, totalMs: number): void {
+    const name = `${nowMs} ${pauseMs}`;
+    if (this.#extensions.has(name)) return;
+    this.#extensions.add(name);
+    for (const lease of this.#leases.values()) {
+      const { deadlineMs, renewedMs, ttlMs } = lease;
+      if (deadlineMs <= timeMs || deadlineMs > nowMs + limits.renewalGraceMs) continue;
+      const latestMs = Math.min(nowMs, renewedMs + totalMs) + ttlMs;
+      lease.deadlineMs = Math.max(deadlineMs, Math.min(deadlineMs + pauseMs, latestMs));
+    }
   }
 
   /** Records that a client relies on keys with this value for as long as `isHeld` returns true. */

@@ -30,6 +30,7 @@ export class ChangeFeed {
     engine!.onCommand.push(({ fullName }, args) => {
       this.#parts.leases.passed(engine!.now);
       if (fullName.startsWith("lease|")) this.#lease(engine!, fullName, args);
+      else if (fullName === "kvorum|extend") this.#extended(engine!, args);
       else if (["etcd|keep", "etcd|compact", "kvorum|forget"].includes(fullName))
         this.#parts.watches.begins(engine!.history.firstKnown(0));
     });
@@ -40,6 +41,11 @@ export class ChangeFeed {
     // The id of a new lease is the revision that creates it.
     if (name === "lease|grant") leases.granted(revision, Number(args.text(2)), now);
     else if (name === "lease|renew") leases.renewed(Number(args.text(2)), now);
+  }
+
+  #extended({ now }: ObservedEngine, args: Arguments): void {
+    const [nowMs, pauseMs, totalMs] = [2, 3, 4].map((at) => Number(args.text(at)));
+    this.#parts.leases.extended(now, nowMs!, pauseMs!, totalMs!);
   }
 
   #changed(engine: ObservedEngine, changes: readonly Change[]): void {

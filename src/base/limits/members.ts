@@ -167,6 +167,30 @@ export const memberLimits = {
   peerAliveMs: 500,
   peerSilentTicksMax: 6,
   /**
+   * A command counts as hung after `hungCommandFactor` times `busy-reply-threshold`, or after
+   * `hungCommandMsMin` if that is longer. The other members then stop waiting for its member. Counted time is
+   * within a factor of two of CPU time, and the rest allows for an overloaded machine.
+   */
+  hungCommandFactor: 6,
+  hungCommandMsMin: 30_000,
+  /**
+   * A pause of this length is counted in the metrics and extends leases. The shortest practical lease, 500 ms
+   * renewed at a third of its TTL, survives a shorter one.
+   */
+  longPauseMs: 250,
+  /** A blocked event loop is logged from this duration on, at which clients notice it. */
+  loggedPauseMs: 1_000,
+  /**
+   * After a long pause, leases and sessions are extended unless they have this much time left, which is ample
+   * for a waiting renewal to reach the log. It decides the result of log entries.
+   */
+  renewalGraceMs: 1_000,
+  /**
+   * Maximum number of leases that one pause extends, earliest first. That takes a few seconds, and is more
+   * than a cluster can renew in such a time. It decides the result of log entries.
+   */
+  extendedLeasesMax: 250_000,
+  /**
    * Time allowed for the target of a leadership transfer to catch up. It is long enough to replicate recent
    * writes, and short enough that a dead target does not delay a restart.
    */

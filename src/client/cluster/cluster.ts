@@ -8,6 +8,7 @@ import { ask } from "../operations/ask.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import { nameOf, type Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
+import { isPaused } from "./pause-check.ts";
 import { lacksStatusCommand, reportIn, Topology } from "./topology.ts";
 
 /**
@@ -43,6 +44,7 @@ export class ClientCluster {
   readonly #seeds: readonly string[];
   readonly #nodes = new Map<string, ClientNode>();
   readonly #nodeParts: NodeParts;
+  readonly #pauseChecks = new Map<ClientNode, { verdict: Promise<boolean>; done: AbortController }>();
   #refreshing: Promise<void> | undefined;
   #refreshGapMs = refreshGapMsMin;
   #refreshedMs = Number.NEGATIVE_INFINITY;
@@ -67,6 +69,7 @@ export class ClientCluster {
       onConnected: (node) => this.#connected(node),
       onUnreachable: (node, error) => this.#unreachable(node, error),
       onLost: (node, error) => this.#lost(node, error),
+      isPaused: (node) => this.#isPaused(node),
     };
     this.#seeds = settings.seeds.map(nameOf);
     this.#topology = new Topology(this.#seeds, settings.translate);
@@ -175,6 +178,7 @@ export class ClientCluster {
   destroy(error: ConnectionError): void {
     this.#isClosed = true;
     this.#tickTimer.cancel();
+    for (const { done } of this.#pauseChecks.values()) done.abort();
     for (const node of this.#nodes.values()) node.destroy(error);
   }
 
@@ -272,6 +276,18 @@ export class ClientCluster {
     if (error.code === "TIMEOUT") node.breaker.failed(this.#environment.clock.monotonicMs());
     this.#healthy = undefined;
     if (node === this.leader) void this.refresh();
+  }
+
+  /** Checks whether a silent node is only busy. All its connections share one check. */
+  #isPaused(node: ClientNode): Promise<boolean> {
+    if (this.#isClosed) return Promise.resolve(false);
+    const running = this.#pauseChecks.get(node);
+    if (running !== undefined) return running.verdict;
+    const done = new AbortController();
+    const asked = some(this.#all(), askedMax, this.#random).map(({ address }) => address);
+    const verdict = isPaused(node.address, asked, this.#settings, this.#environment, done);
+    this.#pauseChecks.set(node, { verdict, done });
+    return verdict.finally(() => this.#pauseChecks.delete(node));
   }
 
   #tick(): void {

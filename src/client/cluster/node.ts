@@ -22,6 +22,8 @@ export interface NodeParts {
   readonly onConnected: (node: ClientNode) => void;
   readonly onUnreachable: (node: ClientNode, error: ConnectionError) => void;
   readonly onLost: (node: ClientNode, error: ConnectionError | undefined) => void;
+  /** Resolves with whether a silent node is only delayed by a long command. */
+  readonly isPaused: (node: ClientNode) => Promise<boolean>;
 }
 
 /** The client's state for one node address, including all connections to it. */
@@ -138,6 +140,7 @@ export class ClientNode {
     const { settings, environment, onConnected, onUnreachable, onLost } = this.#parts;
     const { username, password, name, database, tls, connectMs, silenceMs, heartbeatMs } = settings;
     const setup = [...(database === 0 ? [] : [["SELECT", database]]), ...consistency.setup];
+    const waitsOutPauses = settings.waitsOutPauses && listener?.isTimeCritical !== true;
     return async (onClosed): Promise<Connection> => {
       const nowMs = (): number => environment.clock.monotonicMs();
       if (this.#isClosed) throw this.#closed();
@@ -153,6 +156,7 @@ export class ClientNode {
         silenceMs,
         heartbeatMs,
         isPatient,
+        isServerPaused: waitsOutPauses ? () => this.#parts.isPaused(this) : undefined,
         ...({ bulkForm: "text", callMs: 0 } as const),
         ...(listener && {
           bulkForm: listener.bulkForm,

@@ -30,6 +30,11 @@ export interface ConnectionOptions extends Credentials {
    * call. Used for connections that may run blocking commands.
    */
   readonly isPatient?: boolean;
+  /**
+   * Called when `silenceMs` has passed. If it resolves with true, the server is busy and not dead, and the
+   * connection waits for another `silenceMs`.
+   */
+  readonly isServerPaused?: (() => Promise<boolean>) | undefined;
   /** The idle time after which the connection is checked with PING. Disabled if absent. */
   readonly heartbeatMs?: number;
   /** The TLS options. If absent, the connection is unencrypted. */
@@ -67,6 +72,8 @@ const keepAliveMs = 60_000;
 const outputBytes = 16_384;
 /** The interval of the liveness check, which detects read timeouts and sends heartbeats. */
 const watchMs = 100;
+/** The longest wait for a busy server. Another client's commands could otherwise hide a broken connection forever. */
+const pausedMsMax = 4 * limits.hungCommandMsMin;
 
 /** Opens a connection and performs the handshake. Rejects with `ConnectionError`. */
 export async function connect(options: ConnectionOptions, outside: ClientEnvironment): Promise<Connection> {
@@ -141,6 +148,9 @@ class Connection {
    */
   #quietChecks = 0;
   #queuedBytes = 0;
+  #isCheckingPause = false;
+  /** How long the connection has waited for a busy server since it last received data. */
+  #pausedMs = 0;
   /** Extra time allowed beyond `silenceMs` while the replies to very large commands are pending. */
   #longMs = 0;
   readonly #gone: Promise<void>;
@@ -274,6 +284,7 @@ class Connection {
 
   #receive(buffer: Buffer, length: number): boolean {
     this.#quietChecks = 0;
+    this.#pausedMs = 0;
     this.#decoder.push(buffer, length);
     while (this.#state !== "closed") {
       const first = this.#waiting.peek();
@@ -317,11 +328,31 @@ class Connection {
     const { silenceMs = Number.POSITIVE_INFINITY, heartbeatMs = Number.POSITIVE_INFINITY } = this.#options;
     if (this.#waiting.size > 0) {
       if (this.#options.isPatient === true && !this.#waiting.peek()!.isOver) return;
-      if (quietMs >= silenceMs + this.#longMs) this.destroy(this.#timeout(silenceMs, "no"));
+      if (quietMs >= silenceMs + this.#longMs) void this.#endUnlessPaused(silenceMs);
     } else if (quietMs >= heartbeatMs && this.#state === "open" && !this.isLent)
       // The PING must use the connection's `bulkForm`, because push messages are decoded with the `bulkForm`
       // of the oldest pending command.
       this.send({ ...heartbeat, bulkForm: this.#options.bulkForm });
+  }
+
+  /** Closes a silent connection, unless the server is busy with a long command. */
+  async #endUnlessPaused(silenceMs: number): Promise<void> {
+    const { isServerPaused } = this.#options;
+    if (this.#isCheckingPause) return;
+    if (isServerPaused !== undefined && this.#pausedMs < pausedMsMax) {
+      this.#isCheckingPause = true;
+      const checks = this.#quietChecks;
+      const isPaused = await isServerPaused();
+      this.#isCheckingPause = false;
+      // A reply has arrived meanwhile.
+      if (this.#quietChecks < checks) return;
+      if (isPaused) {
+        this.#pausedMs += this.#quietChecks * watchMs;
+        this.#quietChecks = 0;
+        return;
+      }
+    }
+    this.destroy(this.#timeout(silenceMs, "no"));
   }
 
   #giveUp(reason: string): void {

@@ -38,7 +38,7 @@ export interface OwnOptions extends ConsistencyOptions {
   readonly connectTimeout?: number;
   /**
    * If replies are pending and no data arrives for this long, the connection is closed and its operations are
-   * retried. Defaults to 2 s.
+   * retried. By default that happens after 2 s, unless the cluster is only busy with a long command.
    */
   readonly silence?: number;
   /** The idle time after which a connection is checked with PING. Defaults to 5 s. */
@@ -78,6 +78,8 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly connectMs: number;
   readonly silenceMs: number;
+  /** Whether a silent connection stays open while the cluster is busy with a long command. */
+  readonly waitsOutPauses: boolean;
   readonly heartbeatMs: number;
   readonly readFrom: ReadPolicy;
   readonly translate: (address: string) => string;
@@ -142,6 +144,7 @@ export function settingsOf(
     timeoutMs: number(options, "timeout", 0, longestMs, 10_000),
     connectMs: number(options, "connectTimeout", 1, longestMs, 3_000),
     silenceMs: number(options, "silence", 1, longestMs, 2_000),
+    waitsOutPauses: options.silence === undefined,
     heartbeatMs: number(options, "heartbeat", 1, longestMs, 5_000),
     readFrom,
     translate: translatorOf(options),

@@ -105,6 +105,8 @@ export class ReadCache {
     if (this.#isRunning) return;
     this.#isRunning = true;
     keepListening(this.#client, this.#signal, {
+      // Other members may accept writes while this one sends no invalidations.
+      isTimeCritical: true,
       bulkForm: "text",
       pushed: ([kind, keys]) => {
         if (kind !== "invalidate") return;

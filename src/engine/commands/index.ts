@@ -24,6 +24,7 @@ import { hashListingCommands } from "./hash/listing.ts";
 import { hashDrawCommands } from "./hash/random-fields.ts";
 import { hyperloglogDebugCommands } from "./hyperloglog/debug.ts";
 import { hyperloglogCommands } from "./hyperloglog/hyperloglog.ts";
+import { extendCommands } from "./internal/extend.ts";
 import { longArgumentCommands } from "./internal/long-arguments.ts";
 import { sessionCommands } from "./internal/sessions.ts";
 import { settingCommands } from "./internal/settings.ts";
@@ -134,6 +135,7 @@ const engineCommands: EngineCommands = {
   ...functionCommands,
   ...scriptUserCommands,
   ...waitCommands,
+  ...extendCommands,
   ...listWaitCommands,
   ...sortedSetWaitCommands,
 };

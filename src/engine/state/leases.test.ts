@@ -44,3 +44,37 @@ test("only databases with leased keys look up leases, also after the tables are 
   client.run("LEASE", "REVOKE", lease);
   assert.deepEqual(withLeases(), []);
 });
+
+test("a pause extends only the leases that it would end, and each by a limited total until it is renewed", () => {
+  const client = newestClient();
+  const [short, long] = [2_000, 60_000].map((ttlMs) => client.run("LEASE", "GRANT", ttlMs));
+  const pause = (ms: number): string[] => {
+    assert.equal(client.run("KVORUM", "EXTEND", client.now + ms, ms, 9_000), "OK");
+    client.now += ms;
+    return [short!, long!].map((lease) => client.run("LEASE", "TTL", lease));
+  };
+  client.now += 500;
+  assert.deepEqual(pause(5_000), ["1500", "54500"]);
+  assert.deepEqual(pause(5_000), ["500", "49500"]);
+  client.run("LEASE", "RENEW", short!);
+  assert.deepEqual(pause(9_000), ["2000", "40500"]);
+  pause(2_000);
+  assert.equal(client.run("LEASE", "RENEW", short!), "0");
+});
+
+test("a pause extends the sessions and split arguments that it would end, and revives no expired session", () => {
+  const { engine, now } = newestClient();
+  const { sessions, longArguments } = engine;
+  engine.advance(now, 0);
+  const ids = [100, 1_000, 600_000].map((ttlMs) => engine.openSession(ttlMs));
+  longArguments.add("argument", 0, 2, 0, Buffer.from("a"));
+  engine.advance(now + 100, 0);
+  sessions.extend(now + 300_000, 300_000);
+  longArguments.extend(now + 300_000, 300_000);
+  engine.advance(now + 300_000, 100);
+  assert.deepEqual(
+    ids.map((id) => sessions.find(id)?.deadline),
+    [undefined, now + 301_000, now + 600_000],
+  );
+  assert.ok(longArguments.add("argument", 0, 2, 1, Buffer.from("b")));
+});

@@ -17,6 +17,17 @@ export interface LeaseTimes {
   deadline: number;
 }
 
+/** A pause in which leases could not be renewed. All times are cluster time, in ms. */
+export interface Pause {
+  /** When the pause ended. */
+  readonly now: number;
+  /** Leases with a later deadline need no extension. */
+  readonly until: number;
+  readonly pauseMs: number;
+  /** The most that a lease may gain between two renewals, so that it ends even if pauses never do. */
+  readonly totalMs: number;
+}
+
 /**
  * The etcd-style leases. When a lease expires, its attached keys are deleted, so the keys of a service
  * disappear soon after it stops renewing. Leases expire by cluster time, so a leader change neither extends
@@ -90,11 +101,37 @@ export class Leases {
 
   /** Grants or renews a lease, which then expires in `leftMs`. */
   grant(id: LeaseId, ttlMs: number, leftMs: number = ttlMs): void {
-    this.#deleteDeadlineRow(id);
-    const deadline = this.#context.now + leftMs;
-    this.#tables.set(tables.leases, rowKeyOf(id), value.clear().number(ttlMs).number(deadline));
-    this.#tables.set(tables.ends, row.clear().number(deadline).rest(id, 0, id.length), nothing);
+    this.#write(id, ttlMs, this.#context.now + leftMs, 0);
     this.#readEarliest();
+  }
+
+  /** Adds a pause to the leases that would expire because of it. None gets more than its TTL from `now`. */
+  extend({ now, until, pauseMs, totalMs }: Pause): void {
+    const rows = this.#rows;
+    const ids: LeaseId[] = [];
+    rows.seek(tables.ends, row.clear().number(Math.max(0, this.#context.now + 1)));
+    for (; rows.isAt(tables.ends) && ids.length < limits.extendedLeasesMax; rows.next()) {
+      if (readNumber(rows.readKey(found), 0) > until) break;
+      ids.push(found.copy().subarray(6));
+    }
+    for (const id of ids) {
+      rows.seek(tables.leases, rowKeyOf(id));
+      rows.readValue(found);
+      const ttlMs = readNumber(found, 0);
+      const deadline = readNumber(found, 6);
+      const gainedMs = found.to - found.from > 12 ? readNumber(found, 12) : 0;
+      const addedMs = Math.min(pauseMs, totalMs - gainedMs, now + ttlMs - deadline);
+      if (addedMs > 0) this.#write(id, ttlMs, deadline + addedMs, gainedMs + addedMs);
+    }
+    this.#readEarliest();
+  }
+
+  /** Stores a lease. `gainedMs`, the time that pauses have added since its last renewal, is omitted if it is 0. */
+  #write(id: LeaseId, ttlMs: number, deadline: number, gainedMs: number): void {
+    this.#deleteDeadlineRow(id);
+    value.clear().number(ttlMs).number(deadline);
+    this.#tables.set(tables.leases, rowKeyOf(id), gainedMs > 0 ? value.number(gainedMs) : value);
+    this.#tables.set(tables.ends, row.clear().number(deadline).rest(id, 0, id.length), nothing);
   }
 
   #deleteDeadlineRow(id: LeaseId): void {

@@ -9,14 +9,14 @@ export class NotAMemberError extends Error {}
 
 /** Distinguishes member certificates from client certificates, which may be signed by the same CA. */
 export class MemberNames {
-  readonly #certificates: Certificates;
+  readonly #certificates: Pick<Certificates, "options">;
   readonly #patterns: readonly Glob[];
 
   /**
    * If `patterns` is empty, members must have the same common name as this node's certificate. Throws
    * KvorumError if it has none.
    */
-  constructor(certificates: Certificates, patterns: readonly string[]) {
+  constructor(certificates: Pick<Certificates, "options">, patterns: readonly string[]) {
     this.#certificates = certificates;
     this.#patterns = patterns.map((pattern) => new Glob(Buffer.from(pattern)));
     if (patterns.length === 0 && this.#ownName === "")

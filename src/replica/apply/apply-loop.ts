@@ -7,6 +7,7 @@ import type { Admission } from "../../engine/state/sessions/session.ts";
 import type { SkippedCommand } from "../../log/directory/skipped-commands.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Wal } from "../../log/wal/wal.ts";
+import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { decodeConfiguration } from "../../raft/configuration.ts";
 import type { Entry, EntryId, LogIndex } from "../../raft/types.ts";
@@ -148,7 +149,7 @@ export class ApplyLoop {
     if (this.#isPaused) return;
     this.#applier.beginTurn();
     try {
-      if (!(this.#applyAll() && this.#answerReads())) this.#runSoon();
+      if (!activity.during(() => this.#applyAll() && this.#answerReads())) this.#runSoon();
     } catch (error) {
       if (!(error instanceof ApplyError)) throw error;
       this.#isPaused = true;

@@ -7,6 +7,7 @@ import { entryKinds } from "../../log/entry.ts";
 import type { EntryKind, NodeId } from "../../raft/types.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
+import { extensionCommand, needsExtension } from "./extension.ts";
 import type { ApplyProgress } from "./progress.ts";
 import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
@@ -24,9 +25,11 @@ export interface OwnEntriesParts {
  * - Raise the engine version (the version of the rules for applying entries), if all members support a newer one.
  * - Correct the stored offset from cluster time to wall time, when most voters' clocks disagree with it.
  * - Remove the blocked clients of a member that seems to be down.
+ * - Extend the leases and sessions that could not be renewed during a pause.
  *
  * At most one entry of the first two kinds is in flight. The third kind precedes all client entries of a new
- * leader, because elements could otherwise be popped for clients of the dead leader.
+ * leader, because elements could otherwise be popped for clients of the dead leader. The fourth precedes all
+ * entries with a time after the pause, because those would expire the leases.
  */
 export class OwnEntries {
   readonly #parts: OwnEntriesParts;
@@ -35,7 +38,7 @@ export class OwnEntries {
   /** Index and term of the last engine version or wall time entry that this node proposed. */
   #index = 0;
   #term = 0;
-  /** The last term in which `beginTerm` proposed the list of live members, or found that unnecessary. */
+  /** The last term in which `prepareAppend` proposed the list of live members, or found that unnecessary. */
   #loggedTerm = 0;
   #present: readonly NodeId[] = [];
 
@@ -49,31 +52,50 @@ export class OwnEntries {
     if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
     if (this.raisesVersion()) return;
     const { engine, time, consensus } = this.#parts;
-    if (engine.waiters.count > 0 && this.#leads) this.#removeAbsent();
+    const timeMs = time.estimate();
+    this.#extendLeases(timeMs);
+    if (engine.waiters.count > 0 && this.#leads) this.#removeAbsent(timeMs);
     const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
     if (wallAheadMs === undefined || !this.#mayWrite) return;
     reached(wallAheadMs < engine.wallAheadMs ? "wall-time-set-back" : "wall-time-set-forward");
-    this.#write(entryKinds.wallTime, encodeWallTimeEntry(time.estimate(), wallAheadMs));
+    this.#write(entryKinds.wallTime, encodeWallTimeEntry(timeMs, wallAheadMs));
   }
 
   /**
-   * Must be called before this node appends a client's entry. In a new term, it first proposes an entry that
-   * lists the live members. Applying that entry removes the blocked clients of all other members.
+   * Must be called before this node appends a client's entry with the time `timeMs`. After a pause, it first
+   * extends leases. In a new term, it proposes an entry that lists the live members. Applying that entry
+   * removes the blocked clients of all other members.
    */
-  beginTerm(): void {
+  prepareAppend(timeMs: number): void {
     const { engine, consensus, progress } = this.#parts;
+    this.#extendLeases(timeMs);
     if (this.#loggedTerm === consensus.term || !consensus.leads) return;
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
-    if (engine.version < introducedIn.applications || !mayWait || this.#logPresent())
+    if (engine.version < introducedIn.applications || !mayWait || this.#logPresent(timeMs))
       this.#loggedTerm = consensus.term;
   }
 
+  /** Proposes KVORUM EXTEND if there was a long pause before cluster time `timeMs`, and something may need it. */
+  #extendLeases(timeMs: number): void {
+    const { engine, consensus, progress } = this.#parts;
+    const pauseMs = consensus.pauses.uncompensatedMs();
+    if (pauseMs === 0) return;
+    consensus.pauses.compensated(pauseMs);
+    if (!consensus.leads || engine.version < introducedIn.productionSizes) return;
+    // Entries that are not applied yet may grant leases too.
+    if (consensus.status().lastIndex === progress.applied.index && !needsExtension(engine, timeMs)) return;
+    reached("leases-extended");
+    // The entry must not advance cluster time, which would expire the leases before they are extended.
+    const entry = encodeEntry(Math.max(0, engine.now), extensionCommand(engine, timeMs, pauseMs));
+    consensus.propose(entryKinds.commands, entry);
+  }
+
   /** Removes the blocked clients of members that have gone down since the last check. */
-  #removeAbsent(): void {
+  #removeAbsent(timeMs: number): void {
     const { consensus } = this.#parts;
-    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent();
+    if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent(timeMs);
     else this.#present = this.#presentMembers;
   }
 
@@ -82,11 +104,11 @@ export class OwnEntries {
     return consensus.configuration.members.map(({ id }) => id).filter((id) => !consensus.roster.isAbsent(id));
   }
 
-  #logPresent(): boolean {
-    const { time, consensus } = this.#parts;
+  #logPresent(timeMs: number): boolean {
+    const { consensus } = this.#parts;
     const present = this.#presentMembers;
     const args = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
-    const entry = encodeEntry(time.estimate(), encodeArguments(args));
+    const entry = encodeEntry(timeMs, encodeArguments(args));
     if (typeof consensus.propose(entryKinds.commands, entry) === "string") return false;
     this.#present = present;
     return true;

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Message } from "../../raft/message.ts";
 import { messageText } from "../../raft/message-text.ts";
@@ -27,6 +28,14 @@ export class ConsensusLog {
     this.#wasMissingEntries = isMissing;
     if (isMissing) this.#logger.error(missingEntriesText);
     else this.#logger.info("the lost log entries have been received from the leader");
+  }
+
+  /** Logs that the event loop was blocked, if it was for long enough that clients noticed. */
+  blocked(ms: number): void {
+    if (ms < limits.loggedPauseMs) return;
+    this.#logger.info(
+      `this node was blocked for ${(ms / 1000).toFixed(1)} s, by a long command (see SLOWLOG GET) or a lack of CPU time`,
+    );
   }
 
   /** Logs each leader change once. Elections without a winner are logged at debug level. */

@@ -4,7 +4,8 @@ import type { DataDirectory } from "../../log/directory/data-directory.ts";
 import { isOutOfSpace } from "../../log/file-helpers.ts";
 import type { Wal } from "../../log/wal/wal.ts";
 import type { Peers } from "../../peers/contract.ts";
-import type { PeerMessage } from "../../peers/message.ts";
+import type { Busy, PeerMessage } from "../../peers/message.ts";
+import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Config } from "../../raft/config.ts";
@@ -31,6 +32,7 @@ import { Pauses } from "./pauses.ts";
 import { Persister } from "./persister.ts";
 import { Roster } from "./roster.ts";
 import { SnapshotExchange } from "./snapshot-exchange.ts";
+import { TimeoutMargin } from "./timeout-margin.ts";
 
 /** Delay before retrying to save the hard state on a full disk. */
 const spaceRetryMs = 1000;
@@ -50,6 +52,8 @@ export interface ConsensusParts {
   readonly log: Wal;
   readonly peers: Peers;
   readonly snapshotPieceBytes: number;
+  /** Returns the time after which a command counts as hung. */
+  readonly commandMsMax: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly keeper: SnapshotKeeper;
@@ -74,6 +78,9 @@ export class Consensus {
   readonly #time: ClusterTime;
   readonly #node: RawNode;
   readonly #view: StoredLog;
+  readonly #margin: TimeoutMargin;
+  /** When the log was last idle or completed a write, by `Roster.nowMs`. */
+  #diskSeenMs: number;
   readonly #persister: Persister;
   readonly #snapshots: SnapshotExchange;
   /** The configuration that was last passed to the peer transport. */
@@ -99,13 +106,26 @@ export class Consensus {
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
     this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
-    this.pauses = new Pauses(clock, Math.max(config.heartbeatTicks, lateTicksMax) * tickMs);
+    const toleranceMs = Math.max(config.heartbeatTicks, lateTicksMax) * tickMs;
+    this.#margin = new TimeoutMargin(2 * toleranceMs, config.electionTicksMin * tickMs);
+    this.pauses = new Pauses({
+      clock,
+      toleranceMs,
+      commandMsMax: parts.commandMsMax,
+      onBlocked: (ms) => {
+        this.#margin.observe(ms);
+        this.#eventLog.blocked(ms);
+      },
+    });
     this.roster = new Roster(this.#node, config, peers, this.pauses.awakeMs());
+    this.#diskSeenMs = this.roster.nowMs;
     this.#persister = new Persister({
       log,
       saveHardState: (state) => this.#saveHardState(state),
       install: (snapshot) => this.#snapshots.install(snapshot),
       onPersisted: (write) => {
+        this.#margin.observe(this.roster.nowMs - this.#diskSeenMs);
+        this.#diskSeenMs = this.roster.nowMs;
         this.#node.persisted(write);
         if (this.otherVoters.length > 0) this.#deferReady();
         else this.#processReady();
@@ -128,7 +148,7 @@ export class Consensus {
     });
     peers.listen({
       received: (message) => {
-        this.roster.heard(message.from);
+        this.#margin.observe(this.roster.heard(message.from));
         if (isReplication(message)) this.#gather(() => this.#received(message));
         else this.#input(() => this.#received(message));
       },
@@ -149,6 +169,8 @@ export class Consensus {
 
   /** Advances the core's clock. Must be called every `tickMs`. */
   tick(): void {
+    // The event loop is still observed after a failure, which would otherwise look like one long block.
+    if (this.#isStopped) this.pauses.awakeMs();
     this.#input(noInput);
   }
 
@@ -160,6 +182,7 @@ export class Consensus {
   /** Stops permanently. Nothing is written, sent or decided afterwards. */
   stop(): void {
     this.#isStopped = true;
+    this.#report();
     this.#snapshots.close();
     this.#persister.fail();
   }
@@ -230,6 +253,11 @@ export class Consensus {
 
   get isLoadingSnapshot(): boolean {
     return this.#snapshots.isLoading;
+  }
+
+  /** The time that is currently added to the election timeout, because of recent stalls. */
+  get marginMs(): number {
+    return this.#node.marginTicks * tickMs;
   }
 
   get leads(): boolean {
@@ -326,14 +354,24 @@ export class Consensus {
     const elapsed = Math.floor((this.pauses.awakeMs() - this.roster.nowMs) / tickMs);
     if (elapsed <= 0) return;
     this.roster.nowMs += elapsed * tickMs;
+    if (this.isLogIdle) this.#diskSeenMs = this.roster.nowMs;
+    this.#node.marginTicks = Math.floor(this.#margin.at(this.roster.nowMs) / tickMs);
     this.#node.tick(elapsed);
+    this.#report();
+  }
+
+  /** Tells the transport what to say about this member if a command blocks it. */
+  #report(): void {
+    const { peers, commandMsMax } = this.#parts;
+    const term = this.#isStopped ? 0 : this.term;
+    peers.report?.({ term, isLeader: this.leads, commandMsMax: commandMsMax() });
   }
 
   #processReady(): void {
     if (this.#isProcessingReady || this.#isStopped) return;
     this.#isProcessingReady = true;
     for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready())
-      this.#execute(ready);
+      activity.during(() => this.#execute(ready));
     this.#isProcessingReady = false;
     this.#hasDeferredOutput = false;
     this.#reportedTerm = this.#node.term;
@@ -392,9 +430,22 @@ export class Consensus {
       case "snapshotProgress":
         this.#snapshots.sender.progressed(message);
         break;
+      case "busy":
+        this.#busy(message);
+        break;
       default:
         this.#host.received(message);
     }
+  }
+
+  #busy(message: Busy): void {
+    const { from, term, isLeader } = message;
+    this.#node.reportBusy(from, term, isLeader);
+    // Without a leader, clients wait for an election and not for this command.
+    if (term !== this.term || this.leaderId === undefined) return;
+    // The sender notices a block after one or two heartbeat intervals, and reports it once per interval.
+    this.pauses.waited(3 * this.#parts.config.heartbeatTicks * tickMs);
+    this.#host.received(message);
   }
 
   #stepped(message: Message, timeMs: number): void {
@@ -423,6 +474,7 @@ export class Consensus {
     }
     this.#eventLog.status(status, this.#node.term);
     this.roster.statusChanged(status);
+    this.#report();
     if (status.role !== "leader") this.#snapshots.sender.stopAll();
     this.#host.statusChanged(status);
   }

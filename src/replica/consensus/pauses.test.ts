@@ -4,7 +4,11 @@ import { Pauses } from "./pauses.ts";
 
 function setUp() {
   let nowMs = 0;
-  const pauses = new Pauses({ monotonicMs: () => nowMs }, 50);
+  const pauses = new Pauses({
+    clock: { monotonicMs: () => nowMs },
+    toleranceMs: 50,
+    commandMsMax: () => 30_000,
+  });
   const block = (ms: number): void => {
     nowMs += ms;
   };
@@ -48,4 +52,23 @@ test("overlapping pauses count once, and waiting does not stop Raft's clock", ()
   block(1_050);
   pauses.waited(2_000);
   assert.equal(pauses.extend(100), 2_100);
+});
+
+test("only long pauses are counted and compensated, each part once", () => {
+  const { pauses, block, run } = setUp();
+  block(200);
+  run(100);
+  assert.deepEqual([pauses.longCount, pauses.uncompensatedMs()], [0, 0]);
+  block(1_050);
+  assert.equal(pauses.uncompensatedMs(), 1_000);
+  pauses.compensated(1_000);
+  run(300);
+  pauses.waited(400);
+  assert.deepEqual([pauses.longCount, pauses.longMs, pauses.uncompensatedMs()], [1, 1_300, 300]);
+});
+
+test("no series of pauses suspends a timeout forever", () => {
+  const { pauses, block } = setUp();
+  block(3_600_000);
+  assert.equal(pauses.extend(5_000), 125_000);
 });

@@ -1,5 +1,17 @@
+import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
+import type { PauseStats } from "../contract.ts";
+
+export interface PausesParts {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** The event loop counts as blocked once `awakeMs` has not been called for this long. */
+  readonly toleranceMs: number;
+  /** Returns the time after which a command counts as hung. */
+  readonly commandMsMax: () => number;
+  /** Called after the event loop was blocked, with the duration. */
+  readonly onBlocked?: (ms: number) => void;
+}
 
 /** A span of monotonic time. */
 interface Period {
@@ -11,25 +23,30 @@ interface Period {
  * Maximum number of remembered pauses. Timeouts reach back a few seconds, in which far fewer pauses fit.
  */
 const periodsMax = 1_024;
+/** A timeout grows by at most this many of the longest commands, so that no client waits forever. */
+const awaitedCommandsMax = 4;
 
 /**
  * Tracks the periods in which this member could not serve clients although nothing had failed, so that
  * timeouts do not count them. Either its own event loop was blocked (by a long command, a garbage collection
  * or a lack of CPU), or it waited for a long command that runs elsewhere or in slices.
  */
-export class Pauses {
-  readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #toleranceMs: number;
+export class Pauses implements PauseStats {
+  longCount = 0;
+  longMs = 0;
+  readonly #parts: PausesParts;
   /** Disjoint pauses, oldest first. */
   readonly #periods: Period[] = [];
   #observedMs: number;
   #blockedMs = 0;
+  /** The end of the last pause that `longMs` includes. */
+  #countedToMs = Number.NEGATIVE_INFINITY;
+  /** The value of `longMs` at the last call of `compensated`. */
+  #compensatedMs = 0;
 
-  /** The event loop counts as blocked once `awakeMs` has not been called for `toleranceMs`. */
-  constructor(clock: Pick<Clock, "monotonicMs">, toleranceMs: number) {
-    this.#clock = clock;
-    this.#toleranceMs = toleranceMs;
-    this.#observedMs = clock.monotonicMs();
+  constructor(parts: PausesParts) {
+    this.#parts = parts;
+    this.#observedMs = parts.clock.monotonicMs();
   }
 
   /**
@@ -37,13 +54,15 @@ export class Pauses {
    * cannot receive messages, so only this time can count as silence of other members.
    */
   awakeMs(): number {
-    const nowMs = this.#clock.monotonicMs();
-    const blockedMs = nowMs - this.#observedMs - this.#toleranceMs;
+    const nowMs = this.#parts.clock.monotonicMs();
+    const gapMs = nowMs - this.#observedMs;
+    const blockedMs = gapMs - this.#parts.toleranceMs;
     this.#observedMs = nowMs;
     if (blockedMs > 0) {
       reached("own-pause-not-counted");
       this.#blockedMs += blockedMs;
       this.#add(nowMs - blockedMs, nowMs);
+      this.#parts.onBlocked?.(gapMs);
     }
     return nowMs - this.#blockedMs;
   }
@@ -54,7 +73,6 @@ export class Pauses {
     this.#add(this.#observedMs - ms, this.#observedMs);
   }
 
-  /** Returns the age at which an operation has timed out: `timeoutMs` plus the pauses within that age. */
   extend(timeoutMs: number): number {
     this.awakeMs();
     let ageMs = timeoutMs;
@@ -63,7 +81,22 @@ export class Pauses {
       if (toMs < this.#observedMs - ageMs) break;
       ageMs += toMs - fromMs;
     }
-    return ageMs;
+    return Math.min(ageMs, timeoutMs + awaitedCommandsMax * this.#parts.commandMsMax());
+  }
+
+  /**
+   * Returns the duration of the long pauses since the last call of `compensated`, by which leases must be
+   * extended. Returns 0 until that is worth a log entry.
+   */
+  uncompensatedMs(): number {
+    this.awakeMs();
+    const ms = this.longMs - this.#compensatedMs;
+    return ms < limits.longPauseMs ? 0 : ms;
+  }
+
+  /** Records that leases were extended by `ms`, or need no extension. */
+  compensated(ms: number): void {
+    this.#compensatedMs += ms;
   }
 
   #add(startMs: number, toMs: number): void {
@@ -73,5 +106,9 @@ export class Pauses {
       fromMs = Math.min(fromMs, periods.pop()!.fromMs);
     periods.push({ fromMs, toMs });
     if (periods.length > periodsMax) periods.shift();
+    if (toMs - fromMs < limits.longPauseMs) return;
+    if (fromMs > this.#countedToMs) this.longCount++;
+    this.longMs += toMs - Math.max(fromMs, this.#countedToMs);
+    this.#countedToMs = toMs;
   }
 }

@@ -31,9 +31,16 @@ export class Roster {
     this.nowMs = nowMs;
   }
 
-  heard(id: NodeId): void {
+  /**
+   * Records a message from a member. Returns the time since its last one if heartbeats or their replies were
+   * due meanwhile, and 0 otherwise.
+   */
+  heard(id: NodeId): number {
+    const silentMs = this.nowMs - (this.#lastContactMs.get(id) ?? this.nowMs);
+    const hasRestarted = this.#refused.size > 0 && this.#refused.delete(id);
+    const { leaderId } = this.#node;
     this.#lastContactMs.set(id, this.nowMs);
-    if (this.#refused.size > 0) this.#refused.delete(id);
+    return !hasRestarted && (leaderId === id || leaderId === this.#config.id) ? silentMs : 0;
   }
 
   refused(id: NodeId): void {
@@ -58,7 +65,7 @@ export class Roster {
     const idleMs = this.nowMs - (this.#lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY);
     return (
       this.#refused.has(id) ||
-      idleMs >= this.#config.electionTicksMin * tickMs ||
+      idleMs >= this.#silentTicksMax * tickMs ||
       !this.#node.configuration.members.some((member) => member.id === id)
     );
   }
@@ -80,9 +87,12 @@ export class Roster {
   get #activeVoters(): NodeStatus["peers"][number][] {
     const { configuration, peers } = this.#node.status();
     return peers.filter(
-      ({ id, ticksSinceHeard }) =>
-        isVoterIn(configuration, id) && ticksSinceHeard < this.#config.electionTicksMin,
+      ({ id, ticksSinceHeard }) => isVoterIn(configuration, id) && ticksSinceHeard < this.#silentTicksMax,
     );
+  }
+
+  get #silentTicksMax(): number {
+    return this.#config.electionTicksMin + this.#node.marginTicks;
   }
 
   /** Whether a member has reported that it runs with `fsync interval`, so that a crash may lose its last second of writes. */

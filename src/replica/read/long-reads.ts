@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
+import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 
@@ -34,7 +35,7 @@ export class LongReads {
   }
 
   #continueSoon(): void {
-    this.#clock.nextTurn(() => this.#continue());
+    this.#clock.nextTurn(() => activity.during(() => this.#continue()));
   }
 
   #continue(): void {

@@ -9,6 +9,7 @@ import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { SnapshotStore } from "../../log/snapshots/snapshots.ts";
 import { countProblem } from "../../log/snapshots/verify-snapshot.ts";
 import type { Wal } from "../../log/wal/wal.ts";
+import { activity } from "../../platform/activity.ts";
 import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 import type { Logger } from "../../platform/logger.ts";
@@ -135,7 +136,8 @@ export async function replay(
       if (entry.index > to) break;
       refuseUnknown(entry);
       try {
-        for (let isDone = applier.beginEntry(entry); !isDone; isDone = applier.resume()) await nextTurn();
+        let isDone = activity.during(() => applier.beginEntry(entry));
+        for (; !isDone; isDone = activity.during(() => applier.resume())) await nextTurn();
       } catch (error) {
         throw error instanceof ApplyError ? error.inEntry(entry) : error;
       }

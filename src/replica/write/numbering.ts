@@ -108,6 +108,11 @@ export class Numbering {
     this.#sentMs = this.#clock.monotonicMs();
   }
 
+  /** Restarts the resend timeout because the leader is busy. It would later append every copy that it got. */
+  postponeResend(): void {
+    if (this.#sentMs > 0) this.asked();
+  }
+
   /** Handles the leader's reply to a forwarded batch. Returns whether the next batch may be sent. */
   answered({ session, sequence, refusal }: ForwardReply): boolean {
     if (session === 0 || session !== this.#session || this.next?.sequence !== sequence) return false;

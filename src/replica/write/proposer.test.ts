@@ -56,7 +56,7 @@ class Node {
       consensus: consensus as unknown as Consensus,
       condition: { isLoading: false },
       quorums: { isOutOfReach: () => false },
-      ownEntries: { beginTerm() {} },
+      ownEntries: { prepareAppend() {} },
       host: { readsSealed() {}, proposed() {} },
     });
   }

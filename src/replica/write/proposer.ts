@@ -36,7 +36,7 @@ export interface ProposerParts {
   readonly consensus: Consensus;
   readonly condition: Pick<Condition, "isLoading">;
   readonly quorums: Pick<Quorums, "isOutOfReach">;
-  readonly ownEntries: Pick<OwnEntries, "beginTerm">;
+  readonly ownEntries: Pick<OwnEntries, "prepareAppend">;
   readonly host: ProposerHost;
 }
 
@@ -173,8 +173,9 @@ export class Proposer {
   #appendUnnumbered(batch: Batch): boolean {
     if (!this.#consensus.leads) return false;
     const { term } = this.#consensus;
-    this.#parts.ownEntries.beginTerm();
-    writeBatchTime(batch.payload, this.#parts.time.estimate());
+    const timeMs = this.#parts.time.estimate();
+    this.#parts.ownEntries.prepareAppend(timeMs);
+    writeBatchTime(batch.payload, timeMs);
     const index = this.#consensus.propose(kindOf(batch), batch.payload);
     if (typeof index === "string") return false;
     batch.isLogged = true;
@@ -260,9 +261,10 @@ export class Proposer {
   #append(kind: EntryKind, payload: Buffer, voters: number): LogIndex | Refusal {
     const isRefused = this.#parts.quorums.isOutOfReach(voters);
     if (isRefused) reached("refused-by-number");
-    this.#parts.ownEntries.beginTerm();
+    const timeMs = this.#parts.time.estimate();
+    this.#parts.ownEntries.prepareAppend(timeMs);
     const entryPayload = isRefused ? Buffer.from(withoutCommands(payload)) : payload;
-    writeBatchTime(entryPayload, this.#parts.time.estimate());
+    writeBatchTime(entryPayload, timeMs);
     return this.#consensus.propose(isRefused ? entryKinds.time : kind, entryPayload);
   }
 }

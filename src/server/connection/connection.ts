@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { User } from "../../engine/state/users/user.ts";
+import { activity } from "../../platform/activity.ts";
 import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -472,7 +473,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#isProcessing = true;
     this.#spentMs = 0;
     refreshFastPath(this);
-    const done = this.#executeAll(bytes, at, end);
+    const done = activity.during(() => this.#executeAll(bytes, at, end));
     this.#isProcessing = false;
     return done;
   }

@@ -98,6 +98,11 @@ export class LongArguments {
     return this.#byId.get(id);
   }
 
+  /** Adds `pauseMs` to the deadlines up to the cluster time `until`. */
+  extend(until: number, pauseMs: number): void {
+    for (const argument of this.#byId.values()) if (argument.deadline <= until) argument.deadline += pauseMs;
+  }
+
   /** Drops the arguments whose next part is overdue. */
   expire(): void {
     for (const argument of this.#byId.values())

@@ -111,7 +111,7 @@ export class Sessions {
   /** Extends a session's TTL, and drops its replies below `low`, which the client no longer needs. */
   use(session: Session, low: number): void {
     this.saver?.save(session);
-    session.deadline = this.#context.now + session.ttlMs;
+    session.deadline = Math.max(session.deadline, this.#context.now + session.ttlMs);
     this.#queue.postponed(session);
     if (low <= session.low) return;
     for (const sequence of sequencesBelow(session, low)) this.#forget(session, sequence);
@@ -146,6 +146,17 @@ export class Sessions {
   close(session: Session): void {
     this.saver?.save(session);
     this.#remove(session);
+  }
+
+  /** Adds `pauseMs` to the open sessions that expire by the cluster time `until`. */
+  extend(until: number, pauseMs: number): void {
+    if (this.earliestDeadline > until) return;
+    for (const session of this.#byId.values()) {
+      if (session.deadline <= this.#context.now || session.deadline > until) continue;
+      this.saver?.save(session);
+      session.deadline += pauseMs;
+      this.#queue.postponed(session);
+    }
   }
 
   /** Removes up to `limit` expired sessions. Returns how many were removed. */

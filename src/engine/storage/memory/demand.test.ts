@@ -180,6 +180,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "getdel",
     "kvorum|dropuser",
     "kvorum|evict",
+    "kvorum|extend",
     "kvorum|forget",
     "kvorum|part",
     "kvorum|present",

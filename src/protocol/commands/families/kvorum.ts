@@ -209,6 +209,17 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
         complexity: "O(N) where N is the number of blocked commands",
         syntax: "member [member ...]",
       },
+      {
+        name: "extend",
+        isInternal: true,
+        arity: 5,
+        flags: ["write", ...flags],
+        reaches: "nothing",
+        summary:
+          "Extends the leases and sessions that could not be renewed during a pause; internal, sent by the leader only",
+        complexity: "O(N) where N is the number of leases and sessions that are about to expire",
+        syntax: "now pause total",
+      },
     ],
   },
 ]);

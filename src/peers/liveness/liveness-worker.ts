@@ -1,0 +1,87 @@
+import { parentPort, workerData } from "node:worker_threads";
+import { limits } from "../../base/limits.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { silentLogger } from "../../platform/logger.ts";
+import type { Certificates } from "../../platform/net/certificates.ts";
+import { MemberDialer, memberVerification } from "../../platform/net/member-dialer.ts";
+import { MemberNames } from "../../platform/net/member-names.ts";
+import { type Dialer, systemDialer } from "../../platform/net/net-connect.ts";
+import { systemRandom } from "../../platform/random.ts";
+import type { NodeId } from "../../raft/types.ts";
+import { encodeFrame } from "../codec.ts";
+import type { Hello } from "../hello.ts";
+import { PeerLane } from "../lane.ts";
+import { BusyDetector } from "./busy-detector.ts";
+import type { Instruction, WorkerSetup } from "./liveness-thread.ts";
+import { SharedStatus } from "./shared-status.ts";
+
+/**
+ * The program of the liveness thread. It keeps a connection to each member that the main thread is connected
+ * to, and sends `busy` once per heartbeat interval while a command blocks the main thread.
+ */
+const { secret, heartbeatMs, tls, activity, status: statusBuffer } = workerData as WorkerSetup;
+const status = new SharedStatus(statusBuffer);
+const detector = new BusyDetector();
+const lanes = new Map<NodeId, { readonly lane: PeerLane; readonly from: NodeId }>();
+const certificates = tls && { options: withBuffers(tls.pem) };
+const dialer = memberDialer();
+
+parentPort!.on("message", (instruction: Instruction) => {
+  if (instruction.type === "certificates") {
+    certificates!.options = withBuffers(instruction.pem);
+    return;
+  }
+  lanes.get(instruction.id)?.lane.close();
+  lanes.delete(instruction.id);
+  if (instruction.type === "connect") connect(instruction.id, instruction.address, instruction.hello);
+});
+
+systemClock.every(heartbeatMs, () => {
+  const { term, isLeader, ticks, commandMsMax } = status.read();
+  const sample = { ticks, commandMsMax, command: Atomics.load(activity, 0) };
+  if (!detector.isBusy(sample, systemClock.monotonicMs())) return;
+  for (const [to, { lane, from }] of lanes) {
+    const frame = encodeFrame({ type: "busy", from, to, term, isLeader }, lane.frameFormat);
+    lane.send(frame, frame[0]!.length);
+  }
+});
+
+systemClock.every(limits.peerAliveMs, () => {
+  for (const { lane } of lanes.values()) {
+    // The other member sends no keepalives while it is busy. The main thread decides when it is unreachable.
+    lane.resetSilence();
+    lane.tick();
+  }
+});
+
+function connect(to: NodeId, address: string, hello: Hello): void {
+  const lane = new PeerLane({
+    channel: "liveness",
+    ends: { from: hello.id, to },
+    secret,
+    dialer,
+    clock: systemClock,
+    random: systemRandom,
+    hello: () => ({ ...hello, nonce: systemRandom.bytes(16).toString("hex") }),
+    addresses: () => [address],
+    authorize: ({ id, cluster }) =>
+      id === to && cluster === hello.cluster ? undefined : `${id} is at that address, not ${to}`,
+    // The main thread connects to the same address, and logs any failure.
+    opened() {},
+    lost() {},
+    failed() {},
+  });
+  lanes.set(to, { lane, from: hello.id });
+}
+
+function memberDialer(): Dialer {
+  if (tls === undefined) return systemDialer;
+  const verification = memberVerification(new MemberNames(certificates!, tls.memberNames), silentLogger);
+  return new MemberDialer(systemDialer, certificates!, verification, tls.isOptional);
+}
+
+/** Restores the Buffers in `pem`, which arrive from another thread as plain Uint8Arrays. */
+function withBuffers(pem: Certificates["options"]): Certificates["options"] {
+  const entries = Object.entries(pem).map(([name, bytes]) => [name, Buffer.from(bytes as Uint8Array)]);
+  return Object.fromEntries(entries) as Certificates["options"];
+}

@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { KvClient } from "../../src/client/index.ts";
+import { Cluster } from "../support/cluster.ts";
+import { runKvorum, startKvorum } from "../support/command-line.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+
+const ids = ["n1", "n2", "n3"];
+/** Longer than the write timeout, the leases below, the election timeout with any margin, and the silence of peers. */
+const blockMs = 7_000;
+/** An election timeout that a loaded test machine does not reach by accident. */
+const patient = ["--election-timeout", "1200"];
+const program = join(import.meta.dirname, "blocking-kvorum.js");
+
+async function start(...options: readonly string[]): Promise<Cluster> {
+  const cluster = new Cluster(ids);
+  cluster.program = program;
+  for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...options);
+  for (const id of ids) {
+    await cluster.logs(id, /(?:the liveness channel from \w+ is open[\s\S]*?){2}/);
+    await cluster.logs(id, /upgraded to engine version/);
+  }
+  return cluster;
+}
+
+async function termOf(cluster: Cluster): Promise<unknown> {
+  const status = (await cluster.call("n1", "KVORUM", "STATUS")) as unknown[];
+  return status[status.indexOf("term") + 1];
+}
+
+/**
+ * Sends `words` to member `id`, and meanwhile lets a client of each member renew a lease, write and read
+ * without a break. Asserts that none of that fails, and that the cluster does not notice a failure.
+ */
+async function assertUndisturbed(cluster: Cluster, id: string, ...words: readonly string[]): Promise<void> {
+  const term = await termOf(cluster);
+  const logged = await Promise.all(ids.map((one) => cluster.logs(one, /$/)));
+  let isOver = false;
+  const clients = await Promise.all(ids.map((one) => cluster.client(one)));
+  const leases = await Promise.all(clients.map((client) => client.call("LEASE", "GRANT", 5_000)));
+  const load = clients.map(async (client, i) => {
+    for (let isLast = false; !isLast; await new Promise((resolve) => setTimeout(resolve, 100))) {
+      isLast = isOver;
+      assert.equal(await client.call("LEASE", "RENEW", String(leases[i])), 5_000);
+      assert.equal(await client.call("SET", "key", "value"), "OK");
+      assert.equal(await client.call("GET", "key"), "value");
+    }
+    client.socket.destroy();
+  });
+  const long = cluster.call(id, ...words).then((reply) => {
+    isOver = true;
+    assert.doesNotMatch(String(reply), /^-/);
+  });
+  await Promise.all([long, ...load]);
+  assert.equal(await termOf(cluster), term);
+  for (const [i, one] of ids.entries()) {
+    const log = (await cluster.logs(one, /$/)).slice(logged[i]!.length);
+    assert.doesNotMatch(log, /lost the leader|nothing was heard/);
+  }
+}
+
+test("long commands on one member or on all of them cause no election, timeout or expired lease", async () => {
+  using folder = new TemporaryFolder();
+  assert.equal((await runKvorum(["cert", folder.path])).code, 0);
+  const files = { cert: "node.crt", key: "node.key", "ca-cert": "ca.crt" };
+  const tls = Object.entries(files).flatMap(([name, file]) => [
+    `--tls-${name}-file`,
+    join(folder.path, file),
+  ]);
+  await using cluster = await start(...tls, "--tls-cluster", "yes", ...patient);
+  const leader = await cluster.leader("n1");
+  const follower = ids.find((id) => id !== leader)!;
+  await assertUndisturbed(cluster, leader, "GET", `block:${blockMs}`);
+  await assertUndisturbed(cluster, follower, "SET", `block:${blockMs}`, "1");
+  await cluster.logs(leader, /this node was blocked for \d+\.\d s/);
+});
+
+test("a leader keeps its term while its only follower is busy, also after that has restarted elsewhere", async () => {
+  await using cluster = await start(...patient);
+  const leader = await cluster.leader("n1");
+  const [moved, dead] = ids.filter((id) => id !== leader) as [string, string];
+  await cluster.kill(moved);
+  cluster.start(
+    moved,
+    "--cluster",
+    cluster.list,
+    "--peer-listen",
+    `${cluster.hostOf(moved)}:16380`,
+    ...patient,
+  );
+  await cluster.logs(leader, new RegExp(`(?:the liveness channel from ${moved} is open[\\s\\S]*?){2}`));
+  await cluster.call(moved, "SET", "key", "1");
+  await cluster.kill(dead);
+  const before = await cluster.logs(leader, /$/);
+  assert.equal(await cluster.call(moved, "SET", `block:${blockMs}:${moved}`, "1"), "OK");
+  assert.doesNotMatch((await cluster.logs(leader, /$/)).slice(before.length), /lost the leader/);
+});
+
+test("a leader that hangs outside commands is replaced, and so is one that is stopped during a command", async () => {
+  await using cluster = await start();
+  const first = await cluster.leader("n1");
+  const other = ids.find((id) => id !== first)!;
+  const blocked = await cluster.client(first);
+  blocked.send("*2\r\n$3\r\nGET\r\n$10\r\nblock:3000\r\n");
+  while ((await pausedMsAt(cluster, other)) < 250 && blocked.bytesReceived === 0);
+  cluster.pause(first);
+  await cluster.leader(other, first);
+  cluster.resume(first);
+  await cluster.call(first, "SET", "key", "1");
+  const second = await cluster.leader(first);
+  const hung = await cluster.client(second);
+  hung.send("*2\r\n$3\r\nGET\r\n$4\r\nhang\r\n");
+  await cluster.leader(ids.find((id) => id !== second)!, second);
+  for (const { socket } of [blocked, hung]) socket.destroy();
+});
+
+async function pausedMsAt(cluster: Cluster, id: string): Promise<number> {
+  const status = (await cluster.call(id, "KVORUM", "STATUS")) as unknown[];
+  return Number(status[status.indexOf("paused_ms") + 1]);
+}
+
+test("KvClient keeps its connections and sends a long command once", async () => {
+  await using cluster = await start(...patient);
+  await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });
+  await client.set("key", "1");
+  const lost: unknown[] = [];
+  client.on("disconnect", ({ error }) => error && lost.push(error));
+  assert.equal(await client.get(`block:${blockMs}`), null);
+  await client.set(`block:${blockMs}`, "1");
+  assert.deepEqual(lost, []);
+});
+
+test("a node with --memory extends leases after a long command", async () => {
+  await using cluster = new Cluster(["n1"]);
+  const node = startKvorum(["start", "--memory", "--listen", cluster.clientsOf("n1")], { program });
+  try {
+    await node.sees(/serves on/);
+    const client = await cluster.client("n1");
+    const lease = String(await client.call("LEASE", "GRANT", 3_000));
+    await client.call("GET", "block:3500");
+    assert.equal(await client.call("LEASE", "RENEW", lease), 3_000);
+    client.socket.destroy();
+  } finally {
+    node.process.kill("SIGKILL");
+    await node.ended;
+  }
+});
