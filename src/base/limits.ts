@@ -37,8 +37,8 @@ export const limits: typeof commandLimits &
 const itemHeaderBytes = 32;
 
 assert(
-  limits.valueBytesMax + limits.keyBytesMax + 1024 < limits.snapshotFrameBytesMax,
-  "the largest record must fit into a frame",
+  limits.commandBytesMax + limits.valueBytesMax / 2 < limits.snapshotFrameBytesMax,
+  "the largest stream entry must fit into a frame",
 );
 assert(
   limits.benchCallersMax < limits.clientOperationsMax,
@@ -46,20 +46,21 @@ assert(
 );
 assert(limits.keyBytesMax < limits.copyBytesPerStep, "a key must be copyable in one step");
 assert(limits.valueBytesMax < limits.commandBytesMax, "the largest value must fit into a command");
-assert(limits.elementBytesMax < limits.itemBytesMax, "the largest element must fit into a log entry");
+assert(
+  2 * limits.elementBytesMax < limits.relayedBytesMax,
+  "the largest message must fit into a relay frame",
+);
 assert(
   limits.passwordBytesMax < limits.unauthenticatedBulkBytesMax,
   "an unauthenticated client must be able to send a password",
 );
-assert(limits.commandBytesMax < limits.bulkBytesMax, "an oversized bulk string must be skippable");
+assert(limits.valueBytesMax < limits.bulkBytesMax, "an oversized bulk string must be skippable");
 assert(
-  limits.transactionBytesMax + limits.watchedBytesMax + itemHeaderBytes * limits.itemArgumentsMax <
-    limits.itemBytesMax,
-  "a transaction must fit into one item, with the keys that it compares",
-);
-assert(
-  7 + 3 * limits.watchedKeysMax + 2 * limits.transactionCommandsMax < limits.itemArgumentsMax,
-  "the watched keys and commands of a transaction, and a SESSION prefix, must fit into one item's arguments",
+  limits.transactionBytesMax +
+    limits.watchedBytesMax +
+    itemHeaderBytes * (3 * limits.watchedKeysMax + 2 * limits.transactionCommandsMax) <
+    Math.min(2 ** 31, limits.longArgumentsBytesMax),
+  "a transaction with its watched keys must have 32-bit offsets, and fit into the memory for split writes",
 );
 assert(
   limits.sessionReplyBytesMax * 2 < limits.sessionBytesMax,
@@ -76,11 +77,11 @@ assert(
 assert(limits.valueBytesMax <= limits.mgetBytesMax, "the largest value must fit into an MGET reply");
 assert(limits.mgetBytesMax < limits.outputBytesMax, "the largest MGET reply must fit into the output buffer");
 assert(
-  limits.listingBytesMax + limits.commandBytesMax < limits.outputBytesMax,
+  limits.listingBytesMax + 2 * limits.elementBytesMax < limits.outputBytesMax,
   "an oversized reply must be rejected before it overflows the output buffer",
 );
 assert(limits.outputBytesMax < limits.replyBytesMax, "the client must accept the server's largest reply");
-assert(limits.commandBytesMax < limits.callBytesUnsentMax, "the largest command must be sendable");
+assert(limits.valueBytesMax < limits.callBytesUnsentMax, "the largest value must be sendable");
 assert(limits.itemBytesMax < limits.logPayloadBytesMax, "the largest item must fit into an entry");
 assert(limits.logPayloadBytesMax < limits.logUnstableBytesMax, "the largest entry must fit into the queue");
 assert(

@@ -8,6 +8,13 @@ import { introducedIn } from "./version.ts";
 const originalLimits = {
   // Requests
   elementBytesMax: 8_388_608,
+  argumentsMax: 65_536,
+  commandWorkMax: 20_000_000,
+  longArgumentsBytesMax: 1_107_296_256,
+  listingBytesMax: 134_217_728,
+  mgetBytesMax: 67_108_864,
+  waitersMax: 65_536,
+  waiterBytesMax: 16_384,
 
   // Transactions and scripts
   transactionWorkMax: 20_000_000,

@@ -27,7 +27,7 @@ test("a held message is returned with its age, and dropped when it is too old", 
 
 test("the oldest messages are evicted to free space, also for the largest message", () => {
   const held = new HeldMessages();
-  for (const filling of [1, 2, 3]) held.hold(Buffer.alloc(limits.relayedBytesMax, filling), [], 0);
+  for (const filling of [1, 2, 3]) held.hold(Buffer.alloc(limits.elementBytesMax, filling), [], 0);
   assert.deepEqual(
     held.take("n2", 0).map(({ payload }) => payload[0]),
     [3],

@@ -105,7 +105,7 @@ test("relayed messages arrive in order, and the relay restarts if the member rea
   );
   heard.length = 0;
   // Send everything synchronously, so that nothing is read in between.
-  const payload = Buffer.alloc(limits.relayedBytesMax);
+  const payload = Buffer.alloc(limits.peerRelayBytesMax / 4);
   for (let i = 0; i < 6; i++) one.network.relay(payload);
   await until(() => heard.includes("n1 opened n2") && heard.includes("n2 silent n1"));
   assert.deepEqual(one.unreachable, []);

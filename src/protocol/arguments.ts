@@ -76,8 +76,9 @@ export class Arguments {
     this.count = 0;
   }
 
-  /** Shrinks the offset arrays after a command with very many arguments. */
+  /** Releases the memory of a large command: its bytes, and the offsets of very many arguments. */
   release(): void {
+    if (this.to - this.from > limits.wholeArgumentBytesMax) this.clear();
     if (this.start.length <= limits.argumentsKept) return;
     this.count = 0;
     this.start = new Int32Array(limits.argumentsKept);
@@ -86,6 +87,13 @@ export class Arguments {
 
   lengthOf(index: number): number {
     return this.end[index]! - this.start[index]!;
+  }
+
+  /** The index of the longest argument. */
+  get longest(): number {
+    let longest = 0;
+    for (let i = 1; i < this.count; i++) if (this.lengthOf(i) > this.lengthOf(longest)) longest = i;
+    return longest;
   }
 
   /** Returns an argument as a latin1 string. It allocates, so avoid it on hot paths. */

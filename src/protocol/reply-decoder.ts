@@ -171,6 +171,8 @@ export class ReplyDecoder {
     if (this.#replyBytes + size > limits.replyBytesMax) {
       return this.#broken(`"${kind}${size}" is over the limit of ${limits.replyBytesMax} bytes`);
     }
+    if (size > limits.replyBulkBytesMax)
+      return this.#broken(`"${kind}${size}" is over the limit of ${limits.replyBulkBytesMax} bytes`);
     const end = start + size;
     if (end + 2 > this.#end) return PARTIAL;
     if (this.#bytes[end] !== CR || this.#bytes[end + 1] !== LF) {

@@ -30,7 +30,7 @@ export class ReplyWriter {
   /** While true, replies are dropped as they are written (CLIENT REPLY OFF and SKIP). */
   muted = false;
   /**
-   * Set when the output exceeded limits.outputBytesMax. The excess was dropped, so the connection must be
+   * Set when the output exceeded `bytesMax`. The excess was dropped, so the connection must be
    * closed.
    */
   overflowed = false;
@@ -264,6 +264,11 @@ export class ReplyWriter {
     this.length = writeBulks(view, at, end, this.#view, this.length);
   }
 
+  /** The size at which the buffer overflows. */
+  protected get bytesMax(): number {
+    return limits.outputBytesMax;
+  }
+
   /** Whether `lend` may reference the caller's memory instead of copying it. */
   protected get mayLend(): boolean {
     return false;
@@ -424,11 +429,12 @@ export class ReplyWriter {
 
   #grow(bytes: number, minBytes: number = defaultBufferBytes): boolean {
     const wanted = this.length + bytes;
-    if (this.overflowed || wanted > limits.outputBytesMax) {
+    const { bytesMax } = this;
+    if (this.overflowed || wanted > bytesMax) {
       this.overflowed = true;
       return false;
     }
-    const grown = this.#pool.take(Math.max(wanted, this.buffer.length * 2, minBytes));
+    const grown = this.#pool.take(Math.max(wanted, Math.min(this.buffer.length * 2, bytesMax), minBytes));
     if (this.buffer !== none) {
       this.buffer.copy(grown.buffer, 0, 0, this.length);
       this.#pool.give({ buffer: this.buffer, view: this.#view });

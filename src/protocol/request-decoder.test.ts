@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import { lowerLimits } from "../../test/support/with-limits.ts";
 import { limits } from "../base/limits.ts";
 import { BROKEN, COMMAND, PARTIAL, RequestDecoder, TOO_LARGE } from "./request-decoder.ts";
 
@@ -88,7 +89,7 @@ const broken: readonly [bytes: string, error: string][] = [
   ["*1\r\n$3\r\nGETxx", "expected CRLF after bulk"],
   ["*1\r\nGET\r\n", "expected '$', got 'G'"],
   ["*NaN\r\n", "invalid multibulk length"],
-  ["*1048577\r\n", "invalid multibulk length"],
+  ["*1000000000\r\n", "invalid multibulk length"],
   ["*2147483648\r\n", "invalid multibulk length"],
   ["SET a 'b\r\n", "unbalanced quotes in request"],
   ['SET a "b"c\r\n', "unbalanced quotes in request"],
@@ -126,6 +127,7 @@ test("a value over the limit is skipped as it arrives, and the next command is d
 });
 
 test("a command with too many arguments is skipped as a whole", () => {
+  using _limits = lowerLimits({ argumentsMax: 65_536 });
   const many = Array.from({ length: limits.argumentsMax + 1 }, () => Buffer.from("x"));
   const bytes = Buffer.concat([encode(many), encode([Buffer.from("PING")])]);
   const [refusal, next] = decode(cut(bytes, [10, 100_000, 200_000]));
@@ -134,11 +136,13 @@ test("a command with too many arguments is skipped as a whole", () => {
 });
 
 test("a command with many arguments within the limits is accepted", () => {
+  using _limits = lowerLimits({ argumentsMax: 65_536 });
   const many = Array.from({ length: limits.argumentsMax }, (_, i) => Buffer.from(String(i)));
   assert.equal(decode(cut(encode(many), [17, 5000, 333_333]))[0]?.length, limits.argumentsMax);
 });
 
 test("the memory for a very large argument count is released with the next command", () => {
+  using _limits = lowerLimits({ argumentsMax: 65_536 });
   const decoder = new RequestDecoder();
   const many = encode(Array.from({ length: limits.argumentsMax }, () => Buffer.from("x")));
   assert.equal(decoder.next(many, 0, many.length), COMMAND);

@@ -79,6 +79,11 @@ export class RequestDecoder {
     return this.#refusal === "" ? this.#bulks(bytes, at, end) : this.#discard(bytes, at, end);
   }
 
+  /** Releases the memory of the last command, unless the next one is already being parsed. */
+  release(): void {
+    if (this.#declaredCount === 0) this.args.release();
+  }
+
   /** Reads the header `*N\r\n` of a command. #announced stays 0 if the command has no arguments. */
   #header(bytes: Buffer, at: number, end: number): Found {
     const size = readNumber(bytes, at + 1, end);

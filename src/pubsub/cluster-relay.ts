@@ -70,8 +70,10 @@ export class ClusterRelay implements RelayListener {
    * PUBLISH is already in transit.
    */
   flush(): void {
-    for (const { kind, name, subscribers } of this.#changed)
+    for (const { kind, name, subscribers } of this.#changed) {
       this.#unsent.counts(kind, name.toString("latin1"), subscribers.size);
+      if (this.#unsent.bytes >= batchBytesMax) this.#parts.relay.relay(this.#unsent.take());
+    }
     this.#changed = emptied(this.#changed);
     if (this.#unsent.bytes > 0) this.#parts.relay.relay(this.#unsent.take());
   }
@@ -110,7 +112,7 @@ export class ClusterRelay implements RelayListener {
    * meantime are broadcast to all members anyway.
    */
   #sendCounts(id: NodeId, writer: RelayRecordWriter, rest: Iterator<Topic>[]): void {
-    for (let told = 0; told < countsPerTurn && rest.length > 0; ) {
+    for (let told = 0; told < countsPerTurn && writer.bytes < batchBytesMax && rest.length > 0; ) {
       const { done, value } = rest[0]!.next();
       if (done) rest.shift();
       else if (value.subscribers.size > 0) {

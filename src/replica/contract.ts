@@ -308,6 +308,8 @@ export interface Store {
   readonly users: Users;
   /** Whether memory is exhausted. Commands that may need more are then rejected with OOM. */
   readonly isFull: boolean;
+  /** Maximum size of an element or Pub/Sub message that all members accept, given the engine version. */
+  readonly elementBytesMax: number;
   /** Returns the revision that last modified a key, or 0 if the key does not exist. WATCH remembers it. */
   revisionOf(db: number, key: Buffer): number;
 

@@ -144,7 +144,7 @@ export function versionNotRaised(command: string): string {
 
 /** The error for a command whose large argument is logged in chunks, if a chunk did not reach the log. */
 export const partLost =
-  "CLUSTERDOWN not all parts of a long argument were taken in time: this was not applied, try again";
+  "CLUSTERDOWN not all parts of a large write could be replicated: this was not applied, try again";
 
 /**
  * The error for a blocked command whose result is unknown because this node lost contact with the cluster

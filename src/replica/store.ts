@@ -63,6 +63,10 @@ export class EngineStore implements Store {
     };
   }
 
+  get elementBytesMax(): number {
+    return this.#engine.limits.elementBytesMax;
+  }
+
   get residentBytes(): number {
     return this.#engine.residentBytes;
   }

@@ -154,7 +154,7 @@ export class Admission {
     const { transaction } = client.state;
     return (
       redirection(client, command, args) ||
-      oversizedRequest(command, args, transaction !== undefined) ||
+      oversizedRequest(command, args, this.#server.replica.store.elementBytesMax) ||
       this.#outOfMemory(command, args, transaction) ||
       refusalOfSubscriber(client, command)
     );

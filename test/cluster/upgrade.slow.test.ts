@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
+import { limitsOf } from "../../src/engine/replicated-limits.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { Cluster } from "../support/cluster.ts";
 import { firstRelease, oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
@@ -15,7 +15,7 @@ const needsRelease = requireRelease(
   "test/replica/own-entries.slow.test.ts has members that know less",
 );
 const ids = ["n1", "n2", "n3"];
-const longValue = "v".repeat(limits.elementBytesMax + 1);
+const longValue = "v".repeat(limitsOf(1).elementBytesMax + 1);
 
 /** A client that increments a counter, each time from the value in the last reply, until it is stopped. */
 class Counter {

@@ -23,7 +23,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE a key may have ${limits.keyBytesMax} bytes`,
   },
   {
-    title: `A value over ${count(limits.valueBytesMax)} bytes (64 MiB)`,
+    title: `A value, element, message or other argument over ${count(limits.valueBytesMax)} bytes (64 MiB)`,
     conversation: says(step("SET", "a", Buffer.alloc(limits.valueBytesMax + 1, "x"))),
     redis: "+OK",
     kvorum: `-TOO_LARGE an argument may have ${limits.valueBytesMax} bytes, this one has ${limits.valueBytesMax + 1}`,
@@ -33,24 +33,6 @@ export const knownDifferences: readonly KnownDifference[] = [
     conversation: says(step("SETRANGE", "a", limits.valueBytesMax, "x")),
     redis: `:${limits.valueBytesMax + 1}`,
     kvorum: "-ERR string exceeds maximum allowed size (proto-max-bulk-len)",
-  },
-  {
-    title: `An element of a collection, or a value in a transaction, over ${count(limits.elementBytesMax)} bytes (8 MiB)`,
-    conversation: says(step("RPUSH", "a", Buffer.alloc(limits.elementBytesMax + 1, "x"))),
-    redis: ":1",
-    kvorum: `-TOO_LARGE an element may have ${limits.elementBytesMax} bytes, this one has ${limits.elementBytesMax + 1}`,
-  },
-  {
-    title: `A command of more than ${count(limits.argumentsMax)} arguments`,
-    conversation: says(step("DEL", ...words(limits.argumentsMax))),
-    redis: ":0",
-    kvorum: `-TOO_LARGE a command may have ${limits.argumentsMax} arguments, this one has ${limits.argumentsMax + 1}`,
-  },
-  {
-    title: "`MGET`, `EXISTS` or `DEL` of more than about 33,000 keys, `MSET` of more than about 21,000",
-    conversation: says(step("DEL", ...words(40_000))),
-    redis: ":0",
-    kvorum: "-TOO_LARGE 'del' with 40001 arguments would take longer than 20 ms: split it",
   },
   {
     title: "A transaction that takes longer than `busy-reply-threshold`",
@@ -74,30 +56,16 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE a pattern may have ${limits.keyPatternBytesMax} bytes`,
   },
   {
-    title: `A transaction of more than ${count(limits.transactionCommandsMax)} commands`,
-    conversation: says(step("MULTI"), ...repeated(step("PING"), limits.transactionCommandsMax + 1)),
-    redis: "+QUEUED",
-    kvorum: `-TOO_LARGE a transaction may have ${limits.transactionCommandsMax} commands`,
-  },
-  {
-    title: `More than ${count(limits.watchedKeysMax)} watched keys`,
-    conversation: says(step("WATCH", ...words(limits.watchedKeysMax + 1))),
-    redis: "+OK",
-    kvorum: `-TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`,
-  },
-  {
-    title: "More than 4 MiB of watched keys",
-    conversation: says(
-      step("WATCH", ...words(limits.watchedBytesMax / 65_536 + 1).map((word) => word.padEnd(65_535))),
-    ),
-    redis: "+OK",
-    kvorum: `-TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`,
-  },
-  {
     title: "`LPOS` with the RANK −2^63",
     conversation: says(step("RPUSH", "l", "a"), step("LPOS", "l", "a", "RANK", "-9223372036854775808")),
     redis: ":0",
     kvorum: "-ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
+  },
+  {
+    title: `A command about the connection or the server with more than ${count(limits.serverCommandArgumentsMax)} arguments or 72 MiB`,
+    conversation: says(step("COMMAND", "INFO", ...words(limits.serverCommandArgumentsMax))),
+    redis: `*${limits.serverCommandArgumentsMax}`,
+    kvorum: `-TOO_LARGE 'command|info' may have ${limits.serverCommandArgumentsMax} arguments and ${limits.serverCommandBytesMax} bytes`,
   },
   {
     title: `The name of a client over ${count(limits.clientNameBytesMax)} bytes`,
@@ -106,7 +74,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: `-TOO_LARGE a name may have ${limits.clientNameBytesMax} bytes`,
   },
   {
-    title: `More than ${limits.commandNamesMax} names for COMMAND INFO or COMMAND DOCS`,
+    title: `More than ${count(limits.commandNamesMax)} names for COMMAND INFO or COMMAND DOCS`,
     conversation: says(step("COMMAND", "INFO", ...words(limits.commandNamesMax + 1))),
     redis: `*${limits.commandNamesMax + 1}`,
     kvorum: `-TOO_LARGE at most ${limits.commandNamesMax} commands are described at once`,
@@ -299,6 +267,26 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a connection says how many voters its writes and reads take, as far as that makes sense",
   },
   {
+    title: `A command of more than ${count(limits.argumentsMax)} arguments`,
+    file: "src/protocol/request-decoder.test.ts",
+    test: "a command with too many arguments is skipped as a whole",
+  },
+  {
+    title: `A transaction of more than ${count(limits.transactionCommandsMax)} commands`,
+    file: "test/server/bad-commands.test.ts",
+    test: "a transaction over its limits is refused when it is queued",
+  },
+  {
+    title: `More than ${count(limits.watchedKeysMax)} watched keys, or 64 MiB of them`,
+    file: "src/server/connection/watches.test.ts",
+    test: "too many keys are rejected together, and already watched keys stay watched",
+  },
+  {
+    title: "Unsent replies over 1 GiB, such as the reply to one `EXEC`",
+    file: "test/server/closing.slow.test.ts",
+    test: "replies over the limit disconnect only their own client",
+  },
+  {
     title: `A blocking command (\`BLPOP\`) over ${count(limits.waiterBytesMax)} bytes`,
     file: "src/engine/state/waiters/waiting.test.ts",
     test: "waiters are subject to limits",
@@ -349,7 +337,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "a key over the limit is absent for a read, and of the longest length it is like any other",
   },
   {
-    title: `\`MGET\` of values over ${count(limits.mgetBytesMax)} bytes (64 MiB) together`,
+    title: "`MGET` of values over 512 MiB together",
     file: "src/engine/commands/string/strings.test.ts",
     test: "MGET returns up to the maximum value size in total, and rejects more before it writes any reply",
   },
@@ -359,34 +347,19 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory",
   },
   {
-    title: "A transaction of more than 12 MiB",
-    file: "test/server/bad-commands.test.ts",
-    test: "a transaction over its limits is refused when it is queued",
-  },
-  {
     title: "The millisecond in which a key expires",
     file: "src/engine/storage/keys/keyspace.slow.test.ts",
     test: "a key is gone from its deadline on, before it is removed",
   },
   {
-    title: `\`LRANGE\`, \`SMEMBERS\` and similar replies of more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
+    title: "`LRANGE`, `HGETALL`, `ZRANGE` and similar replies over 512 MiB",
     file: "src/engine/commands/list/lists.test.ts",
     test: "elements are not popped if they do not fit in one reply",
-  },
-  {
-    title: `\`HGETALL\`, \`HMGET\` and similar commands with more than ${count(limits.listingBytesMax)} bytes (128 MiB)`,
-    file: "src/engine/commands/hash/listing.test.ts",
-    test: "a listing that would be too long is rejected, but HSCAN can iterate over the hash",
   },
   {
     title: "Distances that `STOREDIST` stores",
     file: "src/base/math/trigonometry.test.ts",
     test: "values are within a unit in the last place of those of Math",
-  },
-  {
-    title: `Members of a sorted set with more than ${count(limits.listingBytesMax)} bytes (128 MiB) in one reply`,
-    file: "src/engine/commands/sorted-set/listing.test.ts",
-    test: "a reply that would be too long is rejected, and no members are removed",
   },
   {
     title: `\`KEYS\` or \`SCAN\` over more than ${count(limits.keysPerSlice)} keys`,
@@ -470,11 +443,6 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "in a transaction no reply depends on member-local state",
   },
   {
-    title: `A message over ${count(limits.elementBytesMax)} bytes (8 MiB)`,
-    file: "test/pubsub/delivery.slow.test.ts",
-    test: "a message over the limit, and more subscriptions than there may be, are refused",
-  },
-  {
     title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients`,
     file: "test/pubsub/delivery.slow.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
@@ -502,10 +470,6 @@ function says(...steps: readonly Step[]): Conversation {
 
 function words(length: number): string[] {
   return Array.from({ length }, (_, i) => `k${i}`);
-}
-
-function repeated(one: Step, length: number): Step[] {
-  return Array.from({ length }, () => one);
 }
 
 /** 65,536 */

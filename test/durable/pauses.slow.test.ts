@@ -67,7 +67,7 @@ test("an urgent snapshot is written in slices, and a start loads it in slices", 
 test("a start replays the largest entries in slices", async () => {
   const directory = join(folder.path, "logged");
   // The cost of a command itself is limited elsewhere. This command has nothing to do.
-  const large = batchOf([["SETNX", "a:0", Buffer.alloc(limits.elementBytesMax, "large")]]);
+  const large = batchOf([["SETNX", "a:0", Buffer.alloc(8_388_608, "large")]]);
   const entries = ["a", "b", "c", "d"].map(batchOfMany);
   await writeLog(directory, [...entries, large]);
   await bounded(async () => {

@@ -1,6 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
 import { encodeArguments, encodeTransaction } from "../../src/engine/executor/transaction.ts";
-import { requestWork } from "../../src/engine/executor/work.ts";
 import { Arguments } from "../../src/protocol/arguments.ts";
 import { arityFits, commandOf } from "../../src/protocol/commands/table.ts";
 import { hasLongKey } from "../../src/server/connection/request-limits.ts";
@@ -19,7 +18,7 @@ export function admit({ commands, isMulti }: Step): Arguments | undefined {
 
 function isAccepted(args: Arguments): boolean {
   const command = commandOf(args);
-  if (!arityFits(command, args.count) || args.count > limits.argumentsMax || args.to > limits.itemBytesMax)
+  if (!arityFits(command, args.count) || args.count > limits.argumentsMax || args.to > limits.commandBytesMax)
     return false;
   const innerAt = command.fullName === "kvorum|wait" ? 4 : command.wrappedCommandAt;
   if (innerAt !== undefined) {
@@ -27,7 +26,5 @@ function isAccepted(args: Arguments): boolean {
     inner.takeRest(args, innerAt);
     return isAccepted(inner);
   }
-  if (args.count > limits.quickArgumentsMax && requestWork(command, args) > limits.commandWorkMax)
-    return false;
   return !(command.isWrite && hasLongKey(command, args));
 }

@@ -100,7 +100,7 @@ test("a subscriber that does not read is disconnected at a limit, and others are
 test("a subscriber that lags for too long is disconnected, and one that catches up is not", async () => {
   const conversation = await withListeners();
   for (const client of [listener, idler]) conversation.take({ client, does: "stop reading" });
-  say(conversation, speaker, ["PUBLISH", "news", Buffer.alloc(limits.elementBytesMax)]);
+  say(conversation, speaker, ["PUBLISH", "news", Buffer.alloc(limits.messageOutputBytesSoft)]);
   say(conversation, speaker, ["PUBLISH", "news", Buffer.alloc(1_000)]);
   conversation.take({ passesMs: limits.messageOutputMsMax / 2 });
   conversation.take({ client: listener, does: "read again" });
@@ -138,7 +138,10 @@ test("a message over the limit, and more subscriptions than there may be, are re
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   const tooLong = Buffer.alloc(limits.elementBytesMax + 1);
-  assert.match(String(await client.call("publish", "a", tooLong)), /^-TOO_LARGE a message may have 8388608/);
+  assert.match(
+    String(await client.call("publish", "a", tooLong)),
+    /^-TOO_LARGE an argument may have 67108864/,
+  );
   for (let i = 0; i < limits.subscriptionsMax; i++)
     node.server.messages.join("channel", "a", { push() {}, disconnect() {} });
   assert.match(String(await client.call("subscribe", "b")), /^-TOO_LARGE .* 1000000 subscriptions/);

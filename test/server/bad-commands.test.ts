@@ -4,9 +4,11 @@ import { limits } from "../../src/base/limits.ts";
 import type { Command } from "../../src/protocol/commands/definition.ts";
 import { commands } from "../../src/protocol/commands/table.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
+import { LiveServer } from "../support/server/live-server.ts";
 import { Neighbour } from "../support/server/neighbour.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** Invalid commands: each gets a clear error, and no connection is affected. */
 let node: SpawnedNode;
@@ -185,7 +187,10 @@ test("a transaction with a rejected command is not executed", async () => {
 });
 
 test("a transaction over its limits is refused when it is queued", async () => {
-  const value = Buffer.alloc(limits.elementBytesMax - 1024);
+  using _limits = lowerLimits({ transactionBytesMax: 12_582_912, transactionCommandsMax: 10_000 });
+  await using live = await LiveServer.start();
+  using client = await RawClient.connect(live.port);
+  const value = Buffer.alloc(8_000_000);
   await client.call("MULTI");
   assert.equal(await client.call("SET", "t", value), "QUEUED");
   const room = limits.transactionBytesMax - value.length;
@@ -201,5 +206,4 @@ test("a transaction over its limits is refused when it is queued", async () => {
   assert.equal(replies.pop(), `-TOO_LARGE a transaction may have ${limits.transactionCommandsMax} commands`);
   assert.ok(replies.every((reply) => reply === "QUEUED"));
   assert.equal(await client.call("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
-  await neighbour.answeredAgain(2);
 });

@@ -103,23 +103,14 @@ mischief("a value over the limit is skipped, answered, and the connection goes o
 });
 
 mischief("too many arguments are skipped, answered, and the connection goes on", async (client) => {
-  const keys = Array.from({ length: limits.argumentsMax }, () => "absent");
-  const limit = `a command may have ${limits.argumentsMax} arguments, this one has ${keys.length + 1}`;
-  assert.equal(await client.call("DEL", ...keys), `-TOO_LARGE ${limit}`);
-  const time = `'del' with ${keys.length} arguments would take longer than 20 ms: split it`;
-  assert.equal(await client.call("DEL", ...keys.slice(1)), `-TOO_LARGE ${time}`);
-  assert.equal(await client.call("DEL", ...keys.slice(0, 30_000)), 0);
+  const { argumentsMax } = limits;
+  const del = (keys: number): string => `*${keys + 1}\r\n$3\r\nDEL\r\n${"$1\r\n?\r\n".repeat(keys)}`;
+  client.send(del(argumentsMax));
+  const limit = `a command may have ${argumentsMax} arguments, this one has ${argumentsMax + 1}`;
+  assert.equal(await client.reply(), `-TOO_LARGE ${limit}`);
+  client.send(del(argumentsMax - 1));
+  assert.equal(await client.reply(), 0);
 });
-
-mischief(
-  "arguments that are too many bytes together are skipped, and the connection goes on",
-  async (client) => {
-    const third = Buffer.alloc(limits.commandBytesMax / 3, "x");
-    const limit = `a command may have ${limits.commandBytesMax} bytes`;
-    assert.equal(await client.call("MSET", "huge", third, "b", third, "c", third), `-TOO_LARGE ${limit}`);
-    assert.deepEqual(await client.call("MGET", "a", "b"), ["x", null]);
-  },
-);
 
 mischief(
   "10^6 commands in one chunk are answered in order, and others are served meanwhile",

@@ -13,6 +13,7 @@ import { fill } from "../support/server/fill.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** How connections are closed, and how the node shuts down. */
 test("a client over the limit gets an error and is closed, and can connect when another has left", async () => {
@@ -214,6 +215,7 @@ test("on SIGTERM, accepted commands are answered and the process exits with 0, e
 });
 
 test("replies over the limit disconnect only their own client", async () => {
+  using _limits = lowerLimits({ outputBytesMax: 268_435_456 });
   await using live = await LiveServer.start({}, answersLater);
   using client = await RawClient.connect(live.port);
   using other = await RawClient.connect(live.port);

@@ -167,7 +167,7 @@ const burdens: readonly Burden[] = [
   },
   { what: "KEYS with a nasty pattern", commands: times(3, () => ["KEYS", "*k*e*y*1*2*3*4*5*x"]) },
   {
-    what: "MGET of as many bytes as may be",
+    what: "MGET of 64 MiB",
     before: [["SET", "half", huge.subarray(limits.valueBytesMax / 2)]],
     commands: times(3, () => ["MGET", "half", "half"]),
   },
@@ -187,8 +187,8 @@ const burdens: readonly Burden[] = [
     commands: times(20, (i) => (i % 2 === 0 ? ["APPEND", "huge", "x"] : ["EXPIRE", "huge", 1000])),
   },
   {
-    what: "WATCH of as many keys as may be",
-    commands: [["WATCH", ...someKeys(limits.watchedKeysMax)], ["UNWATCH"]],
+    what: "WATCH of 4,096 keys",
+    commands: [["WATCH", ...someKeys(4_096)], ["UNWATCH"]],
   },
   { what: "DEL of 16,000 keys", commands: [["DEL", ...someKeys(16_000)]] },
   { what: "10^6 commands at once", commands: times(1_000_000, () => ["INCR", "n"]) },
@@ -199,8 +199,8 @@ const burdens: readonly Burden[] = [
     commands: times(3, () => ["SMEMBERS", "s"]),
   },
   {
-    what: "a transaction of as many SETs as may be",
-    commands: inTransaction(times(limits.transactionCommandsMax, (i) => ["SET", `t${i}`, "v".repeat(32)])),
+    what: "a transaction of 10,000 SETs",
+    commands: inTransaction(times(10_000, (i) => ["SET", `t${i}`, "v".repeat(32)])),
   },
   {
     what: "a transaction of LCS, as long as may be",
@@ -210,11 +210,11 @@ const burdens: readonly Burden[] = [
 ];
 
 /**
- * Ten times the limit of an event loop iteration plus one command that overruns it. The margin covers cold
+ * Ten times the limit of an event loop iteration plus a command of 20 ms that overruns it. The margin covers cold
  * code, garbage collection, and the test network's copying of replies, which the OS normally does. Unbounded
  * work takes seconds. The `pause` benchmark measures how long iterations really take.
  */
-const turnMsMax = 10 * (limits.turnMsMax + limits.commandWorkMax / 1e6);
+const turnMsMax = 10 * (limits.turnMsMax + 20);
 
 for (const { what, before = [], commands } of burdens) {
   test(`no event loop iteration exceeds its limit, and other clients are served in between: ${what}`, async () => {

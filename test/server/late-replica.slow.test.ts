@@ -101,6 +101,9 @@ const command: fc.Arbitrary<Buffer> = fc
   .oneof({ weight: 8, arbitrary: anyWords.map((one) => [one]) }, { weight: 1, arbitrary: transaction })
   .map((list) => Buffer.concat(list.map(encodeRequest)));
 
+// Keeps the command that exceeds the limit short.
+Object.assign(limits, { argumentsMax: 65_536 });
+
 /** Other input on a RESP connection: inline commands, bytes that are skipped, and bytes that close it. */
 const oddBytes: fc.Arbitrary<Buffer> = fc
   .oneof(

@@ -6,6 +6,7 @@ import type { Reply } from "../../src/protocol/reply.ts";
 import { PARTIAL, PUSH, REPLY, ReplyDecoder } from "../../src/protocol/reply-decoder.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { Conversation, late, local, type MakeReplica } from "../support/server/conversation.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** Push messages that the server sends while a client has commands in flight. */
 const fill: readonly Buffer[] = Array.from({ length: (limits.elementsAtOnce * 10) / 1_000 }, (_, i) =>
@@ -102,6 +103,7 @@ test("messages reach a client that has turned its replies off", async () => {
 });
 
 test("a client that reads no messages is disconnected at a limit, even while a long reply delays them", async () => {
+  using _limits = lowerLimits({ outputBytesMax: 268_435_456 });
   const conversation = new Conversation(local, "calm");
   await conversation.open(2);
   conversation.clock.msPerLook = limits.readMsPerTurn;

@@ -13,3 +13,10 @@ export function withLimits<Result>(
     Object.assign(limits, before);
   }
 }
+
+/** Changes limits until the end of a `using` block, for a test that would otherwise need gigabytes. */
+export function lowerLimits(other: Partial<Record<keyof typeof limits, number>>): Disposable {
+  const before = { ...limits };
+  Object.assign(limits, other);
+  return { [Symbol.dispose]: () => void Object.assign(limits, before) };
+}

@@ -50,7 +50,9 @@ export const clientLimits = {
    * A client with more unsent reply bytes than this is disconnected, like client-output-buffer-limit in
    * Redis.
    */
-  outputBytesMax: 268_435_456, // 256 MiB
+  outputBytesMax: 1_073_741_824, // 1 GiB
+  /** An etcd client with more unsent response bytes than this is disconnected. */
+  etcdOutputBytesMax: 268_435_456, // 256 MiB
   /**
    * Default output buffer limits for Pub/Sub clients, as in Redis. A client is disconnected immediately above
    * the hard limit, or after staying above the soft limit for `messageOutputMsMax`.
@@ -115,10 +117,10 @@ export const clientLimits = {
   shutdownMsMax: 5_000,
 
   /**
-   * Maximum number of command names in one COMMAND INFO or COMMAND DOCS. This exceeds the number of commands,
-   * and takes under 10 ms.
+   * Maximum number of command names in one COMMAND INFO or COMMAND DOCS. It is several times the number of
+   * commands and subcommands, and bounds the reply if a name is repeated.
    */
-  commandNamesMax: 512,
+  commandNamesMax: 2_048,
   /**
    * Maximum length of a client name or library name. It is limited because CLIENT LIST returns all of them.
    */

@@ -9,13 +9,10 @@ export const commandLimits = {
    * other clients, because it is copied into the reply.
    */
   valueBytesMax: 67_108_864, // 64 MiB
-  /**
-   * Maximum size of a collection element, or of a value in a transaction. Copying this much into newly
-   * allocated memory takes up to 12 ms on a slow virtual machine (1.4 ms per MiB).
-   */
-  elementBytesMax: 8_388_608, // 8 MiB
-  /** Maximum total size of the values in one MGET reply. It equals `valueBytesMax`. */
-  mgetBytesMax: 67_108_864, // 64 MiB
+  /** Maximum size of a collection element or Pub/Sub message. It equals `valueBytesMax`. */
+  elementBytesMax: 67_108_864, // 64 MiB
+  /** Maximum total size of the values in one MGET reply. It equals `listingBytesMax`. */
+  mgetBytesMax: 536_870_912, // 512 MiB
   /**
    * A sparse HyperLogLog larger than this switches to the dense encoding. It equals the default
    * hll-sparse-max-bytes of Redis.
@@ -26,50 +23,48 @@ export const commandLimits = {
    * connection is closed. Between `valueBytesMax` and this, the bytes are skipped and the reply is TOO_LARGE.
    */
   bulkBytesMax: 536_870_912, // 512 MiB
-  /** Maximum size of one command with all its arguments. It leaves space for the largest value. */
-  commandBytesMax: 75_497_472, // 72 MiB
+  /** Maximum size of one command with all its arguments, like client-query-buffer-limit in Redis. */
+  commandBytesMax: 1_073_741_824, // 1 GiB
   /**
-   * Maximum size of one command in a log entry, not counting an argument that is split across entries (see
-   * `wholeArgumentBytesMax`). This much can be copied within one command's time budget.
+   * Maximum size of a command or transaction in one log entry. A larger one is split across several entries,
+   * because one large entry would delay other clients' writes.
    */
-  itemBytesMax: 25_165_824, // 24 MiB
+  itemBytesMax: 4_194_304, // 4 MiB
   /**
-   * A write argument longer than this is split across several log entries, because one large entry would
-   * delay other clients' writes.
+   * A write argument longer than this is split across several log entries on its own, so that a string value
+   * can be stored without another copy.
    */
   wholeArgumentBytesMax: 1_048_576, // 1 MiB
   /**
-   * Size of one part of a split argument (see `wholeArgumentBytesMax`). Parts from several clients share a
-   * log entry of about `batchBytesMax`.
+   * Size of one part of a split write. Parts from several clients share a log entry of about `batchBytesMax`.
    */
   partBytes: 262_144, // 256 KiB
   /**
-   * Maximum number of in-flight parts of one split argument. Pipelining them means that the next part is
-   * ready when the disk has written the previous one.
+   * Maximum number of in-flight parts of one split write. Pipelining them means that the next part is ready
+   * when the disk has written the previous one.
    */
   partsInFlight: 4,
   /**
-   * Maximum number of split arguments that a node replicates concurrently. Others wait in their connections'
-   * buffers.
+   * Maximum number of split writes that a node replicates concurrently. Others wait in order of arrival.
    */
   longWritesMax: 2,
   /**
-   * Maximum memory on each member for partially received split arguments. It is enough for two of the largest
-   * values from each of eight nodes. This and `longArgumentMsMax` are enforced while applying log entries, so
-   * a change needs a new engine version.
+   * Maximum memory on each member for partially received split writes. It is enough for one of the largest
+   * transactions from each of three nodes. This and `longArgumentMsMax` are enforced while applying log
+   * entries, so a change needs a new engine version.
    */
-  longArgumentsBytesMax: 1_107_296_256, // 1056 MiB
+  longArgumentsBytesMax: 4_294_967_296, // 4 GiB
   /**
    * A partially received split argument is dropped if no part arrives for this long. Its client or node is
    * then assumed to be gone.
    */
   longArgumentMsMax: 30_000,
   /**
-   * Work budget for one command, in steps: deterministic units of CPU cost of about 1 ns (see
-   * src/engine/costs.ts). The work is estimated from the request alone. It is limited because a running
-   * command blocks all other clients.
+   * Work budget for one command that a script calls, in steps: deterministic units of CPU cost of about 1 ns
+   * (see src/engine/costs.ts). The work is estimated from the request alone. Every command within
+   * `argumentsMax` and `commandBytesMax` fits; only older engine versions have a lower budget.
    */
-  commandWorkMax: 20_000_000,
+  commandWorkMax: 4_000_000_000,
   /**
    * Maximum number of lines that one script run may write with redis.log. Every member writes them within one
    * event loop iteration.
@@ -89,22 +84,24 @@ export const commandLimits = {
    */
   scriptsBytesMax: 67_108_864, // 64 MiB
   /**
-   * Maximum number of arguments in one command. With more, even the fastest command would exceed its time
-   * budget.
+   * Maximum number of arguments in one command, enough for a million GEOADD triples or two million HSET
+   * pairs. Such a command blocks other clients for seconds, and some commands need heap memory for each
+   * argument.
    */
-  argumentsMax: 65_536, // 64 Ki
+  argumentsMax: 4_194_304, // 4 Mi
+  /**
+   * Maximum argument count and size of a command about the connection or the server, such as ECHO, CONFIG or
+   * ACL. These commands convert their arguments to strings on the JavaScript heap.
+   */
+  serverCommandArgumentsMax: 65_536,
+  serverCommandBytesMax: 75_497_472, // 72 MiB
   /** Maximum capacity of the argument array that a connection retains between commands. */
   argumentsKept: 16_384,
-  /**
-   * Maximum number of arguments in the log encoding of a transaction, including all its commands and watched
-   * keys.
-   */
-  itemArgumentsMax: 32_768,
   /**
    * The largest argument count that a request may declare (2^31 in Redis). Above it the connection is closed.
    * Between `argumentsMax` and this, the arguments are skipped and the reply is TOO_LARGE.
    */
-  argumentsAnnouncedMax: 1_048_576,
+  argumentsAnnouncedMax: 999_999_999,
   /**
    * Maximum argument count and argument size for an unauthenticated client, as in Redis. They allow AUTH and
    * HELLO, but are too small to exhaust memory.
@@ -122,11 +119,10 @@ export const commandLimits = {
   replyDepthMax: 32,
   /** Maximum length of one RESP reply line (a simple string, error, number or header). */
   replyLineBytesMax: 65_536, // 64 KiB
-  /**
-   * Maximum size of a whole reply, and of any bulk string in it. JavaScript strings are limited to just under
-   * 512 MiB.
-   */
-  replyBytesMax: 535_822_336, // 511 MiB
+  /** Maximum size of a whole reply that the client decodes. It exceeds `outputBytesMax`. */
+  replyBytesMax: 1_140_850_688, // 1088 MiB
+  /** Maximum size of a bulk string in such a reply. JavaScript strings are limited to just under 512 MiB. */
+  replyBulkBytesMax: 535_822_336, // 511 MiB
 
   /**
    * Maximum total reply size of server commands such as INFO, COMMAND and CLIENT LIST in one transaction, not
@@ -134,15 +130,15 @@ export const commandLimits = {
    */
   transactionOwnReplyBytesMax: 1_048_576, // 1 MiB
   /**
-   * Maximum number and total size of the commands queued by one MULTI. Applications often send 10,000 at a
-   * time, which just fit into `itemArgumentsMax`.
+   * Maximum number and total size of the commands queued by one MULTI. More commands would not finish within
+   * the work budget of a transaction. The size is that of client-query-buffer-limit in Redis.
    */
-  transactionCommandsMax: 10_000,
-  transactionBytesMax: 12_582_912, // 12 MiB
+  transactionCommandsMax: 4_194_304, // 4 Mi
+  transactionBytesMax: 1_073_741_824, // 1 GiB
   /**
-   * Maximum number and total size of the keys that one connection may WATCH. EXEC includes and checks all of
-   * them.
+   * Maximum number and total size of the keys that one connection may WATCH. They use about 450 MiB of heap
+   * memory, and EXEC includes and checks all of them.
    */
-  watchedKeysMax: 4_096,
-  watchedBytesMax: 4_194_304, // 4 MiB
+  watchedKeysMax: 1_048_576, // 1 Mi
+  watchedBytesMax: 67_108_864, // 64 MiB
 } as const;

@@ -108,7 +108,9 @@ export const dataLimits = {
    * Maximum size of a reply that lists a whole collection, such as HGETALL or HKEYS. It is half of a
    * connection's output buffer limit.
    */
-  listingBytesMax: 134_217_728, // 128 MiB
+  listingBytesMax: 536_870_912, // 512 MiB
+  /** Maximum size of the response to one etcd request. Clients read larger ranges in pages. */
+  etcdResponseBytesMax: 134_217_728, // 128 MiB
   /**
    * Maximum number of elements that SINTER, ZUNION and similar commands process without yielding (2 to 5 ms
    * of work).

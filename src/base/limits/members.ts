@@ -141,15 +141,15 @@ export const memberLimits = {
    */
   peerBulkBytesMax: 100_663_296, // 96 MiB
   /**
-   * Maximum size of one batch of Pub/Sub messages relayed to a peer. It holds the largest client message plus
-   * others queued before it.
+   * Maximum size of one batch of Pub/Sub messages relayed to a peer. It holds the largest channel name and
+   * message, plus others queued before them.
    */
-  relayedBytesMax: 16_777_216, // 16 MiB
+  relayedBytesMax: 138_412_032, // 132 MiB
   /**
    * Maximum send buffer size per peer for Pub/Sub messages. Above this the connection is reset, and the
    * peer's subscribers miss the queued messages.
    */
-  peerRelayBytesMax: 67_108_864, // 64 MiB
+  peerRelayBytesMax: 268_435_456, // 256 MiB
   /**
    * How long Pub/Sub messages are buffered for a disconnected member. It is longer than a connection retry
    * plus two handshakes.
@@ -159,7 +159,7 @@ export const memberLimits = {
    * Maximum bytes of Pub/Sub messages buffered for disconnected members. It exceeds the largest message, and
    * fits into the send buffer of a new connection.
    */
-  heldMessageBytesMax: 33_554_432, // 32 MiB
+  heldMessageBytesMax: 75_497_472, // 72 MiB
   /**
    * Keepalive interval between members. A connection is closed if nothing is received for more than
    * `peerSilentTicksMax` intervals.

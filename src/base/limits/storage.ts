@@ -58,8 +58,11 @@ export const storageLimits = {
   snapshotSyncBytes: 4_194_304, // 4 MiB
   /** Maximum bytes per read or write of a snapshot file. Checksumming this much takes under 1 ms. */
   snapshotReadBytes: 1_048_576, // 1 MiB
-  /** Maximum size of one frame in a snapshot file, enough for the largest record with its header. */
-  snapshotFrameBytesMax: 69_206_016, // 66 MiB
+  /**
+   * Maximum size of one frame in a snapshot file. It is enough for the largest element: a stream entry whose
+   * fields fill a whole command.
+   */
+  snapshotFrameBytesMax: 1_140_850_688, // 1088 MiB
   /**
    * Maximum bytes of old record versions retained for a snapshot in progress. Above this, writes are delayed.
    * If they are retained to hash the state for comparison between members, the hashing is aborted.

@@ -29,16 +29,16 @@ export const writeLimits = {
   sessionsBytesMax: 67_108_864, // 64 MiB
 
   /**
-   * Maximum number of blocked commands (such as BLPOP) in the cluster, enough for six nodes at the default
-   * maxclients. This and `waiterBytesMax` are enforced while applying log entries, so a change needs a new
-   * engine version.
+   * Maximum number of blocked commands (such as BLPOP) in the cluster. Each needs a connection, so this is
+   * enough for 26 nodes at the default maxclients. This and `waiterBytesMax` are enforced while applying log
+   * entries, so a change needs a new engine version.
    */
-  waitersMax: 65_536,
+  waitersMax: 262_144,
   /**
-   * Maximum size of one blocked command, enough for hundreds of keys. `waitersMax` such commands take 1 GiB
-   * on each member.
+   * Maximum size of one blocked command, enough for tens of thousands of keys. Every member stores it, and
+   * parses it whenever one of its keys changes. maxmemory-clients bounds the total size.
    */
-  waiterBytesMax: 16_384, // 16 KiB
+  waiterBytesMax: 1_048_576, // 1 MiB
 
   /**
    * Maximum number of expired keys removed before the commands of each log entry are executed (under 1 ms of

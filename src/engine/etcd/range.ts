@@ -114,7 +114,7 @@ export function writeRange(
       spend(stepsPerCopiedKeyValue + version.value.length);
       const one = copyOf(each, version);
       bytes += one.key.length + one.version.value.length + keyOverheadBytes;
-      if (bytes > limits.listingBytesMax) throw tooLong();
+      if (bytes > limits.etcdResponseBytesMax) throw tooLong();
       found.push(one);
       return found.length <= sortedMax;
     });
@@ -231,11 +231,11 @@ function compareBy(target: number, a: Found, b: Found): number {
 
 /** Throws EtcdFault if a reply has become too long. */
 export function checkLength(writer: ProtobufWriter): void {
-  if (writer.length > limits.listingBytesMax) throw tooLong();
+  if (writer.length > limits.etcdResponseBytesMax) throw tooLong();
 }
 
 function tooLong(): EtcdFault {
-  const mib = limits.listingBytesMax / 2 ** 20;
+  const mib = limits.etcdResponseBytesMax / 2 ** 20;
   return new EtcdFault(
     "resourceExhausted",
     `the answer is longer than ${mib} MiB: read the range in pages, by limit`,

@@ -73,7 +73,7 @@ export class TransactionRanges {
 
   /** Throws InexactReply if the skipped ranges may have made the reply too long. */
   checkSkipped(): void {
-    if (this.#skippedBytes > 0 && this.#writer.length + this.#skippedBytes > limits.listingBytesMax)
+    if (this.#skippedBytes > 0 && this.#writer.length + this.#skippedBytes > limits.etcdResponseBytesMax)
       throw new InexactReply();
   }
 
@@ -85,12 +85,12 @@ export class TransactionRanges {
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);
     const { matching, reply } = this.#bounds.of(request);
-    if (matching > limits.listingBytesMax) return false;
+    if (matching > limits.etcdResponseBytesMax) return false;
     checkRevision(state, request.revision, revision);
     this.#skippedBytes += reply;
     return true;
   }
 }
 
-/** Maximum bytes of a cached range reply. Few larger ones fit within `limits.listingBytesMax` anyway. */
+/** Maximum bytes of a cached range reply. Few larger ones fit within `limits.etcdResponseBytesMax` anyway. */
 const cachedBytesMax = 1_048_576;

@@ -84,6 +84,7 @@ export class BatchReader {
     if (this.#at >= this.#payload.length) {
       // Release the payload, which may be large, to the garbage collector.
       this.#payload = none;
+      this.args.release();
       return false;
     }
     this.db = this.#payload[this.#at]!;

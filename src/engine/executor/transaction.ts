@@ -1,5 +1,6 @@
 import { copyBytes } from "../../base/words.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
@@ -30,13 +31,27 @@ export interface Queued {
  */
 export function encodeTransaction(
   watched: readonly Watched[],
-  queued: readonly Queued[],
+  queued: BulkList | readonly Queued[],
   number: readonly Buffer[] = [],
 ): Arguments {
-  const parts: Buffer[] = [...number, transactionKeyword, decimal(watched.length)];
-  for (const { db, key, revision } of watched) parts.push(decimal(db), key, decimal(revision));
-  for (const { db, bytes } of queued) parts.push(decimal(db), bytes);
-  return encodeArguments(parts);
+  const head = new BulkList();
+  for (const word of number) head.add(word);
+  head.add(transactionKeyword);
+  head.addText(String(watched.length));
+  for (const { db, key, revision } of watched) {
+    head.addText(String(db));
+    head.add(key);
+    head.addText(String(revision));
+  }
+  if (queued instanceof BulkList) return head.toCommand(queued);
+  for (const { db, bytes } of queued) addQueued(head, db, bytes, 0, bytes.length);
+  return head.toCommand();
+}
+
+/** Appends the RESP command in bytes[from, to) to the `(db command)…` arguments of a transaction. */
+export function addQueued(queued: BulkList, db: number, bytes: Buffer, from: number, to: number): void {
+  queued.addText(String(db));
+  queued.add(bytes, from, to);
 }
 
 /** Visits the commands of a transaction in order, each with its database, until `visit` returns false. */
@@ -44,11 +59,15 @@ export function forEachQueued(
   item: Arguments,
   visit: (command: Command, args: Arguments, db: number) => boolean,
 ): void {
+  const { bytes, start } = item;
   const args = new Arguments();
   for (let i = firstQueued(item); i < item.count; i += 2) {
-    readWholeCommand(item.bytes, item.start[i + 1]!, args);
-    if (!visit(commandOf(args), args, Number(item.text(i)))) return;
+    readWholeCommand(bytes, start[i + 1]!, args);
+    const db = item.lengthOf(i) === 1 ? bytes[start[i]!]! - zero : Number(item.text(i));
+    if (!visit(commandOf(args), args, db)) break;
   }
+  // The executor still references `args`, which must not keep a large transaction in memory.
+  args.clear();
 }
 
 /** Index of the argument with the first queued command's database. */
@@ -80,7 +99,4 @@ export function encodeArguments(parts: readonly Buffer[], memory?: Buffer): Argu
 }
 
 const dollar = 36;
-
-function decimal(value: number): Buffer {
-  return Buffer.from(String(value));
-}
+const zero = 48;

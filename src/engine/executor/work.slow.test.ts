@@ -19,9 +19,9 @@ import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
 import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { slowness } from "../../../test/support/engine/work.ts";
-import { limits } from "../../base/limits.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
+import { limitsOf } from "../replicated-limits.ts";
 import { loadChunk } from "../snapshot/chunk.ts";
 import { SnapshotImage } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
@@ -72,7 +72,7 @@ test("until all members support the work limit, a transaction is executed howeve
   const engine = new Engine([1, 2]);
   assert.ok(engine.version < introducedIn.boundedTransactions);
   engine.advance(1_700_000_000_000, 0);
-  const large = Buffer.alloc(limits.elementBytesMax, "v");
+  const large = Buffer.alloc(limitsOf(1).elementBytesMax, "v");
   carryOut(engine, itemOf([["SET", "large", large]]));
   const copies = Array.from({ length: 4 }, (_, i): Words => ["COPY", "large", `copy:${i}`]);
   // So the member that receives it from a client does a trial run before proposing it.

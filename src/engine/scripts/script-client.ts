@@ -207,7 +207,10 @@ export class ScriptClient {
   #refusalOfSize(command: Command): string {
     const { args } = this;
     if (args.to <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax) return "";
-    if (args.count > limits.argumentsMax || requestWork(command, args) > limits.commandWorkMax)
+    const { argumentsMax, commandWorkMax } = this.state.limits;
+    if (args.to > limits.commandBytesMax)
+      return `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
+    if (args.count > argumentsMax || requestWork(command, args) > commandWorkMax)
       return `TOO_LARGE '${command.fullName}' with ${args.count} arguments would take too long: split it`;
     for (let i = command.firstKey; i > 0 && i <= lastKeyOf(command, args); i += command.keyStep)
       if (args.lengthOf(i) > limits.keyBytesMax)

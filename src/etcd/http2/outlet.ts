@@ -94,7 +94,7 @@ export class Outlet {
   /** Accounts for memory that a stream has queued for the client. A negative value releases it. */
   hold(bytes: number): void {
     this.#waitingBytes += bytes;
-    if (bytes > 0 && this.#waitingBytes > limits.outputBytesMax) this.#overflowed();
+    if (bytes > 0 && this.#waitingBytes > limits.etcdOutputBytesMax) this.#overflowed();
   }
 
   forget(stream: Http2Stream): void {

@@ -56,7 +56,7 @@ export interface SnapshotMeta {
  *     3   wallAheadMs, and expiry times based on the wall clock
  *     4   collections
  *     5   the engine's tables (history and leases)
- *     6   values larger than limits.elementBytesMax, and parts of such values
+ *     6   values over 8 MiB, and parts of such values
  *     7   streams, scripts and blocked commands
  *     8   a flag on keys that were written through the etcd API
  */

@@ -119,11 +119,6 @@ export interface CommandDefinition {
   /** Set if the command blocks its connection but lacks the "blocking" flag in Redis, such as WAIT. */
   readonly blocksConnection?: true;
   /**
-   * Set if one argument may exceed `limits.elementBytesMax`, although the command's group does not normally
-   * allow that.
-   */
-  readonly takesLongArgument?: true;
-  /**
    * Keys that the command accesses beyond its key specifications, and that ACL rules must also allow.
    * Required for a command that accesses data and has no key specification, or has `storeOptions` or
    * `unknownKeys`.

@@ -176,7 +176,6 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
     changesConnection: row.changesConnection,
     hasManyReplies: row.hasManyReplies,
     blocksConnection: row.blocksConnection,
-    takesLongArgument: row.takesLongArgument,
     reaches: row.reaches,
     waitsWith: row.waitsWith,
     queuedSince: row.queuedSince,

@@ -4,6 +4,7 @@ import type { Engine } from "../../engine/engine.ts";
 import { applyTransaction } from "../../engine/executor/apply-transaction.ts";
 import { BatchReader } from "../../engine/executor/batch.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
+import { takeJoinedCommand } from "../../engine/executor/joined-write.ts";
 import { loggedName, skipCommand } from "../../engine/executor/skipped-command.ts";
 import type { Admission } from "../../engine/state/sessions/session.ts";
 import { decodeEngineVersion } from "../../engine/version.ts";
@@ -179,6 +180,7 @@ export class Applier {
       if (isAnswered && !origin.isGone && batch.replies === undefined) origin.answered();
       if (isTurnOver && batch.next < batch.count) return false;
     }
+    this.#reader.args.release();
     return true;
   }
 
@@ -303,6 +305,7 @@ export class Applier {
   #writeWithoutClient(command: Command, args: Arguments, db: number): void {
     if (this.#skippedHere.length > 0 && this.#skippedHere.includes(this.#position + 1)) {
       this.#position++;
+      takeJoinedCommand(this.#engine.longArguments, command, args);
       skipCommand(this.#engine, args);
       return;
     }
@@ -310,10 +313,11 @@ export class Applier {
     this.#registerIfBlocked(undefined);
   }
 
-  #write(command: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
+  #write(logged: Command, args: Arguments, db: number, out: ReplyWriter, origin: Origin): void {
     this.#position++;
     const before = out.length;
     try {
+      const command = takeJoinedCommand(this.#engine.longArguments, logged, args);
       if (command.route !== "transaction") {
         this.#continuation = this.#engine.executor.execute(command, args, db, out);
         this.#continuationOut = out;

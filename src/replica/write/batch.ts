@@ -296,7 +296,7 @@ const slabBytes = 1_048_576;
  * For a larger command it assumes one key per eight bytes, the minimum for a key and its value within a
  * transaction.
  */
-function maxPagesOf(args: Arguments): number {
+export function maxPagesOf(args: Arguments): number {
   return args.count <= 3 || isShortNumbered(args) ? 1 : (args.to - args.from) >>> 3;
 }
 

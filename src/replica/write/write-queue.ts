@@ -35,11 +35,6 @@ export class WriteQueue {
   readonly #sealed: Batch[] = [];
   #sealedBytes = 0;
   #sealedPages = 0;
-  /**
-   * Number of memory pages reserved for large writes that are split across log entries (long-writes.ts) and
-   * whose final command is not queued yet.
-   */
-  reservedPages = 0;
   #waiting = new Set<Origin>();
 
   /** `onOffered` is called when something was added to the open batch. */
@@ -96,7 +91,7 @@ export class WriteQueue {
 
   /** Maximum number of memory pages that applying the queued writes can allocate. */
   get pages(): number {
-    return this.#sealedPages + this.open.pages + this.reservedPages;
+    return this.#sealedPages + this.open.pages;
   }
 
   /** Whether all commands are answered. */

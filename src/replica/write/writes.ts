@@ -1,9 +1,8 @@
-import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { etcdRefusalWhileUpgrading } from "../../engine/etcd/upgrade-check.ts";
 import { tooMuchWork } from "../../engine/executor/apply-transaction.ts";
-import { engineVersionMax, introducedIn } from "../../engine/version.ts";
+import { engineVersionMax } from "../../engine/version.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { mayWait } from "../../protocol/commands/table.ts";
@@ -12,7 +11,9 @@ import { DONE, type Origin, type Request, type Verdict } from "../contract.ts";
 import { outOfMemory, tooFewReplicas } from "../errors.ts";
 import type { Quorums } from "../read/quorums.ts";
 import { pagesPerWait, type WaitingClients } from "../waiting/waiting-clients.ts";
-import { LongWrites, longestOf } from "./long-writes.ts";
+import { versionForSize } from "./legacy-sizes.ts";
+import { LongWrites } from "./long-writes.ts";
+import { splitOf } from "./split.ts";
 import type { VersionGate } from "./version-gate.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -47,7 +48,7 @@ export class Writes {
     this.#condition = parts.condition;
     this.#waiting = parts.waiting;
     this.#versionGate = parts.versionGate;
-    this.#longWrites = new LongWrites(parts.queue, parts.label);
+    this.#longWrites = new LongWrites(parts);
   }
 
   /**
@@ -71,11 +72,9 @@ export class Writes {
       origin.out.error(outOfMemory);
       return DONE;
     }
-    let longest = longestOf(command, args);
     // The engine version (the version of the rules for applying entries) is not the newest, so some members
     // may run an older release.
     if (this.#engine.version < engineVersionMax) {
-      if (this.#engine.version < introducedIn.longArguments) longest = 0;
       const refusal = this.#refusalWhileUpgrading(command, args);
       if (refusal !== "") {
         if (refusal === undefined || origin.isWaiting) return this.#queue.later(origin);
@@ -91,13 +90,11 @@ export class Writes {
       origin.out.error(tooFewReplicas(wanted, this.#quorums.reachableVoters));
       return DONE;
     }
-    if (mayWait(command, args))
-      return this.#queue.addWrite(this.#waiting.entryOf(args), db, origin, wanted, pagesPerWait);
-    if (longest === 0) return this.#queue.addWrite(args, db, origin, wanted);
-    // Reserve one memory page for the longest argument, and one per eight remaining bytes, the least that
-    // another key occupies.
-    const pages = 1 + ((args.to - args.from - args.lengthOf(longest)) >>> 3);
-    return this.#longWrites.submit(request, longest, wanted, pages);
+    const isBlocking = mayWait(command, args);
+    const logged = isBlocking ? this.#waiting.entryOf(args) : args;
+    const split = splitOf(command, logged, this.#engine.version);
+    if (split !== undefined) return this.#longWrites.submit({ ...request, args: logged }, split, wanted);
+    return this.#queue.addWrite(logged, db, origin, wanted, isBlocking ? pagesPerWait : undefined);
   }
 
   /** Retries the commands that are waiting for a higher engine version. */
@@ -108,28 +105,15 @@ export class Writes {
   }
 
   /**
-   * Checks a write that may be too long for one log entry. Returns its error, "" to accept it, or undefined
-   * if it has to wait.
-   */
-  #refusalOfLong({ fullName }: Command, args: Arguments): string | undefined {
-    const { elementBytesMax, itemBytesMax } = limits;
-    const bytes = args.to - args.from;
-    if (bytes <= elementBytesMax) return "";
-    let longest = 0;
-    for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
-    if (longest <= elementBytesMax && bytes <= itemBytesMax) return "";
-    return this.#versionGate.refusalUntil(introducedIn.longArguments, `${fullName} of ${bytes} bytes`);
-  }
-
-  /**
    * Checks whether members of an older release would apply a write in the same way. Returns its error, "" if
    * it may be proposed, or undefined if it has to wait.
    */
   #refusalWhileUpgrading(command: Command, args: Arguments): string | undefined {
     const refusal = this.#versionGate.refusalOf(command, args);
     if (refusal !== "") return refusal;
-    const refusalOfLong = this.#refusalOfLong(command, args);
-    if (refusalOfLong !== "") return refusalOfLong;
+    const what = `${command.fullName} of ${args.to - args.from} bytes`;
+    const sizeRefusal = this.#versionGate.refusalUntil(versionForSize(command, args), what);
+    if (sizeRefusal !== "") return sizeRefusal;
     if (!this.#engine.executor.staysInBounds(command, args)) return tooMuchWork;
     return etcdRefusalWhileUpgrading(this.#engine, command, args);
   }

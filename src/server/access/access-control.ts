@@ -1,5 +1,4 @@
 import { isLoopback } from "../../base/address.ts";
-import { encodeArguments, type Queued } from "../../engine/executor/transaction.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
 import { denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
@@ -7,6 +6,7 @@ import { UserRules } from "../../engine/state/users/user-rules.ts";
 import { defaultRules, defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import { Arguments } from "../../protocol/arguments.ts";
+import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
@@ -219,35 +219,42 @@ export class AccessControl {
     if (!isMemoryFull && (this.#isOpen || this.users.get(user)?.isAll === true)) return args;
     const inner = at === 0 ? command : findCommand(args, at);
     if (inner === undefined || !runsScript(inner)) return args;
-    const prefixedArgs = args.copiesOf();
-    prefixedArgs.splice(
-      at,
-      0,
-      ...["KVORUM", isMemoryFull ? "FULL" : "AS", user].map((word) => Buffer.from(word, "latin1")),
-    );
-    return encodeArguments(prefixedArgs);
+    const prefixed = new BulkList();
+    prefixed.addArguments(args, 0, at);
+    for (const word of ["KVORUM", isMemoryFull ? "FULL" : "AS", user]) prefixed.addText(word);
+    prefixed.addArguments(args, at, args.count);
+    return prefixed.toCommand();
   }
 
   /**
    * Returns a transaction's commands as they are written to the log, with script calls prefixed by `named()`.
    * Returns an error instead if the user has lost the permission for one of them since it was queued.
    */
-  admit(client: ClientContext, queued: readonly Queued[]): readonly Queued[] | string {
+  admit(client: ClientContext, queued: BulkList): BulkList | string {
     const mayBeFull = this.#server.settings.maxmemoryBytes > 0 || this.#server.replica.store.isFull;
     if (this.users.size > 0 && this.#isOpen && !mayBeFull) return queued;
     const args = new Arguments();
-    const admitted: Queued[] = [];
-    for (const each of queued) {
-      readWholeCommand(each.bytes, 0, args);
+    let refusal = "";
+    /** A copy of the commands so far. It is only made once a command has to be changed. */
+    let admitted: BulkList | undefined;
+    queued.scan((bytes, from, to, index) => {
+      // Databases and commands alternate.
+      if (index % 2 === 0) {
+        admitted?.add(bytes, from, to);
+        return true;
+      }
+      readWholeCommand(bytes, from, args);
       const command = commandOf(args);
-      const refusal = this.refusalOf(client, command, args);
-      if (refusal !== "") return refusal;
+      refusal = this.refusalOf(client, command, args);
+      if (refusal !== "") return false;
       const isFull =
         runsScript(command) && command.isWrite && this.#server.admission.isOverMemory(command, args);
       const named = this.named(client.state.user, command, args, isFull);
-      admitted.push(named === args ? each : { db: each.db, bytes: named.bytes.subarray(0, named.to) });
-    }
-    return admitted;
+      if (named !== args) admitted ??= queued.copyOfFirst(index);
+      admitted?.add(named.bytes, named.from, named.to);
+      return true;
+    });
+    return refusal || (admitted ?? queued);
   }
 
   /** Adds a denial to ACL LOG. */

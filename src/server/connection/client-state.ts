@@ -1,8 +1,9 @@
 import { limits } from "../../base/limits.ts";
-import type { Queued } from "../../engine/executor/transaction.ts";
+import { addQueued } from "../../engine/executor/transaction.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import type { Subscriptions } from "../../pubsub/subscriptions.ts";
 import type { Tracker } from "../../pubsub/tracker.ts";
@@ -83,7 +84,10 @@ export class ClientState {
 
 /** Commands that were queued since MULTI. */
 export class Transaction {
-  readonly queued: Queued[] = [];
+  /** The database and the RESP bytes of each command, as in the log. */
+  readonly queued: BulkList = new BulkList();
+  count = 0;
+  /** Total size of the commands. */
   bytes = 0;
   /** The database for the next queued command, which a queued SELECT changes. */
   db: number;
@@ -105,13 +109,13 @@ export class Transaction {
   }
 
   get heldBytes(): number {
-    return this.bytes + this.queued.length * queuedBytes;
+    return this.queued.capacity;
   }
 
   queue(command: Command, args: Arguments, mayWrite: boolean): void {
-    const bytes = Buffer.from(args.bytes.subarray(args.from, args.to));
-    this.queued.push({ db: this.db, bytes });
-    this.bytes += bytes.length;
+    addQueued(this.queued, this.db, args.bytes, args.from, args.to);
+    this.count++;
+    this.bytes += args.to - args.from;
     if (this.slot < 0) this.slot = slotOf(command, args);
     if (command.denyOom) this.denyOom = true;
     if (mayWrite) this.mayWrite = true;
@@ -126,6 +130,3 @@ export class Transaction {
     if (typeof database === "number") this.db = database;
   }
 }
-
-/** Memory overhead per queued command: two objects, and often a separate buffer. */
-const queuedBytes = 256;

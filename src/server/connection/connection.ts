@@ -222,6 +222,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#replies.answered();
     if (!this.isWaiting) {
       this.#mayWait = false;
+      this.memory.submittedBytes = 0;
       this.out.answered();
       this.#text?.settled();
       this.#endCommand();
@@ -434,19 +435,28 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * again later.
    */
   submit(): boolean {
-    const verdict: Verdict = this.server.replica.submit(this.request);
+    const { request } = this;
+    const { args } = request;
+    const verdict: Verdict = this.server.replica.submit(request);
+    const bytes = args.to - args.from;
+    if (bytes > limits.wholeArgumentBytesMax) request.args = noArguments;
     if (verdict === FULL) {
       this.#waitsFor = "replica";
       return false;
     }
     if (verdict === LATER) {
       this.#replies.owe();
-      if (mayWait(this.request.command, this.request.args)) {
+      if (mayWait(request.command, args)) {
         this.#mayWait = true;
+        this.memory.submittedBytes = bytes * blockedBytesFactor;
         this.waitForReplies();
+      } else if (bytes > limits.wholeArgumentBytesMax) {
+        this.memory.submittedBytes = bytes;
+        // Do not buffer the client's next large command while this one still occupies memory.
+        if (bytes > limits.itemBytesMax) this.waitForReplies();
       }
     }
-    this.state.lastCommand = this.request.command.fullName;
+    this.state.lastCommand = request.command.fullName;
     return true;
   }
 
@@ -571,7 +581,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   #processBufferedInput(): void {
     const { bytes, start, end } = this.#input.kept;
     const done = this.#processInput(bytes, start, end);
-    if (done > start) this.#input.kept.drop(done - start);
+    if (done > start) this.#input.drop(done - start);
   }
 
   /**
@@ -624,3 +634,5 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 }
 
 const noArguments: Arguments = new Arguments();
+/** The memory of a blocked command relative to its size. It is stored with an index row for each key. */
+const blockedBytesFactor = 4;

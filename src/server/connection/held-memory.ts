@@ -14,6 +14,8 @@ interface Connection {
 export class HeldMemory {
   /** Memory of the reply buffers that the stream has not sent yet. */
   sendingBufferBytes = 0;
+  /** Memory of the last large or blocking command, until the replication layer has answered it. */
+  submittedBytes = 0;
   readonly #connection: Connection;
   readonly #input: Input;
   readonly #replies: ReplyQueue;
@@ -56,6 +58,7 @@ export class HeldMemory {
       out.lentBytes +
       out.heldBytes +
       this.#replies.heldBytes +
+      this.submittedBytes +
       this.sendingBufferBytes
     );
   }

@@ -54,12 +54,13 @@ export class InputBuffer {
   }
 
   /**
-   * Returns the next capacity: twice the current one or, to save copies, the command's declared length once
-   * an eighth of it has arrived.
+   * Returns the next capacity. It at least doubles, so that a command of many arguments is copied in linear
+   * time. Once an eighth of the declared length has arrived, it covers that length and a few more arguments.
    */
   #capacityFor(length: number, announced: number): number {
-    if (announced >= length && announced <= length * 8) return announced;
-    return Math.max(length, this.bytes.length * 2, capacityMin);
+    const expected = announced >= length && announced <= length * 8 ? announced + capacityMin : 0;
+    const doubled = Math.min(this.bytes.length * 2, limits.commandBytesMax + limits.receiveBytes);
+    return Math.max(length, expected, doubled, capacityMin);
   }
 
   #shrink(): void {

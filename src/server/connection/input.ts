@@ -44,6 +44,12 @@ export class Input {
     return this.kept.add(buffer, from, to, this.decoder?.wanted ?? 0);
   }
 
+  /** Discards the first `count` bytes of the input buffer, whose commands were accepted. */
+  drop(count: number): void {
+    this.kept.drop(count);
+    if (this.decoder instanceof RequestDecoder) this.decoder.release();
+  }
+
   /**
    * Detects the protocol from the first bytes, answering any PING meanwhile. Returns the offset of the first
    * unprocessed byte.

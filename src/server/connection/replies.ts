@@ -73,6 +73,12 @@ export class ClientReplies extends ReplyWriter {
     this.#connection = connection;
   }
 
+  /** On a small machine, a reply stops growing once it is certain to exceed `maxmemory-clients`. */
+  protected override get bytesMax(): number {
+    const { clientBytesMax } = this.#server.settings;
+    return Math.min(limits.outputBytesMax, Math.max(clientBytesMax, limits.outputBytesMax / 4));
+  }
+
   protected override get mayLend(): boolean {
     return !this.#isInTransaction && !this.#connection.speaksText;
   }

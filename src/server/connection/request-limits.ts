@@ -1,5 +1,4 @@
 import { limits } from "../../base/limits.ts";
-import { requestWork } from "../../engine/executor/work.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
@@ -9,56 +8,26 @@ export function isShort(args: Arguments): boolean {
   return args.to - args.from <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax;
 }
 
-/** Returns the error for a request with too many or too long arguments, or "" if it is within all limits. */
-export function oversizedRequest(command: Command, args: Arguments, isInTransaction: boolean): string {
-  if (args.count > limits.quickArgumentsMax && requestWork(command, args) > limits.commandWorkMax)
-    return tooMany(command, args);
+/**
+ * Returns the error for a request that is too large for its command, or "" if it is within all limits. The
+ * decoder has already enforced the limits that apply to every command. `elementBytesMax` is the limit of the
+ * cluster's engine version.
+ */
+export function oversizedRequest(command: Command, args: Arguments, elementBytesMax: number): string {
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
-  return args.to - args.from > limits.elementBytesMax ? refusalOfLong(command, args, isInTransaction) : "";
-}
-
-/**
- * Returns the error for a command with too many arguments. Commands are atomic, so it would block all other
- * clients.
- */
-function tooMany({ fullName }: Command, { count }: Arguments): string {
-  const ms = limits.commandWorkMax / 1e6;
-  return `TOO_LARGE '${fullName}' with ${count} arguments would take longer than ${ms} ms: split it`;
-}
-
-/**
- * Checks the argument sizes of a large request, and returns the error or "". An argument may exceed
- * `limits.elementBytesMax` only in commands that support it, such as SET and RESTORE, and only outside a
- * transaction, where it can be replicated in chunks.
- */
-function refusalOfLong(
-  { group, isWrite, takesLongArgument }: Command,
-  args: Arguments,
-  isInTransaction: boolean,
-): string {
-  let longest = 0;
-  for (let i = 1; i < args.count; i++) longest = Math.max(longest, args.lengthOf(i));
-  const { elementBytesMax, itemBytesMax } = limits;
-  if (longest > elementBytesMax && isInTransaction)
-    return `TOO_LARGE an argument in a transaction may have ${elementBytesMax} bytes, this one has ${longest}`;
-  const mayBeLong = isWrite
-    ? groupsOfLong.includes(group) || takesLongArgument === true
-    : group === "connection";
-  if (longest > elementBytesMax && !mayBeLong) {
-    const what = group === "pubsub" ? "a message" : "an element";
-    return `TOO_LARGE ${what} may have ${elementBytesMax} bytes, this one has ${longest}`;
+  if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
+  if (command.group === "pubsub") {
+    // Messages are relayed to all members, and those of older releases reject long ones.
+    const longest = args.lengthOf(args.longest);
+    return longest > elementBytesMax
+      ? `TOO_LARGE a message may have ${elementBytesMax} bytes until all members are upgraded, this one has ${longest}`
+      : "";
   }
-  const others = args.to - args.from - longest;
-  return others > itemBytesMax
-    ? `TOO_LARGE a command may have ${itemBytesMax} bytes beside its longest argument`
+  const { serverCommandArgumentsMax: count, serverCommandBytesMax: bytes } = limits;
+  return args.count > count || args.to - args.from > bytes
+    ? `TOO_LARGE '${command.fullName}' may have ${count} arguments and ${bytes} bytes`
     : "";
 }
-
-/**
- * Command groups whose writes may have an argument over `limits.elementBytesMax`. "generic" is listed for
- * RESTORE.
- */
-const groupsOfLong: readonly string[] = ["string", "bitmap", "generic"];
 
 const keyTooLong = `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
 

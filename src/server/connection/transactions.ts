@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
-import { encodeTransaction, type Queued } from "../../engine/executor/transaction.ts";
+import { encodeTransaction } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { sessionPrefixLength } from "../../protocol/commands/families/session.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
@@ -65,7 +66,7 @@ export function queueCommand(
 function queueRefusal(transaction: Transaction, command: Command, args: Arguments): string {
   if (command.flags.includes("no_multi")) return "ERR Command not allowed inside a transaction";
   if (transaction.isBroken) return "";
-  if (transaction.queued.length >= limits.transactionCommandsMax) {
+  if (transaction.count >= limits.transactionCommandsMax) {
     return `TOO_LARGE a transaction may have ${limits.transactionCommandsMax} commands`;
   }
   if (transaction.bytes + args.to - args.from > limits.transactionBytesMax) {
@@ -129,7 +130,7 @@ function propose(
   connection: Connection,
   transaction: Transaction,
   command: Command,
-  queued: readonly Queued[],
+  queued: BulkList,
   number: readonly Buffer[],
 ): boolean {
   const { state, request } = connection;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lowerLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -47,6 +48,7 @@ test("a key over the length limit is not remembered", () => {
 });
 
 test("too many keys are rejected together, and already watched keys stay watched", () => {
+  using _limits = lowerLimits({ watchedKeysMax: 4_096 });
   const watches = new Watches();
   assert.equal(watches.add(0, watch(...numbered(0, limits.watchedKeysMax - 1)), absent), "");
   const refusal = `TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`;
@@ -57,6 +59,7 @@ test("too many keys are rejected together, and already watched keys stay watched
 });
 
 test("keys with too many bytes are rejected together, and already watched keys stay watched", () => {
+  using _limits = lowerLimits({ watchedBytesMax: 4_194_304 });
   const watches = new Watches();
   const bytes = 65_535;
   const most = Math.floor(limits.watchedBytesMax / bytes);
@@ -78,6 +81,7 @@ function quickestMs(work: () => void): number {
 }
 
 test("watching a key is no slower with thousands of watched keys than with a few", () => {
+  using _limits = lowerLimits({ watchedKeysMax: 4_096 });
   const parts = 64;
   const all = watch(...numbered(0, limits.watchedKeysMax));
   const few = watch(...numbered(0, limits.watchedKeysMax / parts));

@@ -32,12 +32,10 @@ export class Watches {
       if (this.#keys.has(name) || added.has(name)) continue;
       added.set(name, args.copyOf(i));
       bytes += args.lengthOf(i);
-    }
-    if (this.#keys.size + added.size > limits.watchedKeysMax) {
-      return `TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`;
-    }
-    if (bytes > limits.watchedBytesMax) {
-      return `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
+      if (this.#keys.size + added.size > limits.watchedKeysMax)
+        return `TOO_LARGE a connection may watch ${limits.watchedKeysMax} keys`;
+      if (bytes > limits.watchedBytesMax)
+        return `TOO_LARGE the keys that a connection watches may have ${limits.watchedBytesMax} bytes`;
     }
     for (const [name, key] of added) this.#keys.set(name, { db, key, revision: revisionOf(db, key) });
     this.bytes = bytes;

@@ -138,11 +138,8 @@ export class ReplayStore implements KeySource {
     if (args.to <= limits.keyBytesMax) return "";
     if (this.#keyPositions(command).some((at) => args.lengthOf(at) > limits.keyBytesMax))
       return `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
-    const isString =
-      ["string", "bitmap", "generic"].includes(command.group) || command.takesLongArgument === true;
-    const bytesMax = isString ? limits.valueBytesMax : limits.elementBytesMax;
-    for (let i = 1; i < args.count; i++)
-      if (args.lengthOf(i) > bytesMax) return `TOO_LARGE an argument may have ${bytesMax} bytes`;
+    if (args.lengthOf(args.longest) > limits.valueBytesMax)
+      return `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
     return "";
   }
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
@@ -36,7 +35,7 @@ test("SETBIT returns the old bit and extends the value as needed", () => {
 });
 
 test("SETBIT rejects invalid bits and offsets beyond the maximum value length", () => {
-  const last = limits.elementBytesMax * 8 - 1;
+  const last = limitsOf(1).elementBytesMax * 8 - 1;
   answers(
     ["SETBIT k -1 1", noOffset],
     ["SETBIT k x 1", noOffset],
@@ -47,7 +46,7 @@ test("SETBIT rejects invalid bits and offsets beyond the maximum value length", 
     ["GETBIT k 4294967296", noOffset],
     ["EXISTS k", "0"],
     [`SETBIT k ${last} 1`, "0"],
-    ["STRLEN k", String(limits.elementBytesMax)],
+    ["STRLEN k", String(limitsOf(1).elementBytesMax)],
     [`BITPOS k 1`, String(last)],
     ["BITCOUNT k", "1"],
     [`BITFIELD k SET u2 ${last} 1`, noOffset],
@@ -117,10 +116,10 @@ test("BITOP combines values of any length, and deletes the destination if the re
 });
 
 test("before engine version 8, BITOP reads at most 32 MiB", () => {
-  c.run("SET", "k", Buffer.alloc(limits.elementBytesMax, "v"));
-  const keys = Array<string>(limitsOf(1).bitopBytesMax / limits.elementBytesMax).fill("k");
-  assert.equal(c.run("BITOP", "OR", "to", ...keys), String(limits.elementBytesMax));
-  const [read, most] = [limitsOf(1).bitopBytesMax + limits.elementBytesMax, limitsOf(1).bitopBytesMax];
+  c.run("SET", "k", Buffer.alloc(limitsOf(1).elementBytesMax, "v"));
+  const keys = Array<string>(limitsOf(1).bitopBytesMax / limitsOf(1).elementBytesMax).fill("k");
+  assert.equal(c.run("BITOP", "OR", "to", ...keys), String(limitsOf(1).elementBytesMax));
+  const [read, most] = [limitsOf(1).bitopBytesMax + limitsOf(1).elementBytesMax, limitsOf(1).bitopBytesMax];
   assert.equal(
     c.run("BITOP", "OR", "to", ...keys, "k"),
     `-TOO_LARGE BITOP would join ${read} bytes, it may join ${most}`,

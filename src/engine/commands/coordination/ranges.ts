@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { writeKeyStateFromRange } from "../../../protocol/key-state.ts";
 import { stepsPerLookup, stepsPerWalkedKey } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -78,14 +77,14 @@ function range(x: Execution): void {
   let hasMore = false;
   visit(x, options, isPast, (key, version) => {
     hasMore = count === options.limit;
-    if (hasMore || scratch.bulkBytes > limits.listingBytesMax) return false;
+    if (hasMore || scratch.bulkBytes > x.state.limits.listingBytesMax) return false;
     writeKey(x, answer, key, version);
     count++;
     return true;
   });
   x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
-  if (scratch.bulkBytes > limits.listingBytesMax) {
-    out.error(`TOO_LARGE RANGE would answer more than ${limits.listingBytesMax} bytes, use LIMIT`);
+  if (scratch.bulkBytes > x.state.limits.listingBytesMax) {
+    out.error(`TOO_LARGE RANGE would answer more than ${x.state.limits.listingBytesMax} bytes, use LIMIT`);
     return;
   }
   if (answer === "full") {

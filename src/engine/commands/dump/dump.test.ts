@@ -4,7 +4,6 @@ import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { Collector, give, type Value } from "../../../../test/support/rdb/collector.ts";
 import { examples } from "../../../../test/support/rdb/examples.ts";
 import { payload } from "../../../../test/support/rdb/old-forms.ts";
-import { limits } from "../../../base/limits.ts";
 import { decodeDump, encodeDump } from "../../../rdb/dump.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
@@ -171,7 +170,7 @@ test("values that are too large or of an unknown type are rejected with a specif
   );
   const long = encodeDump(9, (writer) => {
     writer.begin("list", 2);
-    writer.item(Buffer.alloc(limits.elementBytesMax + 1), 0, limits.elementBytesMax + 1);
+    writer.item(Buffer.alloc(limitsOf(1).elementBytesMax + 1), 0, limitsOf(1).elementBytesMax + 1);
     writer.item(Buffer.from("x"), 0, 1);
     writer.end();
   });

@@ -1,5 +1,4 @@
 import { KvorumError } from "../../../base/errors.ts";
-import { limits } from "../../../base/limits.ts";
 import type { ValueKind, ValueSink } from "../../../rdb/value.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
@@ -75,7 +74,8 @@ export class ValueCheck implements ValueSink {
 
   /** Counts an element of `bytes` bytes. `more` is the size of its field name, if it has one. */
   #count(bytes: number, more: number = 0): void {
-    const limit = this.#kind === "string" ? this.#x.state.valueBytesMax : limits.elementBytesMax;
+    const limit =
+      this.#kind === "string" ? this.#x.state.valueBytesMax : this.#x.state.limits.elementBytesMax;
     if (bytes > limit)
       throw new KvorumError("TOO_LARGE", `a value may have ${limit} bytes, this one has ${bytes}`);
     this.#size.add(bytes + more);

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
@@ -138,12 +137,12 @@ class SearchTask implements RetryJob {
   }
 
   *#reply(x: Execution, order: Uint32Array, budget: Budget): Steps {
-    const { out, command } = x;
+    const { out } = x;
     const { hasDistance, hasHash, hasCoordinates, unit } = this.#request;
     const found = this.#found;
     const parts = 1 + Number(hasDistance) + Number(hasHash) + Number(hasCoordinates);
-    if (found.bytes + order.length * bytesPerMatch > limits.listingBytesMax) {
-      out.error(tooLong(command.name, "search a smaller area or with COUNT"));
+    if (found.bytes + order.length * bytesPerMatch > x.state.limits.listingBytesMax) {
+      out.error(tooLong(x, "search a smaller area or with COUNT"));
       return;
     }
     out.array(order.length);

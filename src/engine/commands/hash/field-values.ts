@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerDeadline } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
@@ -59,7 +58,7 @@ function areTooLong(x: Execution, first: number, end: number): boolean {
     hash.readValue(value);
     bytes += value.length;
   }
-  if (bytes <= limits.listingBytesMax) return false;
+  if (bytes <= x.state.limits.listingBytesMax) return false;
   refuseLength(x, "ask for fewer fields");
   return true;
 }

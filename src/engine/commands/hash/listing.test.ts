@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 
@@ -105,11 +105,11 @@ test("HRANDFIELD in a transaction picks the same fields on every member", () => 
 });
 
 test("a listing that would be too long is rejected, but HSCAN can iterate over the hash", () => {
-  const value = Buffer.alloc(limits.elementBytesMax);
+  const value = Buffer.alloc(limitsOf(1).elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("HSET", "h", i, value);
   assert.equal(
     c.run("HVALS", "h"),
-    `-TOO_LARGE HVALS would answer more than ${limits.listingBytesMax} bytes, use HSCAN`,
+    `-TOO_LARGE HVALS would answer more than ${limitsOf(1).listingBytesMax} bytes, use HSCAN`,
   );
   const names = Array.from({ length: 17 }, (_, i) => i);
   assert.match(c.run("HGETDEL", "h", "FIELDS", 17, ...names), /^-TOO_LARGE HGETDEL .* ask for fewer fields$/);

@@ -4,6 +4,7 @@ import { EngineClient, type Word } from "../../../../test/support/engine/harness
 import { limits } from "../../../base/limits.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
@@ -145,7 +146,7 @@ test("the newest engine version holds the largest value, and an older one does n
   const client = new EngineClient();
   const last = limits.valueBytesMax - 1;
   const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-  assert.equal(client.run("SETRANGE", "k", limits.elementBytesMax, "v"), tooLong);
+  assert.equal(client.run("SETRANGE", "k", limitsOf(1).elementBytesMax, "v"), tooLong);
   client.engine.raiseVersion(engineVersionMax);
   assert.equal(client.run("SETRANGE", "k", last, "v"), String(limits.valueBytesMax));
   assert.equal(client.run("APPEND", "k", "v"), tooLong);

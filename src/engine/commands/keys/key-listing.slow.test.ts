@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -88,6 +89,7 @@ test("before engine version 8, KEYS in a transaction is limited to small databas
 });
 
 test("KEYS is rejected if its reply would exceed the connection's limit", () => {
+  using _limits = lowerLimits({ outputBytesMax: 33_554_432 });
   const long = ".".repeat(limits.keyBytesMax - 8);
   const count = Math.ceil(limits.outputBytesMax / limits.keyBytesMax) + 10;
   for (let i = 0; i < count; i++) c.run("SET", `${String(i).padStart(8)}${long}`, "");

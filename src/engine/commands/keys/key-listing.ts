@@ -37,7 +37,7 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
   for (;;) {
     const isFinished = walk.advance(limits.keysPerSlice);
     if (glob.gaveUp || walk.bytes + headerBytes > limits.outputBytesMax) {
-      out.error(glob.gaveUp ? patternTooCostly : tooLarge);
+      out.error(glob.gaveUp ? patternTooCostly : tooLarge());
       return;
     }
     if (isFinished) break;
@@ -47,7 +47,9 @@ function* listKeys(walk: KeyWalk, glob: Glob, out: ReplyWriter): Steps {
 }
 
 const headerBytes = 32;
-const tooLarge = `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
+function tooLarge(): string {
+  return `TOO_LARGE KEYS would answer more than ${limits.outputBytesMax} bytes, use SCAN`;
+}
 
 function randomkey(x: Execution): void {
   const handle = randomRecord(x);

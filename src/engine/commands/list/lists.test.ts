@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 const integerError = "-ERR value is not an integer or out of range";
@@ -140,9 +140,9 @@ test("a key of another type is left unchanged", () => {
 });
 
 test("elements are not popped if they do not fit in one reply", () => {
-  const element = Buffer.alloc(limits.elementBytesMax);
+  const element = Buffer.alloc(limitsOf(1).elementBytesMax);
   for (let i = 0; i < 17; i++) c.run("RPUSH", "l", element);
-  const wouldAnswer = `would answer more than ${limits.listingBytesMax} bytes`;
+  const wouldAnswer = `would answer more than ${limitsOf(1).listingBytesMax} bytes`;
   assert.equal(
     c.run("LRANGE", "l", 0, -1),
     `-TOO_LARGE LRANGE ${wouldAnswer}, ask for fewer elements at a time`,

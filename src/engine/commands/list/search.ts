@@ -143,8 +143,8 @@ function* replyMatches(x: Execution, budget: Budget, opened: List, search: Searc
   const { out } = x;
   const found = yield* findMatches(x, budget, opened, search);
   // In RESP, each index takes its digits plus a colon and CRLF.
-  if (found.length * (String(opened.count).length + 3) > limits.listingBytesMax) {
-    out.error(tooLong("lpos", "use COUNT"));
+  if (found.length * (String(opened.count).length + 3) > x.state.limits.listingBytesMax) {
+    out.error(tooLong(x, "use COUNT"));
     return;
   }
   if (search.count !== undefined) out.array(found.length);
@@ -164,8 +164,9 @@ function* findMatches(
 ): Steps<number[]> {
   const isFromEnd = rank < 0;
   const compared = Math.min(most || opened.count, opened.count);
-  // More matches would not fit in a reply, where an index takes at least 4 bytes.
-  const wanted = Math.min(count || opened.count, limits.listingBytesMax / 4 + 1);
+  // More matches would not fit in a reply, where an index takes at least 4 bytes. The second bound keeps the
+  // array within the size that V8 supports: in a list that long, an index counts as 11 bytes.
+  const wanted = Math.min(count || opened.count, x.state.limits.listingBytesMax / 4 + 1, 2 ** 26);
   const sought = readArgument(x, 2, new Span());
   const found: number[] = [];
   let skipped = Math.abs(rank) - 1;

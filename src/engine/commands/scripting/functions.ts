@@ -162,7 +162,7 @@ function prepare(x: Execution, code: string): Loaded | string {
  * Maximum bytes of a library's function names, descriptions and flags in log entries of release 0.1.0. That
  * release had no limit, but could not have written more into a snapshot.
  */
-const legacyMetadataBytesMax = limits.snapshotFrameBytesMax;
+const legacyMetadataBytesMax = 69_206_016; // 66 MiB
 
 function metadataBytesOf(functions: readonly FunctionInfo[]): number {
   return functions.reduce(

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -201,10 +200,10 @@ class SetTask implements RetryJob {
 
   isTooLong(): boolean {
     const { x, result } = this;
-    if (result.bytes + result.count * bulkBytes <= limits.listingBytesMax) return false;
+    if (result.bytes + result.count * bulkBytes <= x.state.limits.listingBytesMax) return false;
     // A stored result is no larger than its inputs, which are in memory already.
     if (x.command.isWrite && hasProductionSizes(x)) return false;
-    x.out.error(tooLong(x.command.name, "use smaller sets"));
+    x.out.error(tooLong(x, "use smaller sets"));
     return true;
   }
 }

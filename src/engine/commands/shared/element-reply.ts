@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { stepsPerElement } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
@@ -38,7 +37,7 @@ export class ElementReply {
     const x = this.#x;
     const bytes = element.to - element.from + bulkBytes;
     this.#bytes += bytes;
-    if (this.#bytes > limits.listingBytesMax) return this.#refuse();
+    if (this.#bytes > x.state.limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + bytes;
     if (abortIfOutOfWork(x, this.#start)) return false;
     replySpan(x, element);
@@ -74,7 +73,7 @@ export class ElementReply {
     const x = this.#x;
     const bytes = end - pack.at - count + count * bulkBytes;
     const work = x.work + count * stepsPerElement + bytes;
-    if (this.#bytes + bytes > limits.listingBytesMax || work > x.workLeft) return false;
+    if (this.#bytes + bytes > x.state.limits.listingBytesMax || work > x.workLeft) return false;
     this.#bytes += bytes;
     x.work = work;
     x.out.bulks(pack.view, pack.at, end, count);
@@ -84,17 +83,16 @@ export class ElementReply {
   }
 
   #refuse(): false {
-    const { out, command } = this.#x;
-    out.truncate(this.#start);
-    out.error(tooLong(command.name, this.#advice));
+    this.#x.out.truncate(this.#start);
+    refuseLength(this.#x, this.#advice);
     return false;
   }
 }
 
 const present = new Span();
 
-export function tooLong(name: string, advice: string): string {
-  return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
+export function tooLong(x: Execution, advice: string): string {
+  return `TOO_LARGE ${x.command.name.toUpperCase()} would answer more than ${x.state.limits.listingBytesMax} bytes, ${advice}`;
 }
 
 /** The maximum bytes of RESP framing around one element of a reply. */
@@ -105,12 +103,12 @@ export const bulkBytes = 16;
  * exceeded its work limit. If so, replaces the reply with an error and returns true.
  */
 export function isTooLong(x: Execution, start: number, advice: string): boolean {
-  if (x.out.bulkBytes <= limits.listingBytesMax) return abortIfOutOfWork(x, start);
+  if (x.out.bulkBytes <= x.state.limits.listingBytesMax) return abortIfOutOfWork(x, start);
   x.out.truncate(start);
   refuseLength(x, advice);
   return true;
 }
 
-export function refuseLength({ out, command }: Execution, advice: string): void {
-  out.error(tooLong(command.name, advice));
+export function refuseLength(x: Execution, advice: string): void {
+  x.out.error(tooLong(x, advice));
 }

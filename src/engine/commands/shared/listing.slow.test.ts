@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decode, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { decode, EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
@@ -109,7 +109,7 @@ test("tree nodes are retained only as long as reads need them", () => {
 
 test("a reply that would be too long is rejected, however much of the hash it omits", () => {
   Object.assign(limits, { listingBytesMax: 100_000 });
-  const c = new EngineClient();
+  const c = newestClient();
   c.run("HSET", "h", ...numbers.flatMap((i) => [`f${i}`, "v".repeat(100)]));
   for (const name of ["HGETALL", "HVALS"])
     assert.equal(

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerShortElement } from "../../costs.ts";
@@ -68,7 +67,8 @@ export function countBetweenRanks([count = 0]: readonly number[], args: Argument
  * Writes the reply in time slices. It is streamed to the client and cannot be retracted, so a reply that
  * might exceed the size limit is measured first.
  */
-function* list({ out, command }: Execution, budget: Budget, cursor: Elements, listing: Listing): Steps {
+function* list(x: Execution, budget: Budget, cursor: Elements, listing: Listing): Steps {
+  const { out } = x;
   const { from, to, isReversed, begin, write, advice } = listing;
   const count = to - from;
   let left = 0;
@@ -91,7 +91,7 @@ function* list({ out, command }: Execution, budget: Budget, cursor: Elements, li
     return left === 0;
   }
 
-  if (cursor.countWithin(from, count, limits.listingBytesMax - count * framingBytes) < count) {
+  if (cursor.countWithin(from, count, x.state.limits.listingBytesMax - count * framingBytes) < count) {
     const measured = new ReplyWriter();
     measured.protocol = out.protocol;
     rewind();
@@ -99,8 +99,8 @@ function* list({ out, command }: Execution, budget: Budget, cursor: Elements, li
       writeSlice(measured);
       bytes += measured.length;
       measured.truncate(0);
-      if (bytes > limits.listingBytesMax) {
-        out.error(tooLong(command.name, advice));
+      if (bytes > x.state.limits.listingBytesMax) {
+        out.error(tooLong(x, advice));
         return;
       }
     }

@@ -99,7 +99,7 @@ export function refusesDraws(x: Execution, count: number, noun: "members" | "fie
     x.out.error(
       `TOO_LARGE ${x.command.name.toUpperCase()} draws ${drawsMax} ${noun} at a time, use several calls`,
     );
-  else if (count * bulkBytes > limits.listingBytesMax) refuseLength(x, "use a smaller count");
+  else if (count * bulkBytes > x.state.limits.listingBytesMax) refuseLength(x, "use a smaller count");
   else return false;
   return true;
 }

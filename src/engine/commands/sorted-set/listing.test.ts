@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { limits } from "../../../base/limits.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 
@@ -65,7 +66,8 @@ test("ZRANDMEMBER in a transaction picks the same on every cluster member", () =
 });
 
 test("a reply that would be too long is rejected, and no members are removed", () => {
-  Object.assign(limits, { listingBytesMax: 1_000_000 });
+  using _limits = lowerLimits({ listingBytesMax: 1_000_000 });
+  c = newestClient();
   const long = "x".repeat(100_000);
   const count = Math.ceil(limits.listingBytesMax / long.length) + 1;
   for (let i = 0; i < count; i++) c.run("ZADD", "z", 0, `${long}${String.fromCharCode(97 + i)}`);

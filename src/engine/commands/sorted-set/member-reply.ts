@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { formatDouble } from "../../../base/math/double.ts";
 import { stepsPerElement, stepsPerScore } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -6,6 +5,7 @@ import { abortIfOutOfWork } from "../../executor/work.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { scoreOf } from "../../storage/trees/scores.ts";
 import type { Elements } from "../../structures/collections/elements.ts";
+import { refuseLength } from "../shared/element-reply.ts";
 import { listInSlices, writeKey } from "../shared/listing.ts";
 import type { Part } from "./bounds.ts";
 
@@ -49,7 +49,7 @@ export class MemberReply {
     const x = this.#x;
     const { out } = x;
     this.#bytes += to - from + framingBytes;
-    if (this.#bytes > limits.listingBytesMax) return this.#refuse();
+    if (this.#bytes > x.state.limits.listingBytesMax) return this.#refuse();
     x.work += stepsPerElement + to - from + (this.#hasScores ? stepsPerScore : 0);
     if (abortIfOutOfWork(x, this.#start)) return false;
     if (this.#isNested) out.array(2);
@@ -59,9 +59,8 @@ export class MemberReply {
   }
 
   #refuse(): false {
-    const { out, command } = this.#x;
-    out.truncate(this.#start);
-    out.error(tooLong(command.name));
+    this.#x.out.truncate(this.#start);
+    refuseLength(this.#x, advice);
     return false;
   }
 }
@@ -96,14 +95,10 @@ export function replyMembersInSlices(
  * Replies with an error, and returns true, if `count` members with `bytes` in total are too long for a reply.
  * A command that streams its reply in time slices must check this first.
  */
-export function isTooLong({ out, command }: Execution, bytes: number, count: number): boolean {
-  if (bytes + count * framingBytes <= limits.listingBytesMax) return false;
-  out.error(tooLong(command.name));
+export function isTooLong(x: Execution, bytes: number, count: number): boolean {
+  if (bytes + count * framingBytes <= x.state.limits.listingBytesMax) return false;
+  refuseLength(x, advice);
   return true;
-}
-
-function tooLong(name: string): string {
-  return `TOO_LARGE ${name.toUpperCase()} would answer more than ${limits.listingBytesMax} bytes, ${advice}`;
 }
 
 const advice = "ask for fewer members";

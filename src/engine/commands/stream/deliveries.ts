@@ -250,8 +250,7 @@ function canRedeliver(
   options: Readonly<ReadOptions>,
   after: readonly (StreamId | undefined)[],
 ): boolean {
-  const { listingBytesMax } = limits;
-  const { streamListingMax } = x.state.limits;
+  const { listingBytesMax, streamListingMax } = x.state.limits;
   const collectedMax = Math.min(streamListingMax, Math.ceil(workMaxOf(x) / stepsPerChange)) + 1;
   let entries = 0;
   let bytes = 0;

@@ -1,4 +1,3 @@
-import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerElement } from "../../costs.ts";
 import { refusesWork, workMaxOf } from "../../executor/command-work.ts";
@@ -175,7 +174,8 @@ let listed = 0;
  */
 function mayList(x: Execution): boolean {
   x.work += 4 * stepsPerElement;
-  if (++listed > x.state.limits.streamListingMax || x.out.bulkBytes > limits.listingBytesMax) return false;
+  if (++listed > x.state.limits.streamListingMax || x.out.bulkBytes > x.state.limits.listingBytesMax)
+    return false;
   return !isOutOfWork(x) && x.work <= workMaxOf(x);
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 
@@ -76,7 +76,7 @@ test("SETRANGE rejects a negative or non-numeric offset", () => {
 });
 
 test("a write that would grow a value beyond the limit leaves it unchanged", () => {
-  const largest = limits.elementBytesMax;
+  const largest = limitsOf(1).elementBytesMax;
   for (const offset of [largest, "9007199254740993", "9223372036854775807"]) {
     assert.equal(c.run("SETRANGE", "k", offset, "v"), tooLong);
   }

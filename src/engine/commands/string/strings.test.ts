@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
 
@@ -19,13 +19,13 @@ test("GET, STRLEN and MGET return the stored data", () => {
 });
 
 test("MGET returns up to the maximum value size in total, and rejects more before it writes any reply", () => {
-  const half = Buffer.alloc(limits.elementBytesMax / 2, "x");
+  const half = Buffer.alloc(limitsOf(1).elementBytesMax / 2, "x");
   c.run("SET", "half", half);
   c.run("SET", "one", "1");
   assert.deepEqual(c.reply("MGET", "half", "absent", "half"), [half, null, half]);
   assert.equal(
     c.run("MGET", "half", "one", "half"),
-    `-TOO_LARGE MGET would answer ${limits.elementBytesMax + 1} bytes, it may answer ${limits.elementBytesMax}`,
+    `-TOO_LARGE MGET would answer ${limitsOf(1).elementBytesMax + 1} bytes, it may answer ${limitsOf(1).elementBytesMax}`,
   );
 });
 

@@ -9,6 +9,8 @@ import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
  *     0                                                      ^from     ^from + length
  *
  * SET adopts this buffer as the key's record, because copying the value would block the server.
+ *
+ * The argument may also be a whole command or transaction in RESP. `from` is then 0.
  */
 export class LongArgument {
   readonly id: string;
@@ -62,12 +64,19 @@ export class LongArguments {
   /**
    * Adds the part of an argument that starts at `offset`. `from` is the space to reserve in front of the
    * argument, and `total` its full length. Returns false if the part is out of sequence or too long, or if a
-   * new argument would exceed the memory limit.
+   * new argument would exceed `bytesMax` for all arguments together.
    */
-  add(id: string, from: number, total: number, offset: number, part: Buffer): boolean {
+  add(
+    id: string,
+    from: number,
+    total: number,
+    offset: number,
+    part: Buffer,
+    bytesMax: number = limits.longArgumentsBytesMax,
+  ): boolean {
     let argument = this.#byId.get(id);
     if (argument === undefined) {
-      if (offset > 0 || this.#bytes + from + total > limits.longArgumentsBytesMax) return false;
+      if (offset > 0 || this.#bytes + from + total > bytesMax || from + total >= 2 ** 31) return false;
       argument = new LongArgument(id, from, total);
       this.restore(argument);
     }
@@ -85,6 +94,11 @@ export class LongArguments {
     if (argument === undefined || argument.length < argument.total) return undefined;
     this.#remove(argument);
     return argument;
+  }
+
+  discard(id: string): void {
+    const argument = this.#byId.get(id);
+    if (argument !== undefined) this.#remove(argument);
   }
 
   /** Registers an incomplete argument, either a new one or one from a snapshot. */

@@ -1,7 +1,7 @@
-import { limits } from "../../../base/limits.ts";
 import { u48Max } from "../../../base/numbers.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
@@ -11,6 +11,7 @@ import { readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
 
 /** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
+  readonly state: { readonly limits: ReplicatedLimits };
   readonly args: Arguments;
   readonly out: ReplyWriter;
   readonly db: number;
@@ -93,6 +94,7 @@ export class Waiters {
   begin(x: BlockingCommand, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
     const { caller } = this;
     if (caller === undefined) return false;
+    const { limits } = x.state;
     if (args.to - args.from > limits.waiterBytesMax) {
       x.out.error(`TOO_LARGE a command that waits may have ${limits.waiterBytesMax} bytes`);
       return true;

@@ -178,6 +178,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "function|delete",
     "function|flush",
     "getdel",
+    "kvorum|abort",
     "kvorum|dropuser",
     "kvorum|evict",
     "kvorum|extend",

@@ -117,7 +117,6 @@ export const streamDefinitions: readonly CommandDefinition[] = family("stream", 
     flags: ["write", "denyoom"],
     keys: [1, 1, 1],
     since: "kvorum",
-    takesLongArgument: true,
     summary:
       "Adds the entries, groups and pending entries of a DUMP payload to a stream, so that a large stream can be copied in parts",
     complexity: "O(N) where N is the number of entries in the payload",

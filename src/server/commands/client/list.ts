@@ -62,7 +62,7 @@ export function describeClient(connection: ClientContext): string {
     `id=${state.id} addr=${state.remoteAddress} laddr=${state.localAddress} fd=-1 name=${state.name}` +
     ` age=${seconds(server.coarseMs - state.connectedMs)}` +
     ` idle=${seconds(server.coarseMs - state.lastActiveMs)}` +
-    ` flags=${flagsOf(connection)} db=${state.db} sub=${sub} psub=${psub} ssub=${ssub} multi=${transaction?.queued.length ?? -1}` +
+    ` flags=${flagsOf(connection)} db=${state.db} sub=${sub} psub=${psub} ssub=${ssub} multi=${transaction?.count ?? -1}` +
     ` qbuf=${keptBytes} qbuf-free=${inputCapacityBytes - keptBytes} argv-mem=${memory.argumentsCapacityBytes}` +
     ` multi-mem=${transaction?.heldBytes ?? 0}` +
     ` rbs=${out.buffer.length} rbp=0 obl=${out.length} oll=${sendingBufferBytes > 0 ? 1 : 0}` +

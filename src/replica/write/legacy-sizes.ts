@@ -1,0 +1,44 @@
+import { limits } from "../../base/limits.ts";
+import { forEachWithin } from "../../engine/executor/within.ts";
+import { requestWork } from "../../engine/executor/work.ts";
+import { limitsOf } from "../../engine/replicated-limits.ts";
+import { introducedIn } from "../../engine/version.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
+import type { Command } from "../../protocol/commands/definition.ts";
+import { execCommand } from "../../protocol/commands/table.ts";
+
+/**
+ * Returns the lowest engine version whose members can replicate, execute and snapshot a write of this size.
+ * These are the limits that earlier releases enforced on their own clients.
+ */
+export function versionForSize(command: Command, args: Arguments): number {
+  const bytes = args.to - args.from;
+  if (bytes <= limits.keyBytesMax) return 1;
+  const { wrappedCommandAt } = command;
+  const isTransaction =
+    command === execCommand || (wrappedCommandAt !== undefined && args.is(wrappedCommandAt, "exec"));
+  let commands = 0;
+  let fits = true;
+  forEachWithin(command, args, (each, eachArgs) => {
+    commands++;
+    fits &&= fitsLegacy(each, eachArgs, isTransaction);
+  });
+  const longest = isTransaction ? 0 : args.lengthOf(args.longest);
+  if (!fits || commands > transactionCommandsMax || bytes - longest > itemBytesMax)
+    return introducedIn.productionSizes;
+  return longest > legacy.elementBytesMax || bytes > itemBytesMax ? introducedIn.longArguments : 1;
+}
+
+function fitsLegacy(command: Command, args: Arguments, isInTransaction: boolean): boolean {
+  if (args.count > legacy.argumentsMax) return false;
+  if (args.count > limits.quickArgumentsMax && requestWork(command, args) > legacy.commandWorkMax)
+    return false;
+  if (args.lengthOf(args.longest) <= legacy.elementBytesMax) return true;
+  return !isInTransaction && (groupsWithLongValues.includes(command.group) || command.name === "xrestore");
+}
+
+const legacy = limitsOf(introducedIn.applications);
+const transactionCommandsMax = 10_000;
+const itemBytesMax = 25_165_824; // 24 MiB
+/** The command groups that accepted an argument larger than an element. "generic" is listed for RESTORE. */
+const groupsWithLongValues: readonly string[] = ["string", "bitmap", "generic"];
