@@ -19,6 +19,7 @@ const originalLimits = {
   // Transactions and scripts
   transactionWorkMax: 20_000_000,
   libraryLoadWorkMax: 20_000_000,
+  scriptBytesMax: 262_144,
 
   // Individual commands
   lcsCellsMax: 4_194_304,

@@ -30,8 +30,15 @@ interface Budget {
    * run/heap-frames.ts).
    */
   heapBelow: number;
-  objectBytes: number;
-  stringBytes: number;
+  /** The value of `steps` at the start of the script. */
+  initialSteps: number;
+  /** Estimated bytes of the script's values, including garbage that memory.ts has not refunded yet. */
+  bytes: number;
+  bytesMax: number;
+  /** An object that was created while `bytes` was below this may be older than the running call. */
+  oldBelow: number;
+  /** Whether garbage can no longer be refunded, because a coroutine may hold values that cannot be listed. */
+  keepsGarbage: boolean;
 }
 
 /**
@@ -39,6 +46,9 @@ interface Budget {
  * Lua tables.
  */
 export const idleSteps = 1_000_000_000;
+
+/** The value of `bytes` outside a script. What is created there, such as a library, is older than any script. */
+const idleBytes = -(2 ** 30);
 
 /**
  * Native stack, in machine words, that Lua calls may use before their frames move to the heap (about 200
@@ -53,19 +63,26 @@ export const budget: Budget = {
   depth: 0,
   stack: 0,
   heapBelow: 0,
-  objectBytes: currentRules.objectBytes,
-  stringBytes: currentRules.stringBytes,
+  initialSteps: idleSteps,
+  bytes: idleBytes,
+  bytesMax: 0,
+  oldBelow: idleBytes,
+  keepsGarbage: false,
 };
 
-export function resetBudget(rules: Rules = currentRules, steps: number = idleSteps): void {
+/** Resets the budget for a script that may use `steps`, or for code outside a script if that is undefined. */
+export function resetBudget(rules: Rules = currentRules, steps?: number): void {
   budget.rules = rules;
-  budget.steps = steps;
+  budget.steps = steps ?? idleSteps;
+  budget.initialSteps = budget.steps;
   budget.floor = -rules.overdraft;
   budget.depth = rules.depthWords;
   budget.stack = rules.stackWords;
   budget.heapBelow = rules.stackWords - nativeCallWords;
-  budget.objectBytes = rules.objectBytes;
-  budget.stringBytes = rules.stringBytes;
+  budget.bytes = steps === undefined ? idleBytes : 0;
+  budget.bytesMax = steps === undefined ? 0 : rules.memoryBytes;
+  budget.oldBelow = idleBytes;
+  budget.keepsGarbage = false;
 }
 
 /**
@@ -119,21 +136,21 @@ export function spendBytes(bytes: number): void {
   if (bytes > 64) spend(Math.floor(bytes / bytesPerStep));
 }
 
-/**
- * Charges memory for a table, closure or coroutine. It is never refunded, because garbage collection differs
- * between members.
- */
+/** Charges memory for a value that is about to be created. See memory.ts for when it is refunded. */
 export function allocate(bytes: number): void {
-  budget.objectBytes -= bytes;
-  if (budget.objectBytes < 0) throw outOfMemory(budget.rules.objectBytes, "tables and functions");
+  budget.bytes += bytes;
+  if (budget.bytes > budget.bytesMax) throw new OutOfMemory(`${budget.rules.memoryBytes / 2 ** 20} MiB of memory`);
 }
 
-/** Charges memory for the contents of a string. */
-export function allocateString(bytes: number): void {
-  budget.stringBytes -= bytes;
-  if (budget.stringBytes < 0) throw outOfMemory(budget.rules.stringBytes, "strings");
+/** Charges memory that is never refunded, because a measurement would not find it. */
+export function allocateForever(bytes: number): void {
+  budget.bytesMax -= bytes;
+  allocate(0);
 }
 
-function outOfMemory(limit: number, purpose: string): OutOfMemory {
-  return new OutOfMemory(`${limit / 2 ** 20} MiB of memory for ${purpose}`);
+/** Bytes of the header of a string, or of a node of a concatenation. */
+export const stringHeaderBytes = 32;
+
+export function allocateString(length: number): void {
+  allocate(stringHeaderBytes + length);
 }

@@ -1,6 +1,8 @@
 import { outsideBudget } from "./budget.ts";
 import type { Globals } from "./code/function-writer.ts";
+import { noScope } from "./code/roots.ts";
 import { HeapWriter, NativeWriter, writeStub } from "./code/script-writer.ts";
+import { chunkName, fail } from "./error.ts";
 import type { Rules } from "./rules.ts";
 import type { HeapCode, HeapFunction } from "./run/heap-frames.ts";
 import * as runtime from "./run/index.ts";
@@ -25,6 +27,9 @@ export interface Chunk {
 const wordsPerLevel = 400;
 const freeLevels = 64;
 
+/** Maximum length of the generated code. Typical code is five times as long as its source. */
+const codeLengthMax = 48 * 2 ** 20;
+
 /**
  * Compiles Lua 5.1 to one JavaScript function. Throws a LuaError for a syntax error. `pay` is called with the
  * length of the generated code before V8 compiles it, so that the caller can charge for it.
@@ -39,7 +44,8 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
     rules,
     rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine,
   );
-  const code = writer.writeFunction(main);
+  const code = writer.writeFunction(main, noScope);
+  if (code.length > codeLengthMax) fail(`${chunkName(source)}:1: script is too complex`, 0);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
   // Always run the heap versions of the functions (generators; see LazyHeapCode) if the script uses

@@ -1,4 +1,3 @@
-import { limits } from "../base/limits.ts";
 import { allocateString, budget, Exhausted, spendBytes } from "./budget.ts";
 import type { Value } from "./value.ts";
 
@@ -101,7 +100,7 @@ export function stackOverflow(): never {
 
 /** Charges steps and memory for a string of `bytes` bytes. Call it before the string is created. */
 export function chargeForString(bytes: number): void {
-  if (bytes > limits.scriptStringLengthMax) fail("not enough memory", 0);
+  if (bytes > budget.rules.stringLengthMax) fail("not enough memory", 0);
   spendBytes(bytes);
   allocateString(bytes);
 }

@@ -1,4 +1,5 @@
-import { allocate, budget } from "./budget.ts";
+import { allocateForever, budget } from "./budget.ts";
+import { retain } from "./memory.ts";
 import type { Value } from "./value.ts";
 
 /** The IDs assigned to tables and functions in the current script run. */
@@ -13,7 +14,8 @@ export function identityOf(value: Value): number {
   const known = numbers.get(value);
   if (known !== undefined) return known;
   budget.steps -= 100;
-  allocate(48);
+  allocateForever(64);
+  retain(value);
   const number = numbers.size + 1;
   numbers.set(value, number);
   return number;

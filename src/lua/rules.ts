@@ -19,8 +19,8 @@ export interface Rules {
   readonly tailDepth: number;
   /** Maximum native stack use, in machine words. */
   readonly stackWords: number;
-  readonly objectBytes: number;
-  readonly stringBytes: number;
+  readonly memoryBytes: number;
+  readonly stringLengthMax: number;
   /**
    * Extra steps (deterministic units of CPU cost) allowed beyond the budget when replaying old entries, for
    * work that release 0.1.0 did not count or check.
@@ -33,13 +33,13 @@ export const currentRules: Rules = {
   depthWords: limits.scriptFrameWordsMax,
   tailDepth: limits.scriptFrameWordsMax - 100_000,
   stackWords: limits.scriptStackWordsMax,
-  objectBytes: limits.scriptObjectBytesMax,
-  stringBytes: limits.scriptStringBytesMax,
+  memoryBytes: limits.scriptMemoryBytesMax,
+  stringLengthMax: limits.scriptStringLengthMax,
   overdraft: 0,
 };
 
 /**
- * Limits for replaying log entries of release 0.1.0, which limited only steps and call depth. The other
+ * Limits for replaying log entries of release 0.1.0, which limited only steps, call depth and string length. The other
  * limits are so high that they only stop scripts that would have crashed or hung that release.
  */
 export const legacyRules: Rules = {
@@ -47,7 +47,7 @@ export const legacyRules: Rules = {
   depthWords: 60_000,
   tailDepth: 20_000,
   stackWords: 100_000,
-  objectBytes: 2 ** 30,
-  stringBytes: 2 ** 30,
+  memoryBytes: 1.5 * 2 ** 30,
+  stringLengthMax: 8_388_608,
   overdraft: 60e9,
 };

@@ -2,6 +2,7 @@ import { resetBudget } from "./budget.ts";
 import { forgetIdentities } from "./identity.ts";
 import { forgetJsonSettings } from "./library/json.ts";
 import { randomStateFrom } from "./library/math.ts";
+import { forgetMemory } from "./memory.ts";
 import type { Rules } from "./rules.ts";
 import { forgetCoroutine } from "./run/coroutines.ts";
 import { run } from "./run/current.ts";
@@ -35,6 +36,7 @@ export function finish(): void {
   resetBudget();
   run.KEYS = noArguments;
   run.ARGV = noArguments;
+  forgetMemory();
   forgetIdentities();
   forgetJsonSettings();
   forgetCoroutine();

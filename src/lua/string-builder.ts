@@ -1,5 +1,21 @@
-import { limits } from "../base/limits.ts";
+import { allocateString, budget } from "./budget.ts";
 import { chargeForString, fail } from "./error.ts";
+
+/** Number of pieces that a builder joins at a time. Tiny pieces need many times the memory of their text. */
+const piecesMax = 8_192;
+/** Length from which V8 represents a substring as a view of the whole string. */
+const viewLengthMin = 13;
+
+/** Returns a copy of a string that keeps no longer string alive, of which it may be a view. */
+export function detached(text: string): string {
+  return text.length < viewLengthMin ? text : ` ${text}`.slice(1);
+}
+
+/** Returns a part of a string as a value for the script, and charges for its memory. */
+export function substring(text: string, from: number, to: number): string {
+  allocateString(to - from);
+  return to - from === text.length ? text : detached(text.slice(from, to));
+}
 
 /**
  * Builds a string from parts. Beyond the maximum string length it only tracks the length, so a result that
@@ -7,11 +23,16 @@ import { chargeForString, fail } from "./error.ts";
  */
 export class StringBuilder {
   length = 0;
-  readonly #pieces: string[] = [];
+  #joined = "";
+  #pieces: string[] = [];
 
   add(piece: string): void {
     this.length += piece.length;
-    if (piece !== "" && this.length <= limits.scriptStringLengthMax) this.#pieces.push(piece);
+    if (piece === "" || this.length > budget.rules.stringLengthMax) return;
+    if (this.#pieces.push(piece) < piecesMax) return;
+    allocateString(this.length - this.#joined.length);
+    this.#joined += this.#pieces.join("");
+    this.#pieces = [];
   }
 
   /**
@@ -28,8 +49,9 @@ export class StringBuilder {
    * it is too long.
    */
   toString(): string {
-    if (this.length > limits.scriptStringLengthMax) fail("not enough memory", 0);
-    return this.#pieces.join("");
+    if (this.length > budget.rules.stringLengthMax) fail("not enough memory", 0);
+    const pieces = this.#pieces;
+    return this.#joined + (pieces.length === 1 ? detached(pieces[0]!) : pieces.join(""));
   }
 
   /**

@@ -1,5 +1,6 @@
 import { allocate, budget, checkSteps, spend } from "./budget.ts";
 import { hashText, mainPosition } from "./hash.ts";
+import { type Container, touch } from "./memory.ts";
 import type { Value } from "./value.ts";
 
 /** An entry of the hash part. A key that was set to nil remains until the table is rehashed. */
@@ -18,7 +19,8 @@ interface Node {
  * give the same results as in Redis, even for tables with holes. Iteration order depends only on the keys and
  * their insertion history, so it is the same on all cluster members.
  */
-export class Table {
+export class Table implements Container {
+  born: number = budget.bytes;
   /** The array part: the values for the keys 1 to `list.length`, some of which may be nil. */
   readonly list: Value[];
   meta: Table | undefined = undefined;
@@ -58,6 +60,7 @@ export class Table {
 
   /** Raw assignment, which ignores metamethods and `isReadonly`. The key must not be nil or NaN. */
   set(key: Value, value: Value): void {
+    touch(this);
     if (typeof key === "number" && this.#isInList(key)) {
       this.list[key - 1] = value;
       return;
@@ -101,6 +104,19 @@ export class Table {
       else from = middle;
     }
     return from;
+  }
+
+  measure(visit: (value: unknown) => void): number {
+    let bytes = bytesPerTable + bytesPerItem * (this.list.length + this.#nodes.length);
+    visit(this.meta);
+    visit(this.list);
+    for (const node of this.#nodes) {
+      visit(node?.key);
+      if (node === undefined) continue;
+      visit(node.value);
+      bytes += bytesPerNode;
+    }
+    return bytes;
   }
 
   // Iteration by slot index: first the array part, then the hash part
@@ -235,7 +251,7 @@ export class Table {
 }
 
 const noNodes: undefined[] = [];
-const bytesPerTable = 112;
+const bytesPerTable = 128;
 /**
  * Estimated bytes per array item: a pointer, plus a share of the boxed numbers and string headers that items
  * point to.

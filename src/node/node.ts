@@ -25,7 +25,7 @@ import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
-import { checkStack } from "./stack-check.ts";
+import { checkHeap, checkStack } from "./runtime-checks.ts";
 import { checkTlsSettings, NodeTls } from "./tls.ts";
 import { WriteTraces } from "./write-traces.ts";
 
@@ -68,6 +68,7 @@ export async function startNode(
 ): Promise<Node> {
   const logger = unfailing(givenLogger);
   checkStack(logger);
+  checkHeap(logger);
   const stopped = withResolvers<Ending | undefined>();
   const emptyProcessBytes = platform.process.residentBytes();
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);

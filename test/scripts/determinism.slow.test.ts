@@ -81,8 +81,8 @@ test("a NaN is packed with the same bytes wherever it came from", () => {
 
 test("a script that allocates too much is rolled back, and pcall cannot catch that", () => {
   const client = newestClient();
-  const script = `redis.call('set', 'k', 'v') pcall(function() local t while true do t = {t, ${list(200, () => "1")}} end end)`;
-  assert.match(client.run("EVAL", script, 0), /^-TOO_LARGE the script uses more than 128 MiB/);
+  const script = `redis.call('set', 'k', 'v') pcall(function() local t, s = nil, ('x'):rep(1e6) while true do t = {t, s .. ''} end end)`;
+  assert.match(client.run("EVAL", script, 0), /^-TOO_LARGE the script uses more than 768 MiB/);
   assert.equal(client.run("EXISTS", "k"), "0");
 });
 

@@ -70,8 +70,11 @@ export const commandLimits = {
    * event loop iteration.
    */
   scriptLogLinesMax: 100,
-  /** Maximum source size of one script or function library. Compiling this much takes about 20 ms. */
-  scriptBytesMax: 262_144, // 256 KiB
+  /**
+   * Maximum source size of one script or function library. Compiling this much takes about a second, on every
+   * member and again after each restart.
+   */
+  scriptBytesMax: 4_194_304, // 4 MiB
   /**
    * Maximum number and total size of the scripts that EVAL caches for EVALSHA, as in Redis 7.4. The oldest
    * are evicted first.

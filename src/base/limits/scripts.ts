@@ -23,19 +23,14 @@ export const scriptLimits = {
   /** Work budget for the top-level code of a function library while it is loaded: 500 ms, as in Redis. */
   libraryLoadWorkMax: 500_000_000,
   /**
-   * Maximum bytes of tables, closures and coroutines that one run may allocate, including garbage. It allows
-   * about a million small tables.
+   * Maximum bytes of Lua values that a script may hold at a time (see src/lua/memory.ts). It allows three
+   * million small tables, and keeps a script within Node.js' default heap.
    */
-  scriptObjectBytesMax: 134_217_728, // 128 MiB
-  /**
-   * Maximum total bytes of the strings that one run may create. It is higher than the limit for objects,
-   * because `s = s .. x` in a loop creates a new string each time.
-   */
-  scriptStringBytesMax: 268_435_456, // 256 MiB
-  /**
-   * Maximum length of a string that a script can create. It equals the maximum size of a collection element.
-   */
-  scriptStringLengthMax: 8_388_608, // 8 MiB
+  scriptMemoryBytesMax: 805_306_368, // 768 MiB
+  /** Minimum size of the JavaScript heap that a node needs for scripts. Their memory is only an estimate. */
+  heapBytesMin: 1_610_612_736, // 1.5 GiB
+  /** Maximum length of a string that a script can create. It equals the maximum size of a value. */
+  scriptStringLengthMax: 67_108_864, // 64 MiB
   /**
    * Maximum total size of a script's active call frames, in machine words. It allows 16,384 nested calls, as
    * Redis does, even with Lua's largest frames.

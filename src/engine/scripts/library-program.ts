@@ -46,9 +46,7 @@ export class LibraryProgram implements CompiledLibrary {
 
   /** Runs the code and returns its functions by lowercase name. May throw a LuaError. */
   load(): ReadonlyMap<string, RegisteredFunction> {
-    const functions = registeredBy(this.#load);
-    if (this.#isStateless) this.#functions = functions;
-    return functions;
+    return registeredBy(this.#load);
   }
 
   /**
@@ -65,6 +63,8 @@ export class LibraryProgram implements CompiledLibrary {
    * the script's work limit, since other members may have loaded it earlier and all must count the same work.
    */
   #loadForCall(): ReadonlyMap<string, RegisteredFunction> {
-    return this.#isStateless ? outsideBudget(() => this.load()) : this.load();
+    if (!this.#isStateless) return this.load();
+    this.#functions = outsideBudget(() => this.load());
+    return this.#functions;
   }
 }

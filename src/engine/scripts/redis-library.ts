@@ -72,6 +72,7 @@ function sha1hex(...args: Value[]): string {
   if (args.length !== 1) fail("wrong number of arguments", 0);
   const text = textAt(args, 0, "sha1hex");
   spend(2_000 + 10 * text.length);
+  allocateString(2 * sha1Bytes);
   return sha1Of(text);
 }
 

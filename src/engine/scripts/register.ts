@@ -1,5 +1,6 @@
-import { spendExtra } from "../../lua/budget.ts";
+import { allocateForever, spendExtra } from "../../lua/budget.ts";
 import { fail } from "../../lua/error.ts";
+import { retain } from "../../lua/memory.ts";
 import { textOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
@@ -42,6 +43,8 @@ export function registerFunction(...args: Value[]): Value[] {
   const key = found.name.toLowerCase();
   if (registered.has(key)) fail("Function already exists in the library", 0);
   registered.set(key, found);
+  allocateForever(300 + key.length + 8 * found.flags.length);
+  retain([found.name, found.description, found.callback]);
   return [];
 }
 

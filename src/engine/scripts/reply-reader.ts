@@ -1,3 +1,4 @@
+import { allocate, stringHeaderBytes } from "../../lua/budget.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
@@ -79,6 +80,8 @@ export class ReplyReader {
   #array(): Value {
     const size = this.#number();
     if (size < 0) return false;
+    // The reply's bytes are charged already, but not the headers of its strings.
+    allocate(stringHeaderBytes * size);
     const list: Value[] = [];
     for (let i = 0; i < size; i++) list.push(this.#next());
     return new Table(list);

@@ -12,9 +12,6 @@ export const costs = {
   closure: 60,
 } as const;
 
-/** Memory charged per closure and per captured variable, in bytes. */
-export const sizes = { closure: 64, capturedVariable: 32 } as const;
-
 /** The cost of one function call or loop iteration. Nested loops and functions are charged separately. */
 export class Cost {
   steps = 0;

@@ -2,7 +2,7 @@ import { hashText } from "../hash.ts";
 import type { Binary, Call, Expression, TableTree, Variable } from "../syntax/tree.ts";
 import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
-import { costs, sizes } from "./costs.ts";
+import { costs } from "./costs.ts";
 import { boolean, type Code, type FunctionWriter, isOpen, nameArgument, quoted } from "./function-writer.ts";
 import { writeBinary, writeUnary } from "./operators.ts";
 
@@ -92,9 +92,7 @@ function writeOperand(writer: FunctionWriter, expression: Exclude<Expression, Li
     case "varargs":
       return { text: "va[0]", all: "copied(va)" };
     case "function":
-      writer.cost.steps += costs.closure;
-      writer.cost.bytes += sizes.closure;
-      return { text: writer.script.writeFunction(expression.tree) };
+      return { text: writer.writeClosure(expression.tree) };
     case "local":
       return writeVariable(writer, expression.variable, expression.isUpvalue);
     case "global":

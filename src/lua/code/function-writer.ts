@@ -1,8 +1,10 @@
+import { sizes } from "../memory.ts";
 import type { Rules } from "../rules.ts";
 import type { Expression, FunctionTree, Variable } from "../syntax/tree.ts";
 import type { Table } from "../table.ts";
 import type { Value } from "../value.ts";
-import { Cost, sizes } from "./costs.ts";
+import { Cost, costs } from "./costs.ts";
+import { noScope, Roots } from "./roots.ts";
 
 /**
  * The globals of a script's top level and those of its functions. They only differ for a library loaded with
@@ -39,7 +41,10 @@ export interface ScriptWriter {
   nextId(): number;
   /** Registers a constant and returns its identifier in the generated code. */
   nameOf(constant: Value): string;
-  writeFunction(tree: FunctionTree): string;
+  /** The generated name of the `Scope` that holds each captured variable. */
+  readonly scopes: Map<Variable, string>;
+  /** Generates a function expression. `scope` is the code for the innermost `Scope` around it. */
+  writeFunction(tree: FunctionTree, scope: string): string;
 }
 
 /**
@@ -60,6 +65,7 @@ const stepsPerItem = 8;
 export class FunctionWriter {
   readonly script: ScriptWriter;
   readonly tree: FunctionTree;
+  readonly roots: Roots;
   /** Accumulated cost of the function body or loop iteration that is being generated. */
   cost: Cost = new Cost();
   /** Number of Lua variables, and the peak numbers of temporaries and call arguments. */
@@ -83,10 +89,15 @@ export class FunctionWriter {
   #captured = 0;
   readonly #inArray = new Map<string, string>();
 
-  constructor(script: ScriptWriter, tree: FunctionTree) {
+  constructor(script: ScriptWriter, tree: FunctionTree, scope: string) {
     this.script = script;
     this.tree = tree;
-    for (const variable of tree.parameters) this.#count(variable);
+    this.roots = new Roots(script, scope);
+    for (const variable of tree.parameters) {
+      this.#count(variable);
+      // The value that the caller passed is older than the call.
+      if (variable.isReassigned && !variable.isCaptured) this.roots.add(nameOfVariable(variable));
+    }
   }
 
   /**
@@ -97,7 +108,7 @@ export class FunctionWriter {
     // A variable captured by a closure lives on the heap. Only its block's context takes a register, and at
     // most 400 blocks are nested.
     const variables = this.#inRegisters + Math.min(this.#captured, 400) + this.tree.parameters.length;
-    return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords;
+    return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords + this.roots.stackWords;
   }
 
   /** Epilogue code that releases the call's frame size from the depth and stack budgets. */
@@ -116,7 +127,21 @@ export class FunctionWriter {
     let text = `let c${this.script.isOnHeap ? ",r" : ""}${names};`;
     for (const [name, length] of Object.entries(arrays))
       if (length > 0) text += `spendExtra(${length});const ${name}=new Array(${length});`;
-    return text;
+    return text + this.roots.writeBase(this.#inArray.size > 0, arrays.T > 0);
+  }
+
+  /** Generates the check at the start of a loop iteration that refunds garbage. */
+  writeRefund(): string {
+    return this.roots.writeRefund(Math.min(this.temporaries, registersMax));
+  }
+
+  /** Generates a function expression, and charges for creating the closure. */
+  writeClosure(tree: FunctionTree): string {
+    this.cost.steps += costs.closure;
+    this.cost.bytes += sizes.closure;
+    const { scope } = this.roots;
+    const text = this.script.writeFunction(tree, scope);
+    return scope === noScope ? text : `closure(${text},${scope})`;
   }
 
   /**
@@ -173,13 +198,19 @@ export class FunctionWriter {
   /** Declares a Lua variable. Returns the left side of the statement that initializes it. */
   declare(variable: Variable): string {
     this.#count(variable);
-    return this.#declare(nameOfVariable(variable), variable.isCaptured);
+    const name = nameOfVariable(variable);
+    const target = this.#declare(name, variable.isCaptured);
+    // A block with a `Scope` declares its captured variables at its start.
+    if (variable.isCaptured) return this.script.scopes.has(variable) ? name : target;
+    if (!this.#inArray.has(name) && (!variable.isNumber || variable.isReassigned)) this.roots.add(name);
+    return target;
   }
 
   /** Declares a variable for the compiler's own use. Returns its name, and the left side of the statement that initializes it. */
-  declareHidden(): readonly [name: string, target: string] {
+  declareHidden(isNumber: boolean = false): readonly [name: string, target: string] {
     const name = `h${this.script.nextId()}`;
     const target = this.#declare(name, false);
+    if (!isNumber && !this.#inArray.has(name)) this.roots.add(name);
     return [this.#inArray.get(name) ?? name, target];
   }
 
@@ -193,7 +224,7 @@ export class FunctionWriter {
   assign(variable: Variable, value: string): string {
     return this.#hasAccessors(variable)
       ? `${nameOfSetter(variable)}(${value});`
-      : `${this.read(variable)}=${value};`;
+      : `${this.read(variable)}=${value};${writeBarrier(this.script, variable)}`;
   }
 
   #hasAccessors({ owner, isReassigned }: Variable): boolean {
@@ -216,6 +247,11 @@ export class FunctionWriter {
     this.#inArray.set(name, element);
     return element;
   }
+}
+
+/** Generates the statement that must follow an assignment to a variable, if a closure has captured it. */
+export function writeBarrier({ scopes }: ScriptWriter, variable: Variable): string {
+  return scopes.has(variable) ? `touch(${scopes.get(variable)});` : "";
 }
 
 export function nameOfVariable({ id }: Variable): string {

@@ -8,7 +8,9 @@ import {
   nameOfSetter,
   nameOfVariable,
   type ScriptWriter,
+  writeBarrier,
 } from "./function-writer.ts";
+import { noScope } from "./roots.ts";
 import { writeBlock } from "./statements.ts";
 
 /**
@@ -26,6 +28,7 @@ abstract class BaseWriter implements ScriptWriter {
   readonly hasCoroutines: boolean;
   abstract readonly isOnHeap: boolean;
   readonly constants: Value[] = [];
+  readonly scopes: Map<Variable, string> = new Map();
   #ids = 0;
 
   constructor(globals: Globals, rules: Rules, hasCoroutines: boolean) {
@@ -43,7 +46,7 @@ abstract class BaseWriter implements ScriptWriter {
     return `k${known < 0 ? this.constants.push(constant) - 1 : known}`;
   }
 
-  abstract writeFunction(tree: FunctionTree): string;
+  abstract writeFunction(tree: FunctionTree, scope: string): string;
 }
 
 /**
@@ -57,12 +60,12 @@ export class NativeWriter extends BaseWriter {
    */
   readonly depthWords: number[] = [];
 
-  writeFunction(tree: FunctionTree): string {
-    const writer = new FunctionWriter(this, tree);
-    const block = writeBlock(writer, tree.block);
+  writeFunction(tree: FunctionTree, scope: string): string {
+    const writer = new FunctionWriter(this, tree, scope);
+    const block = writeBlock(writer, tree.block, { variables: tree.parameters });
     const words = depthWordsOf(writer);
     this.depthWords[tree.index] = words;
-    const upvalues = writeUpvalues(tree, writeAccessors);
+    const upvalues = writeScope(scope) + writeUpvalues(tree, (variable) => writeAccessors(this, variable));
     return (
       `function f(${writeParameters(tree, "...va")}){const s=budget.stack,b=s-${writer.stackWords};` +
       `if(s<budget.heapBelow)return ${writeOnHeap(tree, "b", upvalues)};` +
@@ -89,22 +92,23 @@ export class HeapWriter extends BaseWriter {
 
   /** Generates an expression that evaluates to the script's array of HeapFunction. */
   writeScript(main: FunctionTree): string {
-    this.writeFunction(main);
+    this.writeFunction(main, noScope);
     return `[${this.#functions}]`;
   }
 
-  writeFunction(tree: FunctionTree): string {
+  writeFunction(tree: FunctionTree, scope: string): string {
     const enclosing = this.#enclosing;
     this.#enclosing = tree;
-    const writer = new FunctionWriter(this, tree);
-    const body = writeBody(writer, writeBlock(writer, tree.block), this.#depthWords[tree.index]!);
+    const writer = new FunctionWriter(this, tree, scope === noScope ? noScope : "C");
+    const block = writeBlock(writer, tree.block, { variables: tree.parameters });
+    const body = writeBody(writer, block, this.#depthWords[tree.index]!);
     this.#enclosing = enclosing;
-    const inputs = writeUpvalues(tree, nameAccessors) + writeParameters(tree, "va");
+    const inputs = (scope === noScope ? "" : "C,") + writeUpvalues(tree, nameAccessors) + writeParameters(tree, "va");
     const stackWords = writer.stackWords + 2 * tree.upvalues.size;
     this.#functions[tree.index] = `{stackWords:${stackWords},begin:function*(${inputs}){${body}}}`;
     const pass = (variable: Variable) =>
-      (variable.owner === enclosing ? writeAccessors : nameAccessors)(variable);
-    return writeStub(tree, writeUpvalues(tree, pass));
+      variable.owner === enclosing ? writeAccessors(this, variable) : nameAccessors(variable);
+    return writeStub(tree, writeScope(scope) + writeUpvalues(tree, pass));
   }
 }
 
@@ -157,9 +161,14 @@ function writeUpvalues({ upvalues }: FunctionTree, accessors: (variable: Variabl
   return text;
 }
 
-function writeAccessors(variable: Variable): string {
+/** Generates the input through which a heap (generator) version receives its enclosing `Scope`, if any. */
+function writeScope(scope: string): string {
+  return scope === noScope ? "" : `${scope},`;
+}
+
+function writeAccessors(script: ScriptWriter, variable: Variable): string {
   const name = nameOfVariable(variable);
-  return `()=>${name},v=>${name}=v`;
+  return `()=>${name},v=>{${name}=v;${writeBarrier(script, variable)}}`;
 }
 
 function nameAccessors(variable: Variable): string {

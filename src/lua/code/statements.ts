@@ -1,5 +1,5 @@
 import type { Block, Call, Expression, Statement, Variable } from "../syntax/tree.ts";
-import { Cost, costs, sizes } from "./costs.ts";
+import { Cost, costs } from "./costs.ts";
 import {
   type Callee,
   lineOf,
@@ -12,44 +12,56 @@ import {
 } from "./expressions.ts";
 import { type Code, type FunctionWriter, isOpen, nameArgument } from "./function-writer.ts";
 
-/** Generates the statements of a block, preceded by `begin` and followed by the result of `end`. */
-export function writeBlock(
-  writer: FunctionWriter,
-  block: Block,
-  begin = "",
-  end: () => string = () => "",
-): string {
+/** What a function or a loop adds to its block. */
+interface Frame {
+  /** Its parameters or loop variables. */
+  readonly variables?: readonly Variable[];
+  /** Generate the code before and after the statements. */
+  readonly begin?: () => string;
+  readonly end?: () => string;
+}
+
+/** Generates the statements of a block. */
+export function writeBlock(writer: FunctionWriter, block: Block, { variables = [], begin, end }: Frame = {}): string {
+  const start = writer.roots.beginBlock();
+  let text = (begin?.() ?? "") + writer.roots.writeScope(variables, block.flatMap(localsOf));
   writer.line = 0;
-  let text = begin;
   for (const statement of block) {
     writer.held = 0;
     writer.cost.steps += costs.operation;
     text += writer.mark(statement.line, ";") + writeStatement(writer, statement);
   }
-  text += end();
+  text += end?.() ?? "";
   writer.line = 0;
-  return text;
+  return text + writer.roots.endBlock(start);
+}
+
+function localsOf(statement: Statement): readonly Variable[] {
+  if (statement.kind === "local") return statement.variables;
+  return statement.kind === "local function" ? [statement.variable] : [];
 }
 
 /**
  * Generates a loop body. Each iteration first charges its own cost to the script's budget. `items` is the
  * number of operands and operators that it also evaluates outside the block, such as in the condition.
  */
-function writeLoopBody(
-  writer: FunctionWriter,
-  block: Block,
-  items: number,
-  begin?: () => string,
-  end?: () => string,
-): string {
-  const outer = writer.cost;
+function writeLoopBody(writer: FunctionWriter, block: Block, items: number, frame: Frame): string {
+  const { cost, roots } = writer;
+  const { loop } = roots;
   writer.cost = new Cost();
   writer.cost.steps = costs.round;
   writer.cost.items = items;
-  const text = writeBlock(writer, block, begin?.(), end);
-  const payment = `if((budget.steps-=${writer.cost.steps})<0)exhausted();${writer.writeExtraCost()}`;
-  writer.cost = outer;
-  return `{${payment}${text}}`;
+  roots.loop = roots.beginBlock();
+  const text = writeBlock(writer, block, frame);
+  const payment = `if((budget.steps-=${writer.cost.steps})<0)exhausted();`;
+  const prologue = payment + writer.writeRefund() + writer.writeExtraCost();
+  writer.cost = cost;
+  roots.loop = loop;
+  return `{${prologue}${text}}`;
+}
+
+function writeBreak({ roots }: FunctionWriter): string {
+  return `{${roots.writeRelease(roots.loop!)}break}`;
 }
 
 function writeStatement(writer: FunctionWriter, statement: Statement): string {
@@ -58,9 +70,7 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
       return writeLocal(writer, statement.variables, statement.values);
     case "local function": {
       const target = writer.declare(statement.variable);
-      writer.cost.steps += costs.closure;
-      writer.cost.bytes += sizes.closure;
-      return `${target}=${writer.script.writeFunction(statement.tree)};`;
+      return `${target}=${writer.writeClosure(statement.tree)};`;
     }
     case "assignment":
       return writeAssignment(writer, statement.targets, statement.values);
@@ -76,9 +86,9 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
       const end = () => {
         const mark = writer.mark(statement.testLine, ";");
         writer.held = 0;
-        return `${mark}if(${writer.test(writeExpression(writer, statement.test))})break;`;
+        return `${mark}if(${writer.test(writeExpression(writer, statement.test))})${writeBreak(writer)}`;
       };
-      return `for(;;)${writeLoopBody(writer, statement.block, 0, undefined, end)}`;
+      return `for(;;)${writeLoopBody(writer, statement.block, 0, { end })}`;
     }
     case "for":
       return writeNumericFor(writer, statement);
@@ -87,7 +97,7 @@ function writeStatement(writer: FunctionWriter, statement: Statement): string {
     case "return":
       return writeReturn(writer, statement.values);
     case "break":
-      return "break;";
+      return writeBreak(writer);
   }
 }
 
@@ -105,7 +115,7 @@ function writeWhile(
     writer.cost.bytes += cost.bytes - bytes;
     return "";
   };
-  return `while(L=${line},${condition})${writeLoopBody(writer, block, again, begin)}`;
+  return `while(L=${line},${condition})${writeLoopBody(writer, block, again, { begin })}`;
 }
 
 function writeLocal(
@@ -217,9 +227,9 @@ function writeNumericFor(
   writer: FunctionWriter,
   { variable, first, last, step, block }: Extract<Statement, { kind: "for" }>,
 ): string {
-  const [i, declareI] = writer.declareHidden();
-  const [limit, declareLimit] = writer.declareHidden();
-  const [by, declareBy] = writer.declareHidden();
+  const [i, declareI] = writer.declareHidden(true);
+  const [limit, declareLimit] = writer.declareHidden(true);
+  const [by, declareBy] = writer.declareHidden(true);
   const bound = (value: Expression | undefined, what: string) => {
     if (value === undefined) return "1";
     const { text, kind } = writeExpression(writer, value);
@@ -228,7 +238,7 @@ function writeNumericFor(
   const bounds = `${declareI}=${bound(first, "initial value")};${declareLimit}=${bound(last, "limit")};${declareBy}=${bound(step, "step")}`;
   // Lua subtracts the step and adds it back before the first iteration, which may round the value.
   const begun = `${bounds};${i}=${i}-${by}+${by};`;
-  const round = writeLoopBody(writer, block, 0, () => `${writer.declare(variable)}=${i};`);
+  const round = writeLoopBody(writer, block, 0, { variables: [variable], begin: () => `${writer.declare(variable)}=${i};` });
   if (step === undefined) return `${begun}for(;${i}<=${limit};${i}++)${round}`;
   return `${begun}for(;${by}>0?${i}<=${limit}:${i}>=${limit};${i}+=${by})${round}`;
 }
@@ -242,7 +252,7 @@ function writeForIn(
   const source = (i: number) => `${walk}.${["key", "value"][i] ?? `all[${i}]`}`;
   const begin = () => variables.map((variable, i) => `${writer.declare(variable)}=${source(i)};`).join("");
   writer.cost.steps += costs.call;
-  return `${text}while(L=${line},${walk}.next())${writeLoopBody(writer, block, 0, begin)}`;
+  return `${text}while(L=${line},${walk}.next())${writeLoopBody(writer, block, 0, { variables, begin })}`;
 }
 
 function writeReturn(writer: FunctionWriter, values: readonly Expression[]): string {

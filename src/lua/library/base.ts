@@ -2,6 +2,7 @@ import { budget, idleSteps, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail, LuaError } from "../error.ts";
 import { identityOf } from "../identity.ts";
 import { isTrue, none, one, typeOf } from "../kinds.ts";
+import { touch } from "../memory.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { fieldOf, rawSet } from "../run/access.ts";
 import { call, callWith, metamethod } from "../run/calls.ts";
@@ -86,6 +87,7 @@ function setMetatable(...args: Value[]): Value {
   if (table.meta !== undefined && fieldOf(table.meta, "__metatable") !== undefined)
     fail("cannot change a protected metatable");
   if (table.isReadonly) fail("Attempt to modify a readonly table", 0);
+  touch(table);
   table.meta = meta;
   return table;
 }
@@ -153,5 +155,5 @@ export const baseLibrary: Readonly<Record<string, Value>> = {
 export const osLibrary: Readonly<Record<string, Value>> = {
   // Derived from the remaining CPU budget (in steps of about a nanosecond) rather than from a real clock, so
   // that it is the same on every member.
-  clock: () => (idleSteps - budget.steps) / 1e9,
+  clock: () => ((budget.rules.isLegacy ? idleSteps : budget.initialSteps) - budget.steps) / 1e9,
 };

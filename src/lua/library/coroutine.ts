@@ -1,4 +1,4 @@
-import { allocate, spend } from "../budget.ts";
+import { allocate, budget, spend } from "../budget.ts";
 import { badArgument, LuaError } from "../error.ts";
 import { currentCoroutine, resume } from "../run/coroutines.ts";
 import { yieldControl } from "../run/heap-frames.ts";
@@ -10,6 +10,7 @@ function create(name: string, args: readonly Value[]): Coroutine {
   if (typeof start !== "function") badArgument(1, name, "Lua function expected");
   spend(1_500);
   allocate(400);
+  budget.keepsGarbage = true;
   return new Coroutine(start);
 }
 

@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { spend } from "../budget.ts";
+import { allocate, spend } from "../budget.ts";
 import { fail } from "../error.ts";
 import { Table } from "../table.ts";
 import type { Userdata, Value } from "../value.ts";
@@ -89,6 +89,7 @@ export class JsonReader {
       this.#tokens.next();
       this.#readKey(container);
     } else {
+      allocate(8);
       entries.push(value);
       if (!this.#hasMoreEntries("T_ARR_END", "comma or array end")) return this.#close();
       this.#tokens.next();

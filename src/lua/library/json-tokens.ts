@@ -1,5 +1,6 @@
 import { allocateString, spend, spendBytes, spendExtra } from "../budget.ts";
 import { parseNumber } from "../numbers/parse.ts";
+import { detached } from "../string-builder.ts";
 import type { Userdata, Value } from "../value.ts";
 
 const fourDigits = /[\da-fA-F]{4}/y;
@@ -130,7 +131,8 @@ export class JsonTokens {
       if (quote < this.at) quote = this.#find('"');
     }
     this.at++;
-    this.value = result;
+    allocateString(result.length);
+    this.value = detached(result);
     return "T_STRING";
   }
 

@@ -1,4 +1,4 @@
-import { allocate, spend } from "../budget.ts";
+import { allocateForever, spend } from "../budget.ts";
 import { badArgument } from "../error.ts";
 import { Table } from "../table.ts";
 import { Userdata, type Value } from "../value.ts";
@@ -39,7 +39,7 @@ function functions(settings: (mayChange: boolean) => JsonSettings): Readonly<Rec
     ...settingFunctions(() => settings(true)),
     new: () => {
       spend(3_000);
-      allocate(1_000);
+      allocateForever(2_000);
       const own = new JsonSettings();
       return Table.of(functions(() => own));
     },

@@ -1,4 +1,4 @@
-import { allocate, budget, spend, spendExtra } from "../budget.ts";
+import { allocateForever, budget, spend, spendExtra } from "../budget.ts";
 import type { Globals } from "../code/function-writer.ts";
 import { compile } from "../compile.ts";
 import { LuaError } from "../error.ts";
@@ -19,13 +19,15 @@ const stepsToCompile = 50_000;
  */
 function payForCode(length: number, textLength: number): void {
   spendExtra(20 * Math.max(length - 5 * textLength, 0));
-  allocate(2_000 + 4 * length);
+  allocateForever(2_000 + 4 * length + textLength);
 }
 
 /** Creates Lua's `loadstring` and `load`. The code that they compile uses `globals`. */
 export function loadFunctions(globals: Globals): Readonly<Record<string, Value>> {
   const load = (code: string | StringBuilder, source: string): Values => {
     spend(stepsToCompile + stepsPerCharacter * code.length);
+    // The compiled code keeps its name.
+    allocateForever(source.length);
     const text = code.toString();
     try {
       // Precompiled code is refused, as in Redis.

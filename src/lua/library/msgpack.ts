@@ -1,7 +1,7 @@
 import { allocate, budget, spend, spendBytes } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { rawSet } from "../run/access.ts";
-import { StringBuilder } from "../string-builder.ts";
+import { StringBuilder, substring } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import type { Value } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
@@ -122,6 +122,7 @@ class Unpacker {
     const open: Container[] = [];
     for (;;) {
       spend(40);
+      allocate(16);
       if (open.length >= readDepthMax) fail("stack overflow");
       const item = this.#readItem();
       if (item instanceof Container) open.push(item);
@@ -195,7 +196,7 @@ class Unpacker {
   #string(size: number): string {
     spendBytes(size);
     const at = this.#take(size);
-    return this.#text.slice(at, at + size);
+    return substring(this.#text, at, at + size);
   }
 }
 
@@ -210,7 +211,6 @@ function unpackSome(text: string, limit: number, offset: number): Value[] {
   const unpacker = new Unpacker(text, offset);
   const values: Value[] = [];
   while (unpacker.at < text.length && (limit === 0 || values.length < limit)) values.push(unpacker.read());
-  allocate(16 * values.length);
   if (limit > 0) values.unshift(unpacker.at < text.length ? unpacker.at : -1);
   return values;
 }

@@ -1,5 +1,7 @@
 import { allocate, budget, spend } from "../budget.ts";
 import { exhausted, fail } from "../error.ts";
+import type { Container } from "../memory.ts";
+import { substring } from "../string-builder.ts";
 import type { Value } from "../value.ts";
 import { type ByteSet, type Item, readItems } from "./pattern-items.ts";
 
@@ -42,7 +44,8 @@ const isOpen = -1;
 const isPosition = -2;
 
 /** A compiled Lua pattern. It stores the captures of its most recent match. */
-export class LuaPattern {
+export class LuaPattern implements Container {
+  born: number = budget.bytes;
   /** Whether the pattern starts with "^", so that it only matches at the start position. */
   readonly isAnchored: boolean;
   readonly #source: string;
@@ -69,6 +72,11 @@ export class LuaPattern {
     return 200 + 48 * this.#items.length + 3 * bytesPerCharacter * sets;
   }
 
+  measure(visit: (value: unknown) => void): number {
+    visit(this.#source);
+    return this.bytes;
+  }
+
   /** Matches at offset `from`. Returns the end offset of the match, or -1 if there is none. */
   match(subject: string, from: number): number {
     budget.steps -= 60;
@@ -80,7 +88,7 @@ export class LuaPattern {
 
   /** Returns the captures of the last match, or the whole match [from, to) if the pattern has none. */
   captures(from: number, to: number): Value[] {
-    return this.hasCaptures ? this.#starts.map((_, i) => this.#capture(i)) : [this.#subject.slice(from, to)];
+    return this.hasCaptures ? this.#starts.map((_, i) => this.#capture(i)) : [substring(this.#subject, from, to)];
   }
 
   get hasCaptures(): boolean {
@@ -90,7 +98,7 @@ export class LuaPattern {
   #capture(i: number): Value {
     const [start, length] = [this.#starts[i]!, this.#lengths[i]!];
     if (length === isOpen) fail("unfinished capture");
-    return length === isPosition ? start + 1 : this.#subject.slice(start, start + length);
+    return length === isPosition ? start + 1 : substring(this.#subject, start, start + length);
   }
 
   /** Matches the pattern items from index `first` at subject offset `from`. Returns the end offset, or -1. */

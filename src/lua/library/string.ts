@@ -1,10 +1,11 @@
 import { allocate, allocateString, budget, spend, spendBytes } from "../budget.ts";
 import { badArgument, chargeForString, fail } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
+import { closure } from "../memory.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { index } from "../run/access.ts";
 import { call } from "../run/calls.ts";
-import { StringBuilder } from "../string-builder.ts";
+import { StringBuilder, substring } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
@@ -22,7 +23,7 @@ function sub(...args: Value[]): string {
   const [first, last] = range(integerAt(args, 1, "sub"), integerAt(args, 2, "sub", -1), text.length);
   if (first >= last) return "";
   spendBytes(last - first);
-  return text.slice(first, last);
+  return substring(text, first, last);
 }
 
 /** Maximum number of values that `string.byte` returns, which is the Lua stack limit in Redis. */
@@ -74,7 +75,7 @@ function reverse(...args: Value[]): string {
   const text = textAt(args, 0, "reverse");
   spend(100 + 40 * text.length);
   allocateString(text.length);
-  return Array.from(text).reverse().join("");
+  return Buffer.from(text, "latin1").reverse().toString("latin1");
 }
 
 /** Matches the characters that are special in a Lua pattern. */
@@ -109,7 +110,7 @@ function gmatch(...args: Value[]): Value {
   const pattern = new LuaPattern(textAt(args, 1, "gmatch"), false);
   allocate(pattern.bytes);
   let at = 0;
-  return () => {
+  const iterator: LuaFunction = () => {
     for (; at <= text.length; at++) {
       const end = pattern.match(text, at);
       if (end < 0) continue;
@@ -119,6 +120,7 @@ function gmatch(...args: Value[]): Value {
     }
     return undefined;
   };
+  return closure(iterator, [text, pattern]);
 }
 
 function gsub(...args: Value[]): Values {

@@ -1,8 +1,9 @@
-import { budget, checkSteps } from "../budget.ts";
+import { allocateString, budget, checkSteps } from "../budget.ts";
 
 /** Formats a number as Lua does, like `%.14g` in C. */
 export function textOfNumber(value: number): string {
   budget.steps -= 60;
+  allocateString(8);
   const text = String(value);
   const size = Math.abs(value);
   // With 14 digits or fewer, JavaScript and C produce the same text.

@@ -2,6 +2,7 @@
 export { allocate, budget, spendExtra } from "../budget.ts";
 export { exhausted, passed } from "../error.ts";
 export { none, one } from "../kinds.ts";
+export { closure, refundGarbage, Scope, touch } from "../memory.ts";
 export { power } from "../numbers/power.ts";
 export { Table } from "../table.ts";
 export {

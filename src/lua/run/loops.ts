@@ -1,6 +1,7 @@
 import { budget, spendExtra } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { many, none, typeOf } from "../kinds.ts";
+import type { Container } from "../memory.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { index } from "./access.ts";
@@ -43,20 +44,30 @@ function looseNumber(key: Value): number {
  * State of a generic `for … in` loop. `next` is called before each iteration. It sets `key` and `value` to
  * the first two loop variables, and `all` holds any further ones.
  */
-export class Walk {
+export class Walk implements Container {
+  born: number = budget.bytes;
   key: Value;
   value: Value;
   all: Value[] = none;
+  /** The iterator, its state and the first key, as the script gave them. */
+  readonly #inputs: Value[];
   readonly #step: LuaFunction;
   readonly #state: Value;
   /** Table slot at which to look for the next entry when iterating with pairs(); -1 for other iterators. */
   #slot: number;
 
-  constructor([step, state, key]: Value[]) {
+  constructor(inputs: Value[]) {
+    const [step, state, key] = inputs;
+    this.#inputs = inputs;
     this.#step = step === next ? next : callable(step);
     this.#state = state;
     this.key = key;
     this.#slot = step === next && key === undefined && state instanceof Table ? 0 : -1;
+  }
+
+  measure(visit: (value: unknown) => void): number {
+    visit([this.#inputs, this.all, this.key, this.value]);
+    return 0;
   }
 
   next(): boolean {

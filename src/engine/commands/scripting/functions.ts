@@ -119,8 +119,8 @@ function load(x: Execution): void {
 
 /** Compiles a library and lets it register its functions. Returns an error message if that fails. */
 function prepare(x: Execution, code: string): Loaded | string {
-  if (code.length > limits.scriptBytesMax)
-    return `TOO_LARGE a library may have ${limits.scriptBytesMax} bytes`;
+  if (code.length > x.state.limits.scriptBytesMax)
+    return `TOO_LARGE a library may have ${x.state.limits.scriptBytesMax} bytes`;
   const head = readLibraryName(code);
   if ("error" in head) return `ERR ${head.error}`;
   x.work += stepsPerCompiledByte * code.length;
@@ -148,7 +148,7 @@ function prepare(x: Execution, code: string): Loaded | string {
       : { name: head.name, functions, code, program };
   } catch (error) {
     if (error instanceof OutOfMemory)
-      return `TOO_LARGE the library allocates more than ${error.message} while it is loaded`;
+      return `TOO_LARGE the library uses more than ${error.message} while it is loaded`;
     if (error instanceof Exhausted) return "ERR Error registering functions: FUNCTION LOAD timeout";
     if (error instanceof LuaError) return `ERR Error registering functions: ${messageOf(error)}`;
     throw error;

@@ -91,8 +91,8 @@ export function chargeCompilation(x: Execution, name: string, bytes: number): vo
  * Compiles a script, or finds it in the cache. Replies with an error and returns undefined if it is invalid.
  */
 function compile(x: Execution, name: string, text: string): Program | undefined {
-  if (text.length > limits.scriptBytesMax) {
-    x.out.error(`TOO_LARGE a script may have ${limits.scriptBytesMax} bytes`);
+  if (text.length > x.state.limits.scriptBytesMax) {
+    x.out.error(`TOO_LARGE a script may have ${x.state.limits.scriptBytesMax} bytes`);
     return undefined;
   }
   const rules = rulesOf(x.state);
