@@ -10,6 +10,11 @@ const CR = 13;
  */
 export class KeptReplyWriter extends ReplyWriter {
   override protocol = 3;
+  hasExceededBudget = false;
+
+  override exceededBudget(): void {
+    this.hasExceededBudget = true;
+  }
 
   override nullArray(): void {
     this.raw(noArray);
@@ -18,6 +23,7 @@ export class KeptReplyWriter extends ReplyWriter {
   /** Resets the writer for the next reply, and releases its buffer if it has grown large. */
   clear(): void {
     this.overflowed = false;
+    this.hasExceededBudget = false;
     this.hits = 0;
     this.misses = 0;
     if (this.buffer.length > bufferKeptMax) this.flush(() => true);

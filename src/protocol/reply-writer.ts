@@ -222,6 +222,9 @@ export class ReplyWriter {
     this.truncate(this.#transactionAt);
   }
 
+  /** Called when a script or transaction whose reply goes to this writer has exceeded its budget. */
+  exceededBudget(): void {}
+
   /** Called after a transaction's reply has been written. */
   endsTransaction(_item: Arguments): void {}
 

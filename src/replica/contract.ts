@@ -329,6 +329,11 @@ export interface Store {
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
   /** The cluster-wide settings, which are replicated through the log. */
   readonly settings: Omit<StoredSettings, "set">;
+  /**
+   * Whether a script or transaction would finish within `ms` of counted time, according to a trial run on this
+   * member that changes nothing. Returns undefined while a long write prevents a trial run.
+   */
+  finishesWithin(ms: number, request: Pick<Request, "command" | "args" | "db">): boolean | undefined;
   /** Whether a command runs a script that cannot change a key. */
   isReadOnlyScript(command: Command, args: Arguments): boolean;
   /**

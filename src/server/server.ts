@@ -32,6 +32,7 @@ import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
+import { Throttle } from "./throttle.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
@@ -72,6 +73,7 @@ export class Server implements ServerContext {
   readonly access: AccessControl;
   readonly monitors: Monitors = new Monitors();
   readonly pause: Pause;
+  readonly throttle: Throttle;
   readonly admission: Admission;
   /**
    * Clients above the soft output buffer limit. They are checked on each tick, because the time limit can
@@ -153,6 +155,7 @@ export class Server implements ServerContext {
       nodeId: parts.nodeId,
     });
     this.pause = new Pause(parts.clock);
+    this.throttle = new Throttle(parts.clock, () => this.replica.store);
     this.admission = new Admission(this, this.#memoryLimit);
     this.#connectionLimits = new ConnectionLimits(this.settings, this.stats);
     this.commandLogs = createCommandLogs(parts.clock, this.settings);
@@ -192,6 +195,7 @@ export class Server implements ServerContext {
     await this.#listener?.close();
     this.watches.close();
     this.pause.end();
+    this.throttle.end();
     for (const connection of this.clients.values()) connection.closeWhenAnswered();
     await this.#untilNoClients();
     for (const connection of this.clients.values()) connection.stream.destroy();
@@ -330,6 +334,7 @@ export class Server implements ServerContext {
     this.slowClients.delete(connection);
     this.monitors.remove(connection);
     this.pause.forget(connection);
+    this.throttle.forget(connection);
     connection.state.subscriptions?.clear();
     connection.state.endKeyWatches();
     endTracking(connection);

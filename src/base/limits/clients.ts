@@ -183,4 +183,10 @@ export const clientLimits = {
   errorCodeBytesMax: 32,
   /** Number of samples that LATENCY HISTORY keeps per event, as in Redis. */
   latencySamples: 160,
+  /**
+   * A client that repeats aborted scripts or transactions waits this many times `busy-reply-threshold` before
+   * its next long one. The delay doubles up to the maximum, at which the client gets 6% of the cluster's time.
+   */
+  throttleFactorMin: 4,
+  throttleFactorMax: 16,
 } as const;

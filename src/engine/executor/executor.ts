@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { keyPositions, keySpecsOf } from "../../protocol/commands/keys.ts";
-import { commandOf } from "../../protocol/commands/table.ts";
+import { commandOf, execCommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import type { State } from "../state/state.ts";
 import type { Waiter } from "../state/waiters/waiter.ts";
@@ -31,8 +31,8 @@ export class Executor implements NestedExecutor {
   readonly #context: ApplyContext;
   readonly #execution: ReusedExecution;
   readonly #demand = new Demand();
-  /** Whether the running transaction is a dry run, which is always undone. See `staysInBounds`. */
-  #isDryRun = false;
+  /** The time limit of the running transaction if it is a dry run, which is always undone. See `finishesWithin`. */
+  #dryRunMs: number | undefined;
   /** Receives the replies of a dry run. */
   readonly #discarded = new ReplyWriter();
   /**
@@ -105,7 +105,8 @@ export class Executor implements NestedExecutor {
     const context = this.#context;
     const { state } = this;
     const { budget, changes } = state;
-    const isBounded = this.#isDryRun || state.version >= introducedIn.boundedTransactions;
+    const isDryRun = this.#dryRunMs !== undefined;
+    const isBounded = isDryRun || state.version >= introducedIn.boundedTransactions;
     context.revision = state.revision + 1;
     context.isUndoable = true;
     x.maySlice = false;
@@ -114,7 +115,7 @@ export class Executor implements NestedExecutor {
     x.draws = Math.imul(state.revision, 0x9e3779b1);
     /** The database of each command that changed something. */
     const changedDbs: number[] = [];
-    budget.begin(context.now, false, isBounded);
+    budget.begin(context.now, false, isBounded, this.#dryRunMs);
     run((command, args, db) => {
       const isScript = this.table.isTransactionById[command.id] === true;
       x.workLeft = budget.stepsLeft(isScript);
@@ -130,11 +131,11 @@ export class Executor implements NestedExecutor {
     x.draws = savedDraws;
     x.workLeft = limits.transactionWorkMax;
     const isDone = budget.error === "";
-    const isCommitted = isDone && !this.#isDryRun;
+    const isCommitted = isDone && !isDryRun;
     if (isCommitted) state.commit();
     else state.undo();
     context.isUndoable = false;
-    if (!isDone && !this.#isDryRun) budget.recordAbort();
+    if (!isDone && !isDryRun) budget.recordAbort(out);
     if (!isCommitted || changedDbs.length === 0) {
       changes.messages.end(isCommitted);
       return isDone;
@@ -249,15 +250,27 @@ export class Executor implements NestedExecutor {
    */
   staysInBounds(command: Command, args: Arguments): boolean {
     if (this.state.version >= introducedIn.boundedTransactions) return true;
+    return this.finishesWithin(this.state.scriptTime.limitMs, command, args, 0);
+  }
+
+  /**
+   * Whether a script or transaction finishes within `ms` of counted time, according to a dry run that is rolled
+   * back. True for any other command.
+   */
+  finishesWithin(ms: number, command: Command, args: Arguments, db: number): boolean {
     if (command.wrappedCommandAt !== undefined) {
       const inner = new Arguments();
       inner.takeRest(args, command.wrappedCommandAt);
-      return this.staysInBounds(commandOf(inner), inner);
+      return this.finishesWithin(ms, commandOf(inner), inner, db);
     }
-    if (command.route !== "transaction") return true;
-    this.#isDryRun = true;
-    const isDone = applyTransaction(this, args, this.#discarded, () => {});
-    this.#isDryRun = false;
+    const isScript = this.table.isTransactionById[command.id];
+    if (!isScript && command !== execCommand) return true;
+    const out = this.#discarded;
+    this.#dryRunMs = ms;
+    const isDone = this.state.unobserved(() =>
+      isScript ? this.transaction(out, (step) => step(command, args, db)) : applyTransaction(this, args, out, () => {}),
+    );
+    this.#dryRunMs = undefined;
     return isDone;
   }
 

@@ -56,7 +56,7 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
     if (error instanceof Exhausted) {
       x.work = Number.POSITIVE_INFINITY;
       state.budget.abortScript(name, steps, error instanceof OutOfMemory ? error.message : undefined);
-      if (isRead) state.budget.recordAbort();
+      if (isRead) state.budget.recordAbort(out);
       out.error(state.budget.error);
     } else if (error instanceof LuaError) {
       x.work += steps - budget.steps;

@@ -304,6 +304,23 @@ export class State {
     }
   }
 
+  /**
+   * Executes a dry run, which only this member makes. Its scripts log nothing, report no keyspace misses, and do
+   * not affect the random numbers of later scripts.
+   */
+  unobserved<Result>(dryRun: () => Result): Result {
+    const { changes, onScriptLog } = this;
+    const { onMiss } = changes;
+    const scriptsRun = this.#scriptsRun;
+    changes.onMiss = undefined;
+    this.onScriptLog = () => {};
+    const result = dryRun();
+    changes.onMiss = onMiss;
+    this.onScriptLog = onScriptLog;
+    this.#scriptsRun = scriptsRun;
+    return result;
+  }
+
   /** The revision that last modified a key, which WATCH compares; 0 if the key does not exist. */
   revisionOf(db: number, key: Buffer): number {
     const keyspace = this.keyspaces[db]!;

@@ -415,7 +415,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   }
 
   get isBlocked(): boolean {
-    return this.late.isBlocked || this.server.replica.waiting.has(this) || this.server.pause.has(this);
+    const { replica, pause, throttle } = this.server;
+    return this.late.isBlocked || replica.waiting.has(this) || pause.has(this) || throttle.has(this);
   }
 
   get isGone(): boolean {
@@ -437,7 +438,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   submit(): boolean {
     const { request } = this;
     const { args } = request;
-    const verdict: Verdict = this.server.replica.submit(request);
+    const { throttle, replica } = this.server;
+    const verdict: Verdict = throttle.holds(this, request) ? FULL : replica.submit(request);
     const bytes = args.to - args.from;
     if (bytes > limits.wholeArgumentBytesMax) request.args = noArguments;
     if (verdict === FULL) {

@@ -290,6 +290,10 @@ export class ClientReplies extends ReplyWriter {
     this.#held = this.#held.filter((one) => typeof one !== "function");
   }
 
+  override exceededBudget(): void {
+    this.#server.throttle.recordAbort(this.#connection);
+  }
+
   override endsTransaction(item: Arguments): void {
     this.#isInTransaction = false;
     this.#stats.calls[execCommand.id]!++;

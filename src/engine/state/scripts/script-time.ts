@@ -88,9 +88,8 @@ export class ScriptTime {
     );
   }
 
-  /** Records an abort, after its changes were rolled back. A low limit needs no reduction. */
+  /** Records an abort, after its changes were rolled back. */
   recordAbort(now: number, isRead: boolean): void {
-    if (this.limitMs * stepsPerMs <= limits.transactionWorkMin) return;
     const { aborts, until } = isRead ? this.#readBurst : this.#burst;
     // Later aborts do not extend a burst, or calls that only exceed the reduced limit would keep it going.
     const burst = now < until ? { aborts: aborts + 1, until } : { aborts: 1, until: now + this.limitMs / 10 };

@@ -1,4 +1,5 @@
 import { limits } from "../../../base/limits.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerCompiledByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
@@ -34,14 +35,17 @@ export class TransactionBudget {
     this.#time = time;
   }
 
-  /** Resets the budget. Unless `isBounded`, commands other than scripts may take any time. */
-  begin(now: number, isRead: boolean, isBounded: boolean = true): void {
+  /**
+   * Resets the budget. Unless `isBounded`, commands other than scripts may take any time. A dry run
+   * passes its own `limitMs`.
+   */
+  begin(now: number, isRead: boolean, isBounded: boolean = true, limitMs?: number): void {
     const time = this.#time;
     this.error = "";
     this.#now = now;
     this.#isRead = isRead;
     this.#aborted = undefined;
-    this.#limitMs = time.limitMsAt(now, isRead);
+    this.#limitMs = limitMs ?? time.limitMsAt(now, isRead);
     this.#scriptStepsLeft = this.#limitMs * stepsPerMs;
     this.#stepsLeft = isBounded ? this.#transactionSteps : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
@@ -106,11 +110,18 @@ export class TransactionBudget {
     else this.error ||= this.#timeError("script", this.#limitMs);
   }
 
-  /** Reduces the time limit of later calls. Call this after an aborted transaction was rolled back. */
-  recordAbort(): void {
+  /**
+   * Reduces the time limit of later calls, and notifies the client's reply writer so that its node can throttle it.
+   * Call this after an aborted transaction was rolled back. With a low limit, no client can hold the cluster.
+   */
+  recordAbort(out: ReplyWriter): void {
     const time = this.#time;
-    if (!time.isLegacy) time.recordAbort(this.#now, this.#isRead);
-    else if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
+    if (time.isLegacy) {
+      if (this.#aborted !== undefined) time.penalize(...this.#aborted, this.#now, this.#isRead);
+    } else if (time.limitMs * stepsPerMs > limits.transactionWorkMin) {
+      time.recordAbort(this.#now, this.#isRead);
+      out.exceededBudget();
+    }
   }
 
   /** The steps of a whole transaction. A low limit that is meant for scripts does not break small ones. */

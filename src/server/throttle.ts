@@ -1,0 +1,148 @@
+import { limits } from "../base/limits.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import type { Request, Store } from "../replica/contract.ts";
+import type { ClientState } from "./connection/client-state.ts";
+import type { Waiter } from "./pause.ts";
+
+/** The parts of a connection that the throttle needs. */
+interface Client extends Waiter {
+  readonly state: Pick<ClientState, "id" | "user" | "remoteAddress">;
+}
+
+/** The recent aborts of the connections that one user has opened from one host. Times are monotonic. */
+interface Offender {
+  /** The IDs of the first few connections with an aborted call. */
+  readonly connections: Set<number>;
+  /** Number of delays so far. */
+  delays: number;
+  /** The end of the current delay. */
+  untilMs: number;
+  /** The earliest time of the next trial run. */
+  nextTrialMs: number;
+  /** Whether a call was admitted during the current delay because its trial run was short. */
+  hasPassedTrial: boolean;
+}
+
+/** Number of connections with an aborted call from which newer connections are delayed too, and all of them. */
+const reconnectingFrom = 2;
+const poolFrom = 4;
+
+/**
+ * Keeps a client that repeats aborted scripts or transactions from holding the cluster. From its second abort on,
+ * its long calls wait for several times the time limit. Nothing fails because of that.
+ *
+ * A call is long if a trial run on this node, which is always rolled back, exceeds a small share of the time
+ * limit. The client's short calls therefore still run, and changing the script's text does not help.
+ */
+export class Throttle {
+  readonly #clock: Clock;
+  readonly #store: () => Pick<Store, "scripting" | "finishesWithin">;
+  readonly #offenders = new Map<string, Offender>();
+  readonly #held = new Map<Waiter, Timer>();
+  /** When the last delay ends; 0 if none is running. */
+  #untilMs = 0;
+
+  constructor(clock: Clock, store: () => Pick<Store, "scripting" | "finishesWithin">) {
+    this.#clock = clock;
+    this.#store = store;
+  }
+
+  /** Records that a script or transaction of this client exceeded its budget. */
+  recordAbort({ state }: Client): void {
+    const nowMs = this.#clock.monotonicMs();
+    const { limitMs } = this.#store().scripting;
+    const delayMsMax = limits.throttleFactorMax * limitMs;
+    for (const [key, { untilMs }] of this.#offenders) if (untilMs + delayMsMax < nowMs) this.#offenders.delete(key);
+    const offender = this.#offenders.get(keyOf(state));
+    if (offender === undefined) {
+      const connections = new Set([state.id]);
+      const first = { connections, delays: 0, untilMs: nowMs, nextTrialMs: 0, hasPassedTrial: false };
+      this.#offenders.set(keyOf(state), first);
+      return;
+    }
+    if (offender.connections.size < poolFrom) offender.connections.add(state.id);
+    if (nowMs >= offender.untilMs) {
+      offender.delays++;
+      offender.hasPassedTrial = false;
+    }
+    offender.untilMs = nowMs + Math.min(limits.throttleFactorMin * 2 ** (offender.delays - 1) * limitMs, delayMsMax);
+    // A script can be short in its trial run and endless afterward. Then all calls have to wait.
+    if (offender.hasPassedTrial) offender.nextTrialMs = offender.untilMs;
+    this.#untilMs = Math.max(this.#untilMs, offender.untilMs);
+  }
+
+  /** Whether a request has to wait. If so, `client` is notified when it may try again. */
+  holds(client: Client, request: Request): boolean {
+    return this.#untilMs > 0 && this.#holds(client, request);
+  }
+
+  /** Whether a request of this client is waiting. */
+  has(client: Waiter): boolean {
+    return this.#held.has(client);
+  }
+
+  forget(client: Waiter): void {
+    this.#held.get(client)?.cancel();
+    this.#held.delete(client);
+  }
+
+  /** Ends all delays, because the node stops. */
+  end(): void {
+    this.#offenders.clear();
+    for (const client of this.#held.keys()) {
+      this.forget(client);
+      this.#clock.nextTurn(() => client.drain());
+    }
+  }
+
+  #holds(client: Client, request: Request): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#untilMs) this.#untilMs = 0;
+    if (!hasBudget(request)) return false;
+    const offender = this.#offenders.get(keyOf(client.state));
+    if (offender === undefined || nowMs >= offender.untilMs || !includes(offender, client)) return false;
+    if (nowMs < offender.nextTrialMs) return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
+    const store = this.#store();
+    const trialMs = Math.max(Math.floor(store.scripting.limitMs / trialsPerLimit), limits.reducedScriptMsMin);
+    const isShort = store.finishesWithin(trialMs, request);
+    if (isShort === undefined) return this.#hold(client, trialMs);
+    if (isShort) {
+      offender.hasPassedTrial = true;
+      return false;
+    }
+    // Failed trial runs may take a fifth of this node's time, however many connections the client opens.
+    const endMs = this.#clock.monotonicMs();
+    offender.nextTrialMs = endMs + limits.throttleFactorMin * (endMs - nowMs);
+    return this.#hold(client, Math.max(offender.untilMs - endMs, 0));
+  }
+
+  #hold(client: Client, forMs: number): true {
+    this.forget(client);
+    const retry = (): void => {
+      this.#held.delete(client);
+      client.drain();
+    };
+    this.#held.set(client, this.#clock.after(Math.ceil(forMs) + 1, retry));
+    return true;
+  }
+}
+
+/** A trial run gets this fraction of the time limit: 100 ms by default. */
+const trialsPerLimit = 50;
+
+/** Returns the user and the host of a connection, without the port. */
+function keyOf({ user, remoteAddress }: Client["state"]): string {
+  return `${user} ${remoteAddress.slice(0, remoteAddress.lastIndexOf(":"))}`;
+}
+
+/** Whether a connection counts as the offender's. Several applications may share a host and a user. */
+function includes({ connections }: Offender, { state }: Client): boolean {
+  if (connections.size >= poolFrom || connections.has(state.id)) return true;
+  return connections.size >= reconnectingFrom && state.id > Math.max(...connections);
+}
+
+/** Whether a request is a script or a transaction, or may wrap one. */
+function hasBudget({ command }: Request): boolean {
+  const { script, scriptAt, route, wrappedCommandAt } = command;
+  return script !== undefined || scriptAt !== undefined || route === "transaction" || wrappedCommandAt !== undefined;
+}
