@@ -107,6 +107,10 @@ export const stepsPerRadixBucket = 4;
 
 // Scripts
 
+/** The part of `stepsPerCommand` that a read in a script does not need, since it is neither decoded nor queued. */
+export const stepsSavedByScript = 550;
+/** Steps to convert one element of a reply to a Lua value. */
+export const stepsPerConvertedElement = 60;
 /** Steps to compile one byte of a script. */
 export const stepsPerCompiledByte = 100;
 /** Steps to compress or decompress one byte of a function library. */

@@ -111,6 +111,11 @@ export function spend(steps: number): void {
   if (!(budget.steps >= 0)) throw new Exhausted();
 }
 
+/** Like `spend`, for work that has become cheaper since release 0.1.0, which charged `legacySteps` for it. */
+export function spendReduced(steps: number, legacySteps: number): void {
+  spend(budget.rules.isLegacy ? legacySteps : steps);
+}
+
 /**
  * Charges steps for work that release 0.1.0 did not count. When old log entries are replayed (legacy rules),
  * they are charged to a separate allowance, `Rules.overdraft`.
@@ -139,7 +144,8 @@ export function spendBytes(bytes: number): void {
 /** Charges memory for a value that is about to be created. See memory.ts for when it is refunded. */
 export function allocate(bytes: number): void {
   budget.bytes += bytes;
-  if (budget.bytes > budget.bytesMax) throw new OutOfMemory(`${budget.rules.memoryBytes / 2 ** 20} MiB of memory`);
+  if (budget.bytes > budget.bytesMax)
+    throw new OutOfMemory(`${budget.rules.memoryBytes / 2 ** 20} MiB of memory`);
 }
 
 /** Charges memory that is never refunded, because a measurement would not find it. */

@@ -2,6 +2,7 @@ import { resetBudget } from "./budget.ts";
 import { forgetIdentities } from "./identity.ts";
 import { forgetJsonSettings } from "./library/json.ts";
 import { randomStateFrom } from "./library/math.ts";
+import { forgetPatterns } from "./library/pattern.ts";
 import { forgetMemory } from "./memory.ts";
 import type { Rules } from "./rules.ts";
 import { forgetCoroutine } from "./run/coroutines.ts";
@@ -39,6 +40,7 @@ export function finish(): void {
   forgetMemory();
   forgetIdentities();
   forgetJsonSettings();
+  forgetPatterns();
   forgetCoroutine();
   forgetFrames();
   forgetTailCalls();

@@ -1,4 +1,4 @@
-import { allocateString, budget } from "./budget.ts";
+import { allocateString, budget, spendExtra } from "./budget.ts";
 import { chargeForString, fail } from "./error.ts";
 
 /** Number of pieces that a builder joins at a time. Tiny pieces need many times the memory of their text. */
@@ -13,6 +13,7 @@ export function detached(text: string): string {
 
 /** Returns a part of a string as a value for the script, and charges for its memory. */
 export function substring(text: string, from: number, to: number): string {
+  if (to - from >= viewLengthMin) spendExtra(60);
   allocateString(to - from);
   return to - from === text.length ? text : detached(text.slice(from, to));
 }

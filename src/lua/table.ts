@@ -1,4 +1,4 @@
-import { allocate, budget, checkSteps, spend } from "./budget.ts";
+import { allocate, budget, checkSteps, spend, spendExtra } from "./budget.ts";
 import { hashText, mainPosition } from "./hash.ts";
 import { type Container, touch } from "./memory.ts";
 import type { Value } from "./value.ts";
@@ -178,6 +178,7 @@ export class Table implements Container {
     allocate(bytesPerNode);
     const nodes = this.#nodes;
     const size = nodes.length;
+    if (size > cachedSlotsMax) spendExtra(stepsPerCacheMiss);
     const main = size === 0 ? 0 : mainPosition(key, size);
     const there = nodes[main];
     if (size > 0 && there === undefined) {
@@ -259,6 +260,9 @@ const bytesPerTable = 128;
 const bytesPerItem = 16;
 const bytesPerNode = 56;
 const stepsPerNode = 120;
+/** A hash part with more slots than this does not fit into the CPU cache, so adding a key costs more. */
+const cachedSlotsMax = 16_384;
+const stepsPerCacheMiss = 200;
 /** Steps (deterministic units of CPU cost) charged per slot in a rehash, and per node visited in a lookup. */
 const stepsPerSlot = 16;
 

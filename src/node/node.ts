@@ -23,9 +23,9 @@ import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
+import { checkHeap, checkStack } from "./runtime-checks.ts";
 import { ScheduledBackups } from "./scheduled-backups.ts";
 import { logScripts } from "./script-log.ts";
-import { checkHeap, checkStack } from "./runtime-checks.ts";
 import { checkTlsSettings, NodeTls } from "./tls.ts";
 import { WriteTraces } from "./write-traces.ts";
 

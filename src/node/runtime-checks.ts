@@ -27,7 +27,9 @@ export function checkStack(logger: Logger): void {
 
 /** Logs an error if the JavaScript heap is smaller than Lua scripts may need, whose limit is the same on all members. */
 export function checkHeap(logger: Logger): void {
-  const [actual, needed] = [getHeapStatistics().heap_size_limit, limits.heapBytesMin].map((bytes) => Math.floor(bytes / 2 ** 20));
+  const [actual, needed] = [getHeapStatistics().heap_size_limit, limits.heapBytesMin].map((bytes) =>
+    Math.floor(bytes / 2 ** 20),
+  );
   if (actual! >= needed!) return;
   logger.error(
     `the JavaScript heap is limited to ${actual} MiB, so a Lua script that holds hundreds of MiB can stop this node: set NODE_OPTIONS=--max-old-space-size=${needed}`,

@@ -14,7 +14,7 @@ import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandOf } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import type { Request, KeyspaceView, Store, ValueInfo } from "./contract.ts";
+import type { KeyspaceView, Request, Store, ValueInfo } from "./contract.ts";
 
 /** Implements `Store`, the server's access to metrics, history and keys outside of commands. */
 export class EngineStore implements Store {
@@ -87,8 +87,13 @@ export class EngineStore implements Store {
     return this.#engine.evictedKeys;
   }
 
-  finishesWithin(ms: number, { command, args, db }: Pick<Request, "command" | "args" | "db">): boolean | undefined {
-    return this.#engine.isWritingInSlices ? undefined : this.#engine.executor.finishesWithin(ms, command, args, db);
+  finishesWithin(
+    ms: number,
+    { command, args, db }: Pick<Request, "command" | "args" | "db">,
+  ): boolean | undefined {
+    return this.#engine.isWritingInSlices
+      ? undefined
+      : this.#engine.executor.finishesWithin(ms, command, args, db);
   }
 
   isReadOnlyScript(command: Command, args: Arguments): boolean {

@@ -32,11 +32,11 @@ import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
-import { Throttle } from "./throttle.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { Stats } from "./stats/stats.ts";
+import { Throttle } from "./throttle.ts";
 
 /** The interval for updating `coarseMs` and checking for idle clients. Idle times need no more precision. */
 const coarseTickMs = 100;

@@ -52,7 +52,8 @@ export class Throttle {
     const nowMs = this.#clock.monotonicMs();
     const { limitMs } = this.#store().scripting;
     const delayMsMax = limits.throttleFactorMax * limitMs;
-    for (const [key, { untilMs }] of this.#offenders) if (untilMs + delayMsMax < nowMs) this.#offenders.delete(key);
+    for (const [key, { untilMs }] of this.#offenders)
+      if (untilMs + delayMsMax < nowMs) this.#offenders.delete(key);
     const offender = this.#offenders.get(keyOf(state));
     if (offender === undefined) {
       const connections = new Set([state.id]);
@@ -65,7 +66,8 @@ export class Throttle {
       offender.delays++;
       offender.hasPassedTrial = false;
     }
-    offender.untilMs = nowMs + Math.min(limits.throttleFactorMin * 2 ** (offender.delays - 1) * limitMs, delayMsMax);
+    offender.untilMs =
+      nowMs + Math.min(limits.throttleFactorMin * 2 ** (offender.delays - 1) * limitMs, delayMsMax);
     // A script can be short in its trial run and endless afterward. Then all calls have to wait.
     if (offender.hasPassedTrial) offender.nextTrialMs = offender.untilMs;
     this.#untilMs = Math.max(this.#untilMs, offender.untilMs);
@@ -101,7 +103,8 @@ export class Throttle {
     if (!hasBudget(request)) return false;
     const offender = this.#offenders.get(keyOf(client.state));
     if (offender === undefined || nowMs >= offender.untilMs || !includes(offender, client)) return false;
-    if (nowMs < offender.nextTrialMs) return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
+    if (nowMs < offender.nextTrialMs)
+      return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
     const store = this.#store();
     const trialMs = Math.max(Math.floor(store.scripting.limitMs / trialsPerLimit), limits.reducedScriptMsMin);
     const isShort = store.finishesWithin(trialMs, request);
@@ -144,5 +147,10 @@ function includes({ connections }: Offender, { state }: Client): boolean {
 /** Whether a request is a script or a transaction, or may wrap one. */
 function hasBudget({ command }: Request): boolean {
   const { script, scriptAt, route, wrappedCommandAt } = command;
-  return script !== undefined || scriptAt !== undefined || route === "transaction" || wrappedCommandAt !== undefined;
+  return (
+    script !== undefined ||
+    scriptAt !== undefined ||
+    route === "transaction" ||
+    wrappedCommandAt !== undefined
+  );
 }

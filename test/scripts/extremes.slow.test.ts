@@ -4,15 +4,15 @@ import { limits } from "../../src/base/limits.ts";
 import { show } from "../support/engine/harness.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { type Extreme, extremes } from "./extremes.ts";
+import { type Extreme, extremes, heapExtremes } from "./extremes.ts";
 import { ReplyClient } from "./reply-client.ts";
 
-async function repliesAt(port: number, scripts: readonly Extreme[]): Promise<string[]> {
+async function repliesAt(port: number, scripts: readonly Extreme[], limitMs = 100): Promise<string[]> {
   const client = await ReplyClient.connect(port);
   const replies: string[] = [];
   for (const { script } of scripts) {
     // Setting the limit also ends the reduction that follows an aborted script.
-    await client.call("CONFIG", "SET", "busy-reply-threshold", "100");
+    await client.call("CONFIG", "SET", "busy-reply-threshold", String(limitMs));
     replies.push(show(await client.call("EVAL", script, "0")));
   }
   client.close();
@@ -39,6 +39,13 @@ test("extreme scripts get the same replies with the smallest stack and with a la
   assert.deepEqual(unexpected(extremes, first), []);
   assert.deepEqual(second, first);
   assert.doesNotMatch(small.running.stderr, /JavaScript stack/);
+});
+
+test("scripts that fill their memory fit into the smallest heap", async () => {
+  const nodeOptions = [`--max-old-space-size=${limits.heapBytesMin / 2 ** 20}`];
+  await using node = await SpawnedNode.startWith({ nodeOptions, runMsMax: 300_000 }, "--memory");
+  assert.deepEqual(unexpected(heapExtremes, await repliesAt(node.port, heapExtremes, 5_000)), []);
+  assert.doesNotMatch(node.running.stderr, /JavaScript heap/);
 });
 
 test("Redis gives the replies that are marked as its own", redis, async () => {

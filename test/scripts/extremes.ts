@@ -10,8 +10,7 @@ export interface Extreme {
 
 const overflow = /^-ERR user_script:\d+: stack overflow script:/;
 const tooSlow = /^-TOO_LARGE the script takes longer/;
-const tooManyObjects =
-  /^-TOO_LARGE the script uses more than 128 MiB of memory for tables and functions: it was stopped/;
+const tooMuchMemory = /^-TOO_LARGE the script uses more than 768 MiB of memory: it was stopped/;
 const stopped = /^-TOO_LARGE the script/;
 
 /** `count` items, joined. */
@@ -356,18 +355,27 @@ const libraries: readonly Extreme[] = [
   ),
 ];
 
-const memory: readonly Extreme[] = [
-  own("tables in a loop", `local t = {} while true do t = {t, ${list(100, () => "1")}} end`, tooManyObjects),
+/** Scripts that would exhaust the JavaScript heap if its use were underestimated. They need the default time limit. */
+export const heapExtremes: readonly Extreme[] = [
+  own("tables in a loop", `local t = {} while true do t = {t, ${list(100, () => "1")}} end`, tooMuchMemory),
   own(
     "closures in a loop",
     `local f while true do local g, ${list(58, (i) => `a${i}`)} = f f = function() return g, ${list(58, (i) => `a${i}`)} end end`,
-    tooManyObjects,
+    tooMuchMemory,
   ),
   own(
     "suspended coroutines",
     `local function f(n) ${locals} if n == 0 then coroutine.yield() end f(n - 1) end local t = {} while true do local c = coroutine.wrap(f) c(1000) t[#t + 1] = c end`,
-    tooManyObjects,
+    tooMuchMemory,
   ),
+  own(
+    "short parts of long strings",
+    "local t = {} for i = 1, 200 do t[i] = (i .. string.rep('x', 1e7)):sub(1, 20) end return #t",
+    "200",
+  ),
+];
+
+const memory: readonly Extreme[] = [
   own(
     "error messages that quote a long string",
     `${big} local t = {} while true do local _, e = pcall(collectgarbage, big) e:byte(1) t[#t + 1] = e end`,

@@ -24,11 +24,16 @@ async function abort(client: RawClient, text = script): Promise<void> {
 }
 
 /** Sends commands, and waits until the node delays one more client. */
-async function sendDelayed({ server }: LiveServer, client: RawClient, ...commands: (string | number)[][]): Promise<void> {
-  const delayed = (): number => [...server.clients.values()].filter((each) => server.throttle.has(each)).length;
+async function sendDelayed(
+  { server }: LiveServer,
+  client: RawClient,
+  ...commands: (string | number)[][]
+): Promise<void> {
+  const delayed = (): number =>
+    [...server.clients.values()].filter((each) => server.throttle.has(each)).length;
   const before = delayed();
   client.send(Buffer.concat(commands.map((words) => encodeRequest(words))));
-  await until(() => delayed() > before, "the client is delayed");
+  await until(() => delayed() > before);
 }
 
 test("after two aborts a client's long calls wait, while its short ones and other clients' calls run", async () => {

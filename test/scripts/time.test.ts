@@ -153,7 +153,7 @@ const work: readonly (readonly [string, string, number])[] = [
   ["", "coroutine.wrap(function() coroutine.yield() end)()", 2_000],
   ["local s = string.rep('%%', 1000)", "string.format(s)", 100_000],
   ["local s = string.rep('\\n', 1000)", "string.format('%q', s)", 50_000],
-  [long, "s:upper()", 1_000_000],
+  [`${long} .. '\\200'`, "s:upper()", 1_000_000],
   ["local s = string.rep('%%', 1000)", "string.gsub('a', 'a', s)", 100_000],
   ["local t = {} for i = 1, 5000 do t[i] = i end for i = 1, 4999 do t[i] = nil end", "next(t)", 10_000],
   [chain("__index"), "local x = t.a", 3_000],

@@ -268,7 +268,9 @@ export class Executor implements NestedExecutor {
     const out = this.#discarded;
     this.#dryRunMs = ms;
     const isDone = this.state.unobserved(() =>
-      isScript ? this.transaction(out, (step) => step(command, args, db)) : applyTransaction(this, args, out, () => {}),
+      isScript
+        ? this.transaction(out, (step) => step(command, args, db))
+        : applyTransaction(this, args, out, () => {}),
     );
     this.#dryRunMs = undefined;
     return isDone;

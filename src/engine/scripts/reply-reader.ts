@@ -1,7 +1,9 @@
-import { allocate, stringHeaderBytes } from "../../lua/budget.ts";
+import { allocate, spendExtra, stringHeaderBytes } from "../../lua/budget.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+
+import { stepsPerConvertedElement } from "../costs.ts";
 
 const CR = 13;
 
@@ -82,6 +84,7 @@ export class ReplyReader {
     if (size < 0) return false;
     // The reply's bytes are charged already, but not the headers of its strings.
     allocate(stringHeaderBytes * size);
+    spendExtra(stepsPerConvertedElement * size);
     const list: Value[] = [];
     for (let i = 0; i < size; i++) list.push(this.#next());
     return new Table(list);

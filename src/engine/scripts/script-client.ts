@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { allocateString, budget, Exhausted, spend } from "../../lua/budget.ts";
+import { allocateString, budget, Exhausted, OutOfMemory, spend, spendReduced } from "../../lua/budget.ts";
 import { exactTextOfNumber } from "../../lua/numbers/format.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
@@ -8,7 +8,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
-import { stepsPerArgument, stepsPerCommand } from "../costs.ts";
+import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requestWork } from "../executor/work.ts";
 import type { State } from "../state/state.ts";
@@ -75,10 +75,11 @@ export class ScriptClient {
     const { errors } = out;
     if (isOwn(command!)) answerOwn(this, command!);
     else this.#execute(command!);
-    if (out.overflowed) throw new Exhausted();
+    if (out.overflowed)
+      throw new OutOfMemory(`${limits.outputBytesMax / 2 ** 20} MiB of memory for one reply`);
     const failure = out.errors === errors ? undefined : out.buffer.toString("latin1", 1, out.length - 2);
     this.callerOut.ranInScript(command!, this.args, this.db, failure);
-    spend(out.length);
+    spendReduced(out.length >>> 2, out.length);
     allocateString(out.length);
     const value = this.#reader.read(out);
     if (out.buffer.length > retainedBytesMax) out.flush(() => true);
@@ -131,6 +132,7 @@ export class ScriptClient {
     if (command.isWrite) this.isMemoryFull = false;
     budget.steps -= this.#executor.executeInside(command, this.args, this.db, this.out, budget.steps);
     if (budget.steps < 0) throw new Exhausted();
+    if (!command.isWrite && !budget.rules.isLegacy) budget.steps += stepsSavedByScript;
   }
 
   /** Puts the arguments of a command into `args`. Returns an error message, or "" if they are valid. */

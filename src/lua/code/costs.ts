@@ -3,7 +3,9 @@
  * its body before it runs. Library functions and slow paths charge additional steps themselves.
  */
 export const costs = {
-  function: 40,
+  function: 10,
+  /** The cost of `function` in log entries of release 0.1.0. */
+  legacyFunction: 40,
   round: 4,
   operation: 4,
   index: 12,

@@ -108,7 +108,13 @@ export class FunctionWriter {
     // A variable captured by a closure lives on the heap. Only its block's context takes a register, and at
     // most 400 blocks are nested.
     const variables = this.#inRegisters + Math.min(this.#captured, 400) + this.tree.parameters.length;
-    return frameWords + variables + Math.min(this.temporaries, registersMax) + this.expressionWords + this.roots.stackWords;
+    return (
+      frameWords +
+      variables +
+      Math.min(this.temporaries, registersMax) +
+      this.expressionWords +
+      this.roots.stackWords
+    );
   }
 
   /** Epilogue code that releases the call's frame size from the depth and stack budgets. */

@@ -67,7 +67,9 @@ export class Roots {
 
   /** Generates code that clears the variables declared since `start`. V8 would keep their values alive. */
   writeRelease({ variables }: BlockStart): string {
-    return variables === this.#variables.length ? "" : `${this.#variables.slice(variables).join("=")}=undefined;`;
+    return variables === this.#variables.length
+      ? ""
+      : `${this.#variables.slice(variables).join("=")}=undefined;`;
   }
 
   /** Ends a block, and generates the code that clears its variables. */
@@ -89,7 +91,10 @@ export class Roots {
   /** Generates the part of the prologue that a function with a loop needs. */
   writeBase(hasVariableArray: boolean, hasTemporaryArray: boolean): string {
     if (!this.#hasLoop) return "";
-    const arrays = hasVariableArray || hasTemporaryArray ? `[${hasVariableArray ? "V," : ""}${hasTemporaryArray ? "T" : ""}]` : "0";
+    const arrays =
+      hasVariableArray || hasTemporaryArray
+        ? `[${hasVariableArray ? "V," : ""}${hasTemporaryArray ? "T" : ""}]`
+        : "0";
     return `const m=budget.oldBelow=budget.bytes,A=${arrays};let n=m+${measurementBytesMin};`;
   }
 }

@@ -103,7 +103,8 @@ export class HeapWriter extends BaseWriter {
     const block = writeBlock(writer, tree.block, { variables: tree.parameters });
     const body = writeBody(writer, block, this.#depthWords[tree.index]!);
     this.#enclosing = enclosing;
-    const inputs = (scope === noScope ? "" : "C,") + writeUpvalues(tree, nameAccessors) + writeParameters(tree, "va");
+    const inputs =
+      (scope === noScope ? "" : "C,") + writeUpvalues(tree, nameAccessors) + writeParameters(tree, "va");
     const stackWords = writer.stackWords + 2 * tree.upvalues.size;
     this.#functions[tree.index] = `{stackWords:${stackWords},begin:function*(${inputs}){${body}}}`;
     const pass = (variable: Variable) =>
@@ -128,7 +129,7 @@ function depthWordsOf(writer: FunctionWriter): number {
  */
 function writeBody(writer: FunctionWriter, block: string, depthWords: number): string {
   const { tree } = writer;
-  const steps = costs.function + writer.cost.steps;
+  const steps = (writer.script.rules.isLegacy ? costs.legacyFunction : costs.function) + writer.cost.steps;
   return (
     `let L=${tree.line};const w=${depthWords}${tree.isVariadic ? "+va.length" : ""};` +
     `if((budget.steps-=${steps})<0||(budget.depth-=w)<0)exhausted();${writer.writeRegisters()}${writer.writeExtraCost()}` +

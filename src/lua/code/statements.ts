@@ -22,7 +22,11 @@ interface Frame {
 }
 
 /** Generates the statements of a block. */
-export function writeBlock(writer: FunctionWriter, block: Block, { variables = [], begin, end }: Frame = {}): string {
+export function writeBlock(
+  writer: FunctionWriter,
+  block: Block,
+  { variables = [], begin, end }: Frame = {},
+): string {
   const start = writer.roots.beginBlock();
   let text = (begin?.() ?? "") + writer.roots.writeScope(variables, block.flatMap(localsOf));
   writer.line = 0;
@@ -238,7 +242,10 @@ function writeNumericFor(
   const bounds = `${declareI}=${bound(first, "initial value")};${declareLimit}=${bound(last, "limit")};${declareBy}=${bound(step, "step")}`;
   // Lua subtracts the step and adds it back before the first iteration, which may round the value.
   const begun = `${bounds};${i}=${i}-${by}+${by};`;
-  const round = writeLoopBody(writer, block, 0, { variables: [variable], begin: () => `${writer.declare(variable)}=${i};` });
+  const round = writeLoopBody(writer, block, 0, {
+    variables: [variable],
+    begin: () => `${writer.declare(variable)}=${i};`,
+  });
   if (step === undefined) return `${begun}for(;${i}<=${limit};${i}++)${round}`;
   return `${begun}for(;${by}>0?${i}<=${limit}:${i}>=${limit};${i}+=${by})${round}`;
 }

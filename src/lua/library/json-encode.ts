@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import { spend, spendBytes } from "../budget.ts";
+import { spend, spendBytes, spendExtra } from "../budget.ts";
 import { fail } from "../error.ts";
 import { typeOf } from "../kinds.ts";
 import { formatGeneral, textOfNumber } from "../numbers/format.ts";
@@ -66,6 +66,7 @@ export class JsonWriter {
   /** Writes a scalar value, or the opening bracket of a table. */
   #begin(value: Value): void {
     spend(40);
+    spendExtra(50);
     if (typeof value === "string") this.#addQuoted(value);
     else if (typeof value === "number") this.#text.add(this.#textOfNumber(value));
     else if (typeof value === "boolean") this.#text.add(String(value));

@@ -1,4 +1,4 @@
-import { allocate, budget, spend } from "../budget.ts";
+import { allocate, budget, spend, spendReduced } from "../budget.ts";
 import { exhausted, fail } from "../error.ts";
 import type { Container } from "../memory.ts";
 import { substring } from "../string-builder.ts";
@@ -38,6 +38,22 @@ function itemsOf(text: string): readonly Item[] {
   return items;
 }
 
+/** The short patterns that the running script has used. Unlike `cache`, this is the same on every member. */
+const used = new Set<string>();
+
+/** Records the use of a pattern, and returns whether it may have to be parsed. */
+function isFirstUse(source: string): boolean {
+  if (used.has(source)) return false;
+  if (used.size >= cachedMax / 2) used.clear();
+  if (source.length <= cachedLengthMax) used.add(source);
+  return true;
+}
+
+/** Call this when a script has ended. */
+export function forgetPatterns(): void {
+  if (used.size > 0) used.clear();
+}
+
 /** Special capture length for a capture that is not closed yet. */
 const isOpen = -1;
 /** Special capture length for a position capture, `()`. */
@@ -59,7 +75,10 @@ export class LuaPattern implements Container {
    * false, a leading "^" is a literal character.
    */
   constructor(source: string, mayAnchor = true) {
-    spend(500 + 100 * source.length);
+    spendReduced(
+      isFirstUse(source) ? 500 + 100 * source.length : 100 + source.length,
+      500 + 100 * source.length,
+    );
     if (source.length > cachedLengthMax) allocate(bytesPerCharacter * source.length);
     this.#source = source;
     this.isAnchored = mayAnchor && source[0] === "^";
@@ -77,6 +96,18 @@ export class LuaPattern implements Container {
     return this.bytes;
   }
 
+  /** Returns the first offset from `from` on at which a match could start, judging by its first byte. */
+  skip(subject: string, from: number): number {
+    const items = this.#items;
+    const first = items[items[0]?.kind === "open" ? 1 : 0];
+    if (first?.kind !== "byte" || (first.repeat !== "" && first.repeat !== "+")) return from;
+    if (this.isAnchored || budget.rules.isLegacy) return from;
+    let at = from;
+    while (at < subject.length && first.set[subject.charCodeAt(at)] !== 1) at++;
+    spend(2 * (at - from));
+    return at;
+  }
+
   /** Matches at offset `from`. Returns the end offset of the match, or -1 if there is none. */
   match(subject: string, from: number): number {
     budget.steps -= 60;
@@ -88,7 +119,9 @@ export class LuaPattern implements Container {
 
   /** Returns the captures of the last match, or the whole match [from, to) if the pattern has none. */
   captures(from: number, to: number): Value[] {
-    return this.hasCaptures ? this.#starts.map((_, i) => this.#capture(i)) : [substring(this.#subject, from, to)];
+    return this.hasCaptures
+      ? this.#starts.map((_, i) => this.#capture(i))
+      : [substring(this.#subject, from, to)];
   }
 
   get hasCaptures(): boolean {

@@ -1,4 +1,4 @@
-import { spend, spendBytes } from "../budget.ts";
+import { spend, spendBytes, spendReduced } from "../budget.ts";
 import { badArgument, chargeForString, fail } from "../error.ts";
 import { formatFixed, formatGeneral, formatScientific } from "../numbers/format.ts";
 import { StringBuilder } from "../string-builder.ts";
@@ -20,7 +20,11 @@ export function format(...args: Value[]): string {
     if (flags.length > 5) fail("invalid format (repeated flags)");
     if (width.length > 2 || (precision?.length ?? 0) > 2)
       fail("invalid format (width or precision too long)");
-    spend(500 + 10 * Number(width));
+    const value = args[index];
+    // The two most common directives need no padding and no conversion to a BigInt.
+    const isPlain = whole === "%s" || (whole === "%d" && Number.isSafeInteger(value));
+    spendReduced(isPlain ? 50 : 500 + 10 * Number(width), 500 + 10 * Number(width));
+    if (isPlain) return type === "s" ? textPiece(args, index, undefined) : String(value);
     if (!/[cdiouxXeEfgGqs]/.test(type)) fail(`invalid option '%${type}' to 'format'`);
     if (type === "q") return addQuoted(text, textAt(args, index, "format"));
     const digits = precision === undefined ? undefined : Number(precision);

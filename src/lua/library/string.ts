@@ -1,11 +1,11 @@
-import { allocate, allocateString, budget, spend, spendBytes } from "../budget.ts";
+import { allocate, allocateString, budget, spend, spendBytes, spendExtra, spendReduced } from "../budget.ts";
 import { badArgument, chargeForString, fail } from "../error.ts";
 import { isTrue, one, typeOf } from "../kinds.ts";
 import { closure } from "../memory.ts";
 import { textOfNumber } from "../numbers/format.ts";
 import { index } from "../run/access.ts";
 import { call } from "../run/calls.ts";
-import { StringBuilder, substring } from "../string-builder.ts";
+import { detached, StringBuilder, substring } from "../string-builder.ts";
 import { Table } from "../table.ts";
 import type { LuaFunction, Value, Values } from "../value.ts";
 import { integerAt, textAt } from "./arguments.ts";
@@ -58,10 +58,15 @@ function repeat(...args: Value[]): string {
   return text.repeat(count);
 }
 
+const notAscii = /[\x80-\xff]/;
+
 function changeCase(name: string, letters: RegExp, change: (text: string) => string): LuaFunction {
   return (...args) => {
     const text = textAt(args, 0, name);
-    chargeForString(2 * text.length);
+    const { isLegacy } = budget.rules;
+    chargeForString(isLegacy ? 2 * text.length : text.length);
+    // JavaScript would also change the case of bytes above 127.
+    if (!isLegacy && !notAscii.test(text)) return detached(change(text));
     const result = new StringBuilder();
     result.addReplaced(text, letters, ([run]) => {
       spend(150);
@@ -73,13 +78,26 @@ function changeCase(name: string, letters: RegExp, change: (text: string) => str
 
 function reverse(...args: Value[]): string {
   const text = textAt(args, 0, "reverse");
-  spend(100 + 40 * text.length);
+  spendReduced(300 + text.length, 100 + 40 * text.length);
   allocateString(text.length);
   return Buffer.from(text, "latin1").reverse().toString("latin1");
 }
 
 /** Matches the characters that are special in a Lua pattern. */
 const special = /[\^$*+?.([%-]/;
+
+/** Returns the offset of `source` in `text` from offset `at` on, or -1. */
+function findPlain(text: string, source: string, at: number): number {
+  if (source.length >= 128 || budget.rules.isLegacy) {
+    // Charge for the worst case, in which a long search string almost matches at every position.
+    spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
+    return text.indexOf(source, at);
+  }
+  const found = text.indexOf(source, at);
+  const searched = (found < 0 ? text.length : found) - at;
+  spend(30 + (source.length === 1 ? searched >>> 3 : searched));
+  return found;
+}
 
 /** Creates `string.find` or `string.match`. */
 function search(name: "find" | "match"): LuaFunction {
@@ -89,13 +107,12 @@ function search(name: "find" | "match"): LuaFunction {
     const position = integerAt(args, 2, name, 1);
     let at = Math.min(Math.max(position < 0 ? text.length + position : position - 1, 0), text.length);
     if (name === "find" && (isTrue(args[3]) || !special.test(source))) {
-      // Charge for the worst case, in which a long search string almost matches at every position.
-      spendBytes((4 + (source.length >>> 7) * 32) * (text.length - at) + 4 * source.length);
-      const found = text.indexOf(source, at);
+      const found = findPlain(text, source, at);
       return found < 0 ? undefined : [found + 1, found + source.length];
     }
     const pattern = new LuaPattern(source);
     do {
+      at = pattern.skip(text, at);
       const end = pattern.match(text, at);
       if (end < 0) continue;
       if (name === "match") return pattern.captures(at, end);
@@ -112,6 +129,7 @@ function gmatch(...args: Value[]): Value {
   let at = 0;
   const iterator: LuaFunction = () => {
     for (; at <= text.length; at++) {
+      at = pattern.skip(text, at);
       const end = pattern.match(text, at);
       if (end < 0) continue;
       const captures = pattern.captures(at, end);
@@ -130,20 +148,24 @@ function gsub(...args: Value[]): Values {
   if (typeof by !== "string" && typeof by !== "function" && !(by instanceof Table))
     badArgument(3, "gsub", "string/function/table expected");
   const limit = integerAt(args, 3, "gsub", text.length + 1);
+  const isLiteral = typeof by === "string" && !by.includes("%");
+  spendExtra(typeof by === "string" ? by.length >>> 3 : 0);
   const result = new StringBuilder();
   let count = 0;
   let at = 0;
   /** Start of the unmatched text, up to `at`, that has not been copied to the result yet. */
   let copied = 0;
   while (count < limit) {
+    at = pattern.skip(text, at);
     const end = pattern.match(text, at);
     if (end >= 0) {
       count++;
       result.add(text.slice(copied, at));
       copied = end;
       const { length } = result;
-      addReplacement(result, text.slice(at, end), pattern.captures(at, end), by);
-      spend(150 + result.length - length);
+      if (isLiteral && !pattern.hasCaptures) result.add(by);
+      else addReplacement(result, text.slice(at, end), pattern.captures(at, end), by);
+      spendReduced((isLiteral ? 40 : 150) + result.length - length, 150 + result.length - length);
     }
     if (end > at) at = end;
     else if (at < text.length) at++;

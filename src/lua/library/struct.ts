@@ -100,7 +100,8 @@ function unpack(...args: Value[]): Value[] {
     }
     if (!(at + size <= text.length && size >= 0)) badArgument(2, "unpack", "data string too short");
     spendBytes(size);
-    if (type === "c" || type === "s") values.push(substring(text, at, type === "s" ? at + size - 1 : at + size));
+    if (type === "c" || type === "s")
+      values.push(substring(text, at, type === "s" ? at + size - 1 : at + size));
     else if (type === "f" || type === "d") values.push(floatFrom(text, at, size, isLittle));
     else if (type !== "x") values.push(integerFrom(text, at, size, signed.has(type), isLittle));
     at += size;

@@ -8,8 +8,17 @@ export function textOfNumber(value: number): string {
   const size = Math.abs(value);
   // With 14 digits or fewer, JavaScript and C produce the same text.
   const isSame = Number.isInteger(value) ? size < 1e14 : text.length < 16 && size >= 1e-4 && size < 1e14;
-  if (!isSame) return formatGeneral(value, 14);
-  return Object.is(value, -0) ? "-0" : text;
+  if (isSame) return Object.is(value, -0) ? "-0" : text;
+  // JavaScript rounds like C except for a tie, which is impossible if the shortest text has more than 15 digits.
+  if (size < 1e-4 || !(size < 1e13) || digitsOf(text) <= 15 || budget.rules.isLegacy)
+    return formatGeneral(value, 14);
+  budget.steps -= 400;
+  return String(Number(value.toPrecision(14)));
+}
+
+/** Returns the number of significant digits of a decimal fraction. */
+function digitsOf(text: string): number {
+  return text.replace(/^[-0.]+|\./g, "").length;
 }
 
 /** Formats a number for use as a command argument, as Redis does: like `%.17g` in C. */

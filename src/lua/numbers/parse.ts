@@ -4,6 +4,9 @@ import { budget, checkSteps } from "../budget.ts";
 const numeral =
   /^[ \t-\r]*([-+]?)(?:(\d+(?:\.\d*)?(?:e[-+]?\d+)?|\.\d+(?:e[-+]?\d+)?)|0x([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?|(inf(?:inity)?)|nan)[ \t-\r]*$/i;
 const digitsRead = 15;
+/** A short decimal number, such as a price or a score, needs no further analysis. */
+const plainDecimal = /^-?\d+(?:\.\d+)?$/;
+const plainLengthMax = 24;
 
 /** Parses a decimal or hexadecimal number as Lua does. Returns undefined if the text is not a number. */
 export function parseNumber(text: string): number | undefined {
@@ -18,6 +21,10 @@ export function parseNumber(text: string): number | undefined {
 }
 
 function parseNumeral(text: string): number | undefined {
+  if (text.length <= plainLengthMax && !budget.rules.isLegacy && plainDecimal.test(text)) {
+    budget.steps -= 120;
+    return Number(text);
+  }
   budget.steps -= 400 + 10 * text.length;
   checkSteps();
   // A C string ends at the first NUL byte.

@@ -55,6 +55,8 @@ export class Walk implements Container {
   readonly #state: Value;
   /** Table slot at which to look for the next entry when iterating with pairs(); -1 for other iterators. */
   #slot: number;
+  /** Whether this is an ipairs() loop over a table from its start, which needs no calls. */
+  readonly #isList: boolean;
 
   constructor(inputs: Value[]) {
     const [step, state, key] = inputs;
@@ -63,6 +65,7 @@ export class Walk implements Container {
     this.#state = state;
     this.key = key;
     this.#slot = step === next && key === undefined && state instanceof Table ? 0 : -1;
+    this.#isList = step === nextOfList && key === 0 && state instanceof Table && !budget.rules.isLegacy;
   }
 
   measure(visit: (value: unknown) => void): number {
@@ -72,10 +75,18 @@ export class Walk implements Container {
 
   next(): boolean {
     if (this.#slot >= 0) return this.#nextEntry(this.#state as Table);
+    if (this.#isList) return this.#nextItem(this.#state as Table);
     this.all = many(call(this.#step, this.#state, this.key));
     this.key = this.all[0];
     this.value = this.all[1];
     return this.key !== undefined;
+  }
+
+  #nextItem(table: Table): boolean {
+    budget.steps -= 8;
+    this.key = (this.key as number) + 1;
+    this.value = table.get(this.key);
+    return this.value !== undefined;
   }
 
   #nextEntry(table: Table): boolean {
