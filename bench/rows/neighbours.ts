@@ -13,6 +13,8 @@ const load = { requestsPerSecond: 2_000, connections: 20, keys, seconds: 4 };
 const quickSeconds = 1;
 /** The retry interval of a client with a buggy script. */
 const againMs = 500;
+/** The default `busy-reply-threshold` is longer than a whole measurement. */
+const scriptLimitMs = 25;
 const subscribers = 1_000;
 /** The message size results in about 10 MB per second across all subscribers. */
 const message = "x".repeat(1_000);
@@ -24,8 +26,8 @@ const goal = { on: "value", limit: 3 } as const;
 type Burden = (port: number) => Promise<Disposable>;
 
 const burdens: { readonly [what: string]: Burden } = {
-  "a script that never ends": (port) => repeat(port, ["EVAL", "while true do end", 0], againMs),
-  "a script that fills the memory": (port) => repeat(port, ["EVAL", filling, 0], againMs),
+  "a script that never ends": (port) => repeatScript(port, "while true do end"),
+  "a script that fills the memory": (port) => repeatScript(port, filling),
   "subscribers that do not read": publish,
   "a storm of connections": (port) => misbehave(port, "storm"),
   "giant pipelines": (port) => misbehave(port, "pipeline"),
@@ -41,7 +43,7 @@ const filling = "local all = {} while true do all[#all + 1] = string.rep(tostrin
  */
 export const neighbours: Row = {
   name: "neighbours",
-  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second, while ${subscribers} subscribers do not read, and during a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
+  work: `GET and SET by 20 connections at a fixed rate, while another client runs a script that never ends, or one that fills the memory, twice a second with a time limit of ${scriptLimitMs} ms, while ${subscribers} subscribers do not read, and during a storm of connections, giant pipelines, one byte a second, oversized requests and slow readers; one node in memory on one core`,
   peer: "the same load alone",
   run: measure,
 };
@@ -73,6 +75,14 @@ async function measure(bench: Bench): Promise<Findings> {
       });
   }
   return { figures, charts: [] };
+}
+
+async function repeatScript(port: number, script: string): Promise<Disposable> {
+  const socket = await connect(port);
+  socket.write(encodeRequest(["CONFIG", "SET", "busy-reply-threshold", scriptLimitMs]));
+  await once(socket, "data");
+  socket.destroy();
+  return repeat(port, ["EVAL", script, 0], againMs);
 }
 
 /** Sends a command every `everyMs` milliseconds. */

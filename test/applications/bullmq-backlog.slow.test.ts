@@ -40,17 +40,18 @@ test("a worker that keeps 100 completed jobs finishes one after 5,000 others", a
   }
 });
 
-test("3,000 jobs are drained, and cleaned, at once", async () => {
-  await fill("wait", 3_000);
+const backlog = 200_000;
+
+test("200,000 jobs are listed and drained at once", async () => {
+  await fill("wait", backlog);
+  assert.equal((await queue.getJobs(["waiting"])).length, backlog);
   await queue.drain();
   assert.equal(await queue.getWaitingCount(), 0);
-  await fill("wait", 3_000);
-  assert.equal((await queue.clean(0, 0, "wait")).length, 3_000);
 });
 
-test("10,000 jobs are listed at once", async () => {
-  await fill("wait", 10_000);
-  assert.equal((await queue.getJobs(["waiting"])).length, 10_000);
+test("200,000 jobs are cleaned at once", async () => {
+  await fill("wait", backlog);
+  assert.equal((await queue.clean(0, 0, "wait")).length, backlog);
 });
 
 test("a flow has 1,000 children", async () => {

@@ -54,11 +54,14 @@ test("from engine version 8, FUNCTION RESTORE does not count replaced libraries 
   client.engine.raiseVersion(introducedIn.containment - 1);
   const load = (name: string): void => {
     const code = `#!lua name=${name}\nredis.register_function('${name}', function() end) --`;
-    assert.equal(client.run("FUNCTION", "LOAD", code.padEnd(limits.scriptBytesMax, "x")), `"${name}"`);
+    assert.equal(
+      client.run("FUNCTION", "LOAD", code.padEnd(client.engine.limits.scriptBytesMax, "x")),
+      `"${name}"`,
+    );
   };
   load("first");
   const payload = client.reply("FUNCTION", "DUMP") as Buffer;
-  for (let i = 1; i < limits.scriptsBytesMax / limits.scriptBytesMax; i++) load(`other${i}`);
+  for (let i = 1; i < limits.scriptsBytesMax / client.engine.limits.scriptBytesMax; i++) load(`other${i}`);
   assert.match(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), /^-TOO_LARGE all libraries/);
   client.engine.raiseVersion(introducedIn.containment);
   assert.equal(client.run("FUNCTION", "RESTORE", payload, "REPLACE"), "OK");

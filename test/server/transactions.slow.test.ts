@@ -13,7 +13,7 @@ import {
 } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { lowerLimits } from "../support/with-limits.ts";
+import { lowerLimits, withLimits } from "../support/with-limits.ts";
 
 /** MULTI, EXEC and WATCH between connections, with a replica that answers at once and with a late one. */
 const replicas: readonly (readonly [name: string, make: MakeReplica])[] = [
@@ -100,6 +100,7 @@ const half = Buffer.alloc(lowLimits.commandBytesMax / 2);
 /** Creates a long value with a short request. */
 const longest = `SETRANGE big 8388607 x`;
 const lowLimit = "CONFIG SET busy-reply-threshold 20";
+const lowBudget = { transactionWorkMax: 20_000_000 };
 const tooLong =
   /^-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms /;
 
@@ -432,12 +433,14 @@ test("pipelined transactions of one client share a log entry", async () => {
 });
 
 test("a transaction's cost includes values that were enlarged right before it", async () => {
-  const lines = [lowLimit, "SETRANGE k 8000000 x", "MULTI", "GET k", "GET k", "GET k", "EXEC", "STRLEN k"];
+  const lines = ["SETRANGE k 8000000 x", "MULTI", "GET k", "GET k", "GET k", "EXEC", "STRLEN k"];
   const sends = Buffer.concat(lines.map((line) => encodeRequest(line.split(" "))));
-  const [seen] = await holdDurably([{ client: 0, sends }], 1, 1);
+  const { conversation } = await openDurably(1, 1);
+  withLimits(lowBudget, () => conversation.take({ client: 0, sends }));
+  const [seen] = conversation.seen();
   const told =
     "-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms (busy-reply-threshold): it was stopped and has changed nothing. Split its work, or raise that setting up to 60000";
-  assert.equal(seen!.received, `+OK\r\n:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
+  assert.equal(seen!.received, `:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
 });
 
 /** Each takes too long for a transaction only because of the commands right before it. */
@@ -461,9 +464,11 @@ for (const [what, front, command, count] of costlyOnes) {
         client: 0,
         sends: Buffer.concat(lines.map((line) => encodeRequest(line.split(" ")))),
       });
-    send([lowLimit, "SETRANGE long 8000000 x"]);
+    send(["SETRANGE long 8000000 x"]);
     const before = conversation.seen()[0]!.received.length;
-    send([...front, "MULTI", ...Array<Line>(count).fill(command), "EXEC", "ECHO end"]);
+    withLimits(lowBudget, () =>
+      send([...front, "MULTI", ...Array<Line>(count).fill(command), "EXEC", "ECHO end"]),
+    );
     const lines = conversation.seen()[0]!.received.slice(before).split("\r\n");
     assert.deepEqual(lines.slice(front.length, front.length + 1 + count), [
       "+OK",
