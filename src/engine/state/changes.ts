@@ -31,6 +31,9 @@ export interface Change {
  */
 export type ChangeListener = (changes: readonly Change[], by: ReplyWriter | undefined) => void;
 
+/** A change whose revision is assigned when it is delivered. A transaction may have millions, so they are not copied. */
+type PendingChange = Omit<Change, "revision"> & { revision: number };
+
 /** A keyspace miss: a read of a key that does not exist. */
 export interface Miss {
   readonly db: number;
@@ -67,7 +70,7 @@ export class Changes {
   /** Pub/Sub messages from scripts and transactions, held until the commit. */
   readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
   readonly #listeners: Set<ChangeListener> = new Set();
-  #pending: Omit<Change, "revision">[] = [];
+  #pending: PendingChange[] = [];
   #names: ChangeNames = { set: "set", removed: defaultRemovalEvent };
 
   /** Number of changes that the running write has made so far. */
@@ -92,7 +95,7 @@ export class Changes {
 
   /** Reports that a key was created, or that its value or deadline changes. */
   set(keyspace: Keyspace, handle: number, isNew: boolean): void {
-    this.#pending.push({ ...changeOf(keyspace, handle, this.#names.set, false), isNew });
+    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew, false));
   }
 
   /**
@@ -107,7 +110,7 @@ export class Changes {
   /** Reports a removal. Must be called before the record is freed, since it reads the key. */
   removed(keyspace: Keyspace, handle: number): void {
     const event = keyspace.isLive(handle) ? this.#names.removed : expiry;
-    const change = changeOf(keyspace, handle, event, true);
+    const change = changeOf(keyspace, handle, event, false, true);
     // RENAME and MOVE write the new key first, but Redis reports the old key first.
     const isMove = event === "rename_from" || event === "move_from";
     this.#pending.splice(isMove ? -1 : this.#pending.length, 0, change);
@@ -115,7 +118,7 @@ export class Changes {
 
   /** Reports a change of all keys of a database. */
   database(db: number, event: string, isRemoval: boolean): void {
-    this.#pending.push({ db, key: undefined, event, isNew: false, isRemoval });
+    this.#pending.push({ db, key: undefined, event, isNew: false, isRemoval, revision: 0 });
   }
 
   /**
@@ -131,7 +134,8 @@ export class Changes {
   /** Delivers the changes of a finished write or transaction to all listeners. */
   flush(revision: number, by?: ReplyWriter): void {
     if (this.#pending.length === 0) return;
-    const changes = this.#pending.map((change) => ({ ...change, revision }));
+    const changes = this.#pending;
+    for (const change of changes) change.revision = revision;
     this.#pending = [];
     for (const listener of this.#listeners) listener(changes, by);
   }
@@ -154,11 +158,12 @@ function changeOf(
   keyspace: Keyspace,
   handle: number,
   event: string,
+  isNew: boolean,
   isRemoval: boolean,
-): Omit<Change, "revision"> {
+): PendingChange {
   const { arena, db } = keyspace;
   const start = keyStart(arena, handle);
   // Copy the key, since its slot may hold another record by the time listeners run.
   const key = Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle)));
-  return { db, key, event, isNew: false, isRemoval };
+  return { db, key, event, isNew, isRemoval, revision: 0 };
 }
