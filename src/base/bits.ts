@@ -127,3 +127,31 @@ export function combineBits(
     joined.setUint8(at, ((a ^ b) & differing) | (a & b & common));
   }
 }
+
+/**
+ * Adds the `length` bytes of `value` from `start` to a count of 1 bits per position. `once` has the bits that
+ * were set in exactly one value so far, and `repeated` those that were set in several.
+ */
+export function countOccurrences(
+  once: DataView,
+  repeated: DataView,
+  value: DataView,
+  start: number,
+  length: number,
+): void {
+  let at = 0;
+  for (const whole = length - 3; at < whole; at += 4) {
+    const before = once.getInt32(at, true);
+    const bits = value.getInt32(start + at, true);
+    const several = repeated.getInt32(at, true) | (before & bits);
+    repeated.setInt32(at, several, true);
+    once.setInt32(at, (before | bits) & ~several, true);
+  }
+  for (; at < length; at++) {
+    const before = once.getUint8(at);
+    const bits = value.getUint8(start + at);
+    const several = repeated.getUint8(at) | (before & bits);
+    repeated.setUint8(at, several);
+    once.setUint8(at, (before | bits) & ~several);
+  }
+}

@@ -70,6 +70,11 @@ export const stepsPerLookup = 400;
 export const stepsPerSearchedElement = 4;
 /** Steps to add, remove or move one element in a large hash or sorted set. */
 export const stepsPerChange = 1_000;
+/** Computing the XXH3 digest of a value: the fixed part, and each byte. */
+export const stepsPerDigest = 3_000;
+export const stepsPerDigestedByte = 2;
+/** Moving a pending entry in the delivery order of its consumer group, for XNACK and XREADGROUP CLAIM. */
+export const stepsPerOrderedDelivery = 3_000;
 /** Steps per element that LREM removes, including the seek back to its position. */
 export const stepsPerListRemoval = 250;
 /** Steps to pick one element at random, including the seek to it. */

@@ -1,6 +1,7 @@
 import { commandTable } from "./commands/index.ts";
 import { Executor } from "./executor/executor.ts";
 import { State } from "./state/state.ts";
+import { introducedIn } from "./version.ts";
 
 /**
  * The deterministic state machine: a State with an Executor for all commands. The same entries produce the same state and the
@@ -8,4 +9,11 @@ import { State } from "./state/state.ts";
  */
 export class Engine extends State {
   readonly executor: Executor = new Executor(this, commandTable);
+
+  /** Also serves the blocked commands that the new time has made ready, such as XREADGROUP CLAIM. */
+  override advance(now: number, limit: number): number {
+    const removed = super.advance(now, limit);
+    if (this.waiters.hasReady && this.version >= introducedIn.productionSizes) this.executor.serveWaiters();
+    return removed;
+  }
 }

@@ -6,9 +6,9 @@ import { examples, plainExamples } from "../../test/support/rdb/examples.ts";
 import { payload } from "../../test/support/rdb/old-forms.ts";
 import { otherForms } from "../../test/support/rdb/old-values.ts";
 import { decodeDump, encodeDump } from "./dump.ts";
-import type { RdbVersion } from "./value.ts";
+import type { RdbVersion } from "./version.ts";
 
-const versions: readonly RdbVersion[] = [9, 10, 11, 12];
+const versions: readonly RdbVersion[] = [9, 10, 11, 12, 14, 80];
 
 function read(dump: Buffer, textBytesMax?: number): Value {
   const found = new Collector();
@@ -93,7 +93,7 @@ test("a payload with a wrong version or checksum is rejected with the Redis erro
     damaged[bit >> 3]! ^= 1 << (bit & 7);
     assert.throws(() => read(damaged), { code: "ERR", message });
   }
-  assert.throws(() => read(payload(0, Buffer.from("\x01a"), 13)), { message });
+  assert.throws(() => read(payload(0, Buffer.from("\x01a"), 15)), { message });
   assert.throws(() => read(Buffer.alloc(9)), { message });
 });
 

@@ -1,10 +1,12 @@
 import { KvorumError } from "../base/errors.ts";
 import { viewOf } from "../base/words.ts";
 import { Crc64 } from "./crc64.ts";
+import { codes } from "./file.ts";
 import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
 import { readValue } from "./read-value.ts";
-import { newestVersion, type RdbVersion, type ValueSink, valueTypes } from "./value.ts";
+import { isStreamType, type ValueSink } from "./value.ts";
+import { type Dialect, dialectOf, type RdbVersion, redis7Version } from "./version.ts";
 import { ValueWriter } from "./write-value.ts";
 
 /**
@@ -28,28 +30,50 @@ export function decodeDump(
   textBytesMax?: number,
   roundsLargeIntegers: boolean = false,
 ): void {
-  if (!hasValidFooter(bytes, from, to))
-    throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
+  if (!hasValidFooter(bytes, from, to)) throw wrongFooter();
   const input = new RdbInput(bytes, from, to - dumpFooterBytes, textBytesMax);
   input.setRounding(roundsLargeIntegers);
+  input.dialect = dialectOfDump(bytes, to)!;
   if (!input.hasBytes(1)) input.refuse("no value");
+  if (input.dialect === "redis8" && bytes[from] === codes.keyMetadata) {
+    sink.unknown("a value with metadata of a module");
+    return;
+  }
   const { done, value: count } = readValue(input, input.byte(), sink).next();
   if (done !== true) input.refuse("the value is cut off");
   if (count === 0) input.refuse("a collection without elements");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
 }
 
+/** The error of Redis for a payload with an unsupported version or a wrong checksum. */
+export function wrongFooter(): KvorumError {
+  return new KvorumError("ERR", "DUMP payload version or checksum are wrong");
+}
+
 /** Whether the payload contains a stream and has a valid footer. */
 export function isStreamDump(bytes: Buffer, from: number, to: number): boolean {
-  const { stream, stream2, stream3 } = valueTypes;
-  const type = bytes[from];
-  return (type === stream || type === stream2 || type === stream3) && hasValidFooter(bytes, from, to);
+  const dialect = to - from < dumpFooterBytes ? undefined : dialectOfDump(bytes, to);
+  return dialect !== undefined && isStreamType(bytes[from]!, dialect) && hasValidFooter(bytes, from, to);
+}
+
+/** Returns the dialect of the payload that ends at `to`, or undefined if kvorum cannot read its version. */
+export function dialectOfDump(bytes: Buffer, to: number): Dialect | undefined {
+  return dialectOf(versionOfDump(bytes, to));
+}
+
+/** Whether the payload has a later RDB version than that of Redis 7.4, the last that release 0.1.0 reads. */
+export function isRecentDump(bytes: Buffer, from: number, to: number): boolean {
+  return to - from >= dumpFooterBytes && versionOfDump(bytes, to) > redis7Version;
+}
+
+function versionOfDump(bytes: Buffer, to: number): number {
+  return viewOf(bytes).getUint16(to - dumpFooterBytes, true);
 }
 
 /** Whether the payload's footer has a supported RDB version and a correct checksum. */
 export function hasValidFooter(bytes: Buffer, from: number, to: number): boolean {
   if (to - from < dumpFooterBytes) return false;
-  if (viewOf(bytes).getUint16(to - dumpFooterBytes, true) > newestVersion) return false;
+  if (dialectOfDump(bytes, to) === undefined) return false;
   const checksum = new Crc64();
   checksum.add(bytes, from, to - checksumBytes);
   return checksum.isAt(bytes, to - checksumBytes);

@@ -76,8 +76,9 @@ test("a damaged or truncated file is rejected", () => {
     assert.throws(() => read(damaged), { code: "ERR", message: /^Bad data format: .*, at byte \d+$/ });
   }
   assert.throws(() => read(Buffer.concat([file, Buffer.from("*1\r\n")])), /continues after its checksum/);
-  assert.throws(() => read(fileOf(Buffer.alloc(0), "0013")), /version 13 .* is newer than 12/);
-  assert.throws(() => read(Buffer.from("not a file of Redis")), /no RDB file/);
+  assert.throws(() => read(fileOf(Buffer.alloc(0), "0015")), /version 15 .* is newer than 14/);
+  assert.throws(() => read(Buffer.from("VALKEY081")), /version 81 .* is newer than 80/);
+  assert.throws(() => read(Buffer.from("not a file of Redis")), /not an RDB file/);
 });
 
 test("a key is read with its metadata, and non-key records are skipped by name", () => {
@@ -154,5 +155,22 @@ test("a string that is too long for the reader is skipped", () => {
       found.values.map(({ elements }) => elements),
       [["short"], ["123456"]],
     );
+  }
+});
+
+test("opcode 243 is key metadata in a file of Redis, and a slot migration in one of Valkey", () => {
+  const key = Buffer.from("\0\x01k\x01v", "latin1");
+  // One class with an integer and a string; a job with two ranges of slots.
+  const metadata = Buffer.from("\xf3\x01abcd\x02\x05\x05\x02xy\0", "latin1");
+  const migration = Buffer.from("\xf3\x03job\x02\x00\x07\x09\x7f\xff", "latin1");
+  const ofValkey = fileOf(Buffer.concat([migration, key]));
+  ofValkey.write("VALKEY080");
+  for (const [file, named] of [
+    [fileOf(Buffer.concat([metadata, key]), "0014"), /metadata that modules/],
+    [ofValkey, /slot migration/],
+  ] as const) {
+    const found = read(file, 1);
+    assert.match(found.others.join(), named);
+    assert.equal(found.keys.length, 1);
   }
 });

@@ -3,11 +3,13 @@ import type { ValueSink } from "./value.ts";
 /**
  * The opcodes of an RDB file, which has this layout:
  *
- *     "REDIS" and a four-digit version
+ *     "REDIS" and a four-digit version, or "VALKEY" and a three-digit one
  *     (opcode | value type) …      a value type is followed by a key and its value
  *     0xff, CRC-64 of all preceding bytes
  */
 export const codes = {
+  /** Metadata that modules have attached to the next key. In Valkey's files, an unfinished slot migration. */
+  keyMetadata: 243,
   slot: 244,
   functions: 245,
   moduleData: 247,

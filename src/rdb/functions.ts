@@ -1,5 +1,5 @@
 import { KvorumError } from "../base/errors.ts";
-import { dumpFooterBytes, finishDump, hasValidFooter } from "./dump.ts";
+import { dumpFooterBytes, finishDump, hasValidFooter, wrongFooter } from "./dump.ts";
 import { codes } from "./file.ts";
 import { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
@@ -23,8 +23,7 @@ export function encodeFunctions(libraries: readonly Buffer[]): Buffer {
  * it is corrupt or decompresses to more than `bytesMax` bytes.
  */
 export function decodeFunctions(bytes: Buffer, from: number, to: number, bytesMax?: number): Buffer[] {
-  if (!hasValidFooter(bytes, from, to))
-    throw new KvorumError("ERR", "DUMP payload version or checksum are wrong");
+  if (!hasValidFooter(bytes, from, to)) throw wrongFooter();
   const input = new RdbInput(bytes, from, to - dumpFooterBytes, bytesMax);
   const text = new Text();
   const libraries: Buffer[] = [];

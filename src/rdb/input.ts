@@ -3,6 +3,7 @@ import { viewOf } from "../base/words.ts";
 import { refuseData } from "./fault.ts";
 import { canUnpackTo } from "./lzf.ts";
 import { Text } from "./text.ts";
+import type { Dialect } from "./version.ts";
 
 /**
  * A resumable parser. It yields when it needs more input, and continues after the caller has added some. Code
@@ -36,6 +37,7 @@ export class RdbInput {
   passed: number;
   /** String values longer than this are skipped without being buffered. */
   stringBytesMax: number = Number.POSITIVE_INFINITY;
+  dialect: Dialect = "redis7";
   readonly #textBytesMax: number;
   /** Offset just past the length that `#lengthAt` last decoded. */
   #lengthEnd = 0;

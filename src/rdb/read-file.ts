@@ -3,8 +3,8 @@ import { Crc64 } from "./crc64.ts";
 import { codes, type FileSink, type KeyMetadata } from "./file.ts";
 import { RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { readValue } from "./read-value.ts";
-import { skipModule } from "./skip-value.ts";
-import { newestVersion } from "./value.ts";
+import { skipKeyMetadata, skipModule, skipSlotImport } from "./skip-value.ts";
+import { redis8Version, valkeyVersion } from "./version.ts";
 
 /**
  * Streaming parser for an RDB file that arrives in chunks of any size:
@@ -90,7 +90,7 @@ export class RdbReader {
       while (!input.hasBytes(1)) yield;
       const type = input.byte();
       if (type === codes.end) break;
-      if (type >= codes.slot) {
+      if (type >= codes.keyMetadata) {
         yield* readCode(input, type, metadata, sink);
         continue;
       }
@@ -123,16 +123,18 @@ const headBytes = 9;
 function* readHead(input: RdbInput): Steps<number> {
   while (!input.hasBytes(headBytes)) yield;
   const head = input.bytes.toString("latin1", input.at, input.at + headBytes);
-  const version = /^REDIS(\d{4})$/.exec(head)?.[1];
-  if (head.startsWith("VALKEY"))
-    input.refuse("kvorum cannot read the RDB format of Valkey 9 and later: import from the running server");
-  if (version === undefined) input.refuse("this is no RDB file of Redis");
-  if (Number(version) > newestVersion)
+  const [, redis, valkey] = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/.exec(head) ?? [];
+  if (redis === undefined && valkey === undefined) input.refuse("this is not an RDB file of Redis or Valkey");
+  const version = Number(redis ?? valkey);
+  const newest = valkey === undefined ? redis8Version : valkeyVersion;
+  if (version > newest)
     input.refuse(
-      `version ${Number(version)} of the format is newer than ${newestVersion}, which kvorum reads: import from the running server`,
+      `version ${version} of the format is newer than ${newest}, which kvorum reads: import from the running server`,
     );
+  // Like Redis, accept newer types than the version implies. `kvorum export` writes the header before it knows them.
+  input.dialect = valkey === undefined ? "redis8" : "valkey";
   input.at += headBytes;
-  return Number(version);
+  return version;
 }
 
 /** Reads the data that follows an opcode: metadata for the next key or for the file. */
@@ -169,6 +171,15 @@ function* readCode(input: RdbInput, code: number, facts: KeyMetadata, sink: File
       return;
     case codes.moduleData:
       sink.skipped(`data of the module ${yield* skipModule(input)}`);
+      return;
+    case codes.keyMetadata:
+      if (input.dialect === "valkey") {
+        yield* skipSlotImport(input);
+        sink.skipped("the rest of a slot migration that was in progress when the file was saved");
+      } else {
+        yield* skipKeyMetadata(input);
+        sink.skipped("the metadata that modules have attached to keys");
+      }
       return;
     case codes.sizes:
     case codes.slot:

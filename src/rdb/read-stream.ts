@@ -4,8 +4,9 @@ import { copyBytes, viewOf } from "../base/words.ts";
 import { type RdbInput, readLength, readText, type Steps } from "./input.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { entryFlags } from "./packed/stream-node.ts";
+import { skipIdempotentIds } from "./skip-value.ts";
 import { Text } from "./text.ts";
-import { type ConsumerValue, type GroupValue, type StreamSink, valueTypes } from "./value.ts";
+import { type GroupValue, type PendingValue, type StreamSink, valueTypes } from "./value.ts";
 
 /** Size limits for reading a stream. */
 interface StreamLimits {
@@ -21,7 +22,7 @@ interface StreamLimits {
 const unbounded: StreamLimits = { count() {}, fieldsMax: Number.POSITIVE_INFINITY };
 
 /**
- * Reads a stream in any of its three RDB encodings, skipping deleted entries. Throws KvorumError if it is
+ * Reads a stream in any of its RDB encodings, skipping deleted entries. Throws KvorumError if it is
  * corrupt.
  */
 export function* readStream(
@@ -58,7 +59,8 @@ export function* readStream(
       input.refuse("a group that comes twice");
     groups.push(group);
   }
-  sink.end({ lastId, deletedId, added, groups });
+  const hasIdempotentIds = type >= valueTypes.stream4 && (yield* skipIdempotentIds(input));
+  sink.end({ lastId, deletedId, added, groups, ...(hasIdempotentIds && { hasIdempotentIds }) });
 }
 
 function* readNode(
@@ -111,38 +113,46 @@ function* readGroup(input: RdbInput, type: number, count: (bytes: number) => voi
   const lastId = new StreamId();
   yield* readId(input, lastId);
   const read = type === valueTypes.stream ? -1 : yield* readInt64(input);
-  const pending = new Map<string, ConsumerValue["pending"][number]>();
+  const pending = new Map<string, PendingValue>();
   for (let left = yield* readLength(input); left > 0; left--) {
     while (!input.hasBytes(streamIdBytes + 8)) yield;
     const id = rawId(input);
     const deliveredAt = input.int64();
     count(streamIdBytes);
-    pending.set(String(id), { id, deliveredAt, deliveries: yield* readLength(input) });
+    // XNACK FATAL sets the count to 2^63 − 1. Older encodings keep the rounding that old log entries rely on.
+    const deliveries = yield* type >= valueTypes.stream4 ? readInt64(input) : readLength(input);
+    pending.set(String(id), { id, deliveredAt, deliveries });
   }
-  const group: GroupValue = { name, lastId, read, consumers: [] };
+  const consumers: GroupValue["consumers"] = [];
   const names = new Set<string>();
   for (let left = yield* readLength(input); left > 0; left--) {
     const consumer = yield* readCopy(input);
     if (names.size === names.add(consumer.toString("latin1")).size)
       input.refuse("a consumer that comes twice");
     while (!input.hasBytes(16)) {
-      if (type !== valueTypes.stream3 && input.hasBytes(8)) break;
+      if (type < valueTypes.stream3 && input.hasBytes(8)) break;
       yield;
     }
     count(consumer.length);
     const seenAt = input.int64();
-    const activeAt = type === valueTypes.stream3 ? input.int64() : seenAt;
-    const own: ConsumerValue["pending"] = [];
-    for (let ids = yield* readLength(input); ids > 0; ids--) {
-      while (!input.hasBytes(streamIdBytes)) yield;
-      const id = String(rawId(input));
-      own.push(pending.get(id) ?? input.refuse("a consumer's entry that its group does not have"));
-      pending.delete(id);
-    }
-    group.consumers.push({ name: consumer, seenAt, activeAt, pending: own });
+    const activeAt = type >= valueTypes.stream3 ? input.int64() : seenAt;
+    consumers.push({ name: consumer, seenAt, activeAt, pending: yield* takePending(input, pending) });
   }
+  const released = type === valueTypes.stream5 ? yield* takePending(input, pending) : [];
   if (pending.size > 0) input.refuse("a pending entry without a consumer");
-  return group;
+  return { name, lastId, read, consumers, released };
+}
+
+/** Reads a list of IDs, and moves their entries out of a group's pending entries, `unassigned`. */
+function* takePending(input: RdbInput, unassigned: Map<string, PendingValue>): Steps<PendingValue[]> {
+  const taken: PendingValue[] = [];
+  for (let left = yield* readLength(input); left > 0; left--) {
+    while (!input.hasBytes(streamIdBytes)) yield;
+    const id = String(rawId(input));
+    taken.push(unassigned.get(id) ?? input.refuse("a consumer's entry that its group does not have"));
+    unassigned.delete(id);
+  }
+  return taken;
 }
 
 function* readCopy(input: RdbInput): Steps<Buffer> {

@@ -5,15 +5,26 @@ import { Listpack } from "./packed/listpack.ts";
 import { Ziplist } from "./packed/ziplist.ts";
 import { Zipmap } from "./packed/zipmap.ts";
 import { readStream } from "./read-stream.ts";
-import { skipModule } from "./skip-value.ts";
+import { skipArray, skipModule } from "./skip-value.ts";
 import { Text } from "./text.ts";
-import { noStreamSink, valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
+import { isStreamType, noStreamSink, valueTypes as types, type ValueKind, type ValueSink } from "./value.ts";
 
 /**
  * Reads a value of RDB type `type` (see `valueTypes`) and passes it to `sink`. Returns its number of
  * elements. Throws KvorumError if the input is corrupt; the sink may already have received part of the value.
  */
 export function* readValue(input: RdbInput, type: number, sink: ValueSink): Steps<number> {
+  const { dialect } = input;
+  if (isStreamType(type, dialect)) return yield* emitStream(input, type, sink);
+  if (dialect === "valkey" && type >= types.valkeyHash) {
+    if (type !== types.valkeyHash) input.refuse(`a value of the unknown type ${type}`);
+    return yield* readValkeyFields(input, sink);
+  }
+  if (dialect === "redis8" && type === types.array) {
+    yield* skipArray(input);
+    sink.unknown("a value of the type array");
+    return 1;
+  }
   switch (type) {
     case types.string:
       if (yield* skipLongText(input)) {
@@ -41,10 +52,6 @@ export function* readValue(input: RdbInput, type: number, sink: ValueSink): Step
     case types.listZiplists:
     case types.listNodes:
       return yield* readNodes(input, type, sink);
-    case types.stream:
-    case types.stream2:
-    case types.stream3:
-      return yield* emitStream(input, type, sink);
     case types.module:
       sink.unknown(`a value of the module ${yield* skipModule(input)}`);
       return 1;
@@ -101,6 +108,22 @@ function* readExpiringFields(input: RdbInput, hasEarliest: boolean, sink: ValueS
     input.text(input.first);
     input.text(input.second);
     emitField(input, after === 0 ? 0 : earliest + after - 1, sink);
+  }
+  sink.end();
+  return count;
+}
+
+/** Reads Valkey's hash with field TTLs. Each value is followed by its expiry time, or by -1 for none. */
+function* readValkeyFields(input: RdbInput, sink: ValueSink): Steps<number> {
+  const count = yield* readLength(input);
+  sink.begin("hash", count, true);
+  for (let i = 0; i < count; i++) {
+    while (!input.hasTexts(2, 8)) yield;
+    input.text(input.first);
+    input.text(input.second);
+    const deadline = input.int64();
+    // Valkey allows later times than Redis, and 0 is a time in the past.
+    emitField(input, deadline === -1 ? 0 : Math.min(deadline || 1, fieldDeadlineMax), sink);
   }
   sink.end();
   return count;

@@ -5,7 +5,8 @@ import { intsetHeadBytes } from "./packed/intset.ts";
 import { Listpack } from "./packed/listpack.ts";
 import { ListpackWriter } from "./packed/write-listpack.ts";
 import { Text } from "./text.ts";
-import { type RdbVersion, type ValueKind, valueTypes } from "./value.ts";
+import { type ValueKind, valueTypes } from "./value.ts";
+import type { RdbVersion } from "./version.ts";
 
 /**
  * The default limits up to which Redis uses a compact encoding for a collection. A hash field and its value

@@ -1,5 +1,6 @@
 import type { Int64 } from "../base/int64.ts";
 import type { StreamId } from "../base/stream-id.ts";
+import type { Dialect } from "./version.ts";
 
 /** Value types that Redis and kvorum both support, named as TYPE reports them. */
 export type ValueKind = "string" | "list" | "set" | "hash" | "zset";
@@ -68,6 +69,8 @@ export interface StreamState {
   /** Number of entries ever added to the stream. */
   readonly added: Int64;
   readonly groups: readonly GroupValue[];
+  /** Whether the source also had idempotent IDs (XADD IDMP of Redis 8.6), which kvorum does not store. */
+  readonly hasIdempotentIds?: boolean;
 }
 
 export interface GroupValue {
@@ -76,6 +79,15 @@ export interface GroupValue {
   /** The group's entries-read counter; -1 if unknown. */
   readonly read: Int64;
   readonly consumers: ConsumerValue[];
+  /** The pending entries that XNACK has released and no consumer owns, in the order of their release. */
+  readonly released: PendingValue[];
+}
+
+export interface PendingValue {
+  readonly id: StreamId;
+  /** Time of the last delivery, in ms since 1970; 0 for a released entry. */
+  readonly deliveredAt: number;
+  readonly deliveries: Int64;
 }
 
 export interface ConsumerValue {
@@ -86,7 +98,7 @@ export interface ConsumerValue {
    */
   readonly seenAt: number;
   readonly activeAt: number;
-  readonly pending: { readonly id: StreamId; readonly deliveredAt: number; readonly deliveries: number }[];
+  readonly pending: PendingValue[];
 }
 
 /** A sink that discards a stream. */
@@ -120,11 +132,17 @@ export const valueTypes = {
   expiringListpackPreGa: 23,
   expiringHash: 24,
   expiringListpack: 25,
+  /** Redis 8.6 added idempotent IDs to streams, and 8.8 added released entries and arrays. */
+  stream4: 26,
+  stream5: 27,
+  array: 28,
+  /** Valkey's hash with field TTLs, which has the code of `expiringHashPreGa`. */
+  valkeyHash: 22,
 } as const;
 
-/**
- * The RDB versions that can be written. 9 was introduced by Redis 5, 10 by 7.0, 11 by 7.2 and 12 by 7.4. Each
- * release reads all older versions.
- */
-export type RdbVersion = 9 | 10 | 11 | 12;
-export const newestVersion: RdbVersion = 12;
+/** Whether a type code denotes a stream in the given dialect. */
+export function isStreamType(type: number, dialect: Dialect): boolean {
+  const { stream, stream2, stream3, stream4, stream5 } = valueTypes;
+  if (type === stream4 || type === stream5) return dialect === "redis8";
+  return type === stream || type === stream2 || type === stream3;
+}

@@ -1,11 +1,11 @@
 import { Crc64 } from "./crc64.ts";
 import { codes } from "./file.ts";
 import { Output } from "./output.ts";
-import type { RdbVersion } from "./value.ts";
+import { type RdbVersion, valkeyVersion } from "./version.ts";
 import { ValueWriter } from "./write-value.ts";
 
 /**
- * Writes an RDB file that any Redis release supporting that RDB version can load. Usage:
+ * Writes an RDB file that any Redis or Valkey release supporting that RDB version can load. Usage:
  *
  *     const file = new RdbWriter(10);
  *     const value = file.key(0, deadline, bytes, from, to);
@@ -18,6 +18,8 @@ import { ValueWriter } from "./write-value.ts";
  *     await stream.write(file.end());
  */
 export class RdbWriter {
+  /** The type codes of the values written so far. */
+  readonly types: Set<number> = new Set();
   readonly #out = new Output();
   readonly #checksum = new Crc64();
   readonly #value: ValueWriter;
@@ -31,13 +33,16 @@ export class RdbWriter {
    */
   constructor(version: RdbVersion, auxFields: Readonly<Record<string, string>> = {}) {
     const out = this.#out;
-    const head = Buffer.from(`REDIS${String(version).padStart(4, "0")}`);
+    const head = Buffer.from(
+      version === valkeyVersion ? `VALKEY0${version}` : `REDIS${String(version).padStart(4, "0")}`,
+    );
     out.raw(head, 0, head.length);
     for (const [name, value] of Object.entries(auxFields)) {
       out.byte(codes.fact);
       for (const text of [name, value]) out.text(Buffer.from(text), 0, Buffer.byteLength(text));
     }
     this.#value = new ValueWriter(out, version, (type) => {
+      this.types.add(type);
       out.byte(type);
       out.raw(this.#key.bytes, 0, this.#key.end);
     });

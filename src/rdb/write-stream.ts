@@ -4,7 +4,7 @@ import { viewOf } from "../base/words.ts";
 import { Output } from "./output.ts";
 import { nodeBytesMax, nodeEntriesMax, textsOf, writeEntry, writeHead } from "./packed/stream-node.ts";
 import { ListpackWriter } from "./packed/write-listpack.ts";
-import type { GroupValue, StreamEntry, StreamSink, StreamState } from "./value.ts";
+import type { GroupValue, PendingValue, StreamEntry, StreamSink, StreamState } from "./value.ts";
 import { valueTypes } from "./value.ts";
 
 /**
@@ -13,7 +13,8 @@ import { valueTypes } from "./value.ts";
  */
 export class StreamWriter implements StreamSink {
   readonly out: Output = new Output();
-  readonly type: number;
+  /** The type code of the encoding. It is final after `end`. */
+  type: number;
   nodes = 0;
   readonly #pack = new ListpackWriter();
   /** The entries buffered for the next node. */
@@ -40,12 +41,15 @@ export class StreamWriter implements StreamSink {
 
   end({ lastId, deletedId, added, groups }: StreamState): void {
     const { out } = this;
+    // Only Redis 8.8 and later can read released entries, so their encoding is used only if there are any.
+    if (groups.some(({ released }) => released.length > 0)) this.type = valueTypes.stream5;
     this.#writeNode();
     out.length(this.#length);
     for (const id of [lastId, this.#firstId ?? new StreamId(), deletedId]) writeId(out, id);
     writeInt64(out, added);
     out.length(groups.length);
     for (const group of groups) this.#writeGroup(group);
+    if (this.type === valueTypes.stream5) writeNoIdempotentIds(out);
   }
 
   #writeNode(): void {
@@ -69,27 +73,40 @@ export class StreamWriter implements StreamSink {
     this.#bytes = 0;
   }
 
-  #writeGroup({ name, lastId, read, consumers }: GroupValue): void {
+  #writeGroup({ name, lastId, read, consumers, released }: GroupValue): void {
     const { out } = this;
     out.text(name, 0, name.length);
     writeId(out, lastId);
     writeInt64(out, read);
-    const all = consumers.flatMap(({ pending }) => pending).sort((a, b) => a.id.compare(b.id));
+    const all = consumers
+      .flatMap(({ pending }) => pending)
+      .concat(released)
+      .sort((a, b) => a.id.compare(b.id));
     out.length(all.length);
     for (const { id, deliveredAt, deliveries } of all) {
       out.raw(bytesOf(id), 0, streamIdBytes);
       out.int64(deliveredAt);
-      out.length(deliveries);
+      writeInt64(out, deliveries);
     }
     out.length(consumers.length);
     for (const consumer of consumers) {
       out.text(consumer.name, 0, consumer.name.length);
       out.int64(consumer.seenAt);
-      if (this.type === valueTypes.stream3) out.int64(consumer.activeAt);
-      out.length(consumer.pending.length);
-      for (const { id } of consumer.pending) out.raw(bytesOf(id), 0, streamIdBytes);
+      if (this.type >= valueTypes.stream3) out.int64(consumer.activeAt);
+      this.#writeIds(consumer.pending);
     }
+    if (this.type === valueTypes.stream5) this.#writeIds(released);
   }
+
+  #writeIds(entries: readonly PendingValue[]): void {
+    this.out.length(entries.length);
+    for (const { id } of entries) this.out.raw(bytesOf(id), 0, streamIdBytes);
+  }
+}
+
+/** Writes the state of XADD IDMP for a stream that has not used it: Redis' two default settings, and zeros. */
+export function writeNoIdempotentIds(out: Output): void {
+  for (const number of [100, 100, 0, 0, 0]) out.length(number);
 }
 
 function haveSameFields({ texts }: StreamEntry, other: StreamEntry): boolean {

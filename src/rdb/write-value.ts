@@ -3,7 +3,8 @@ import { KvorumError } from "../base/errors.ts";
 import type { Output } from "./output.ts";
 import { SmallCollection } from "./small-collection.ts";
 import { Text } from "./text.ts";
-import { type RdbVersion, type StreamSink, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
+import { type StreamSink, type StreamState, type ValueKind, type ValueSink, valueTypes } from "./value.ts";
+import { type RdbVersion, valkeyVersion } from "./version.ts";
 import { StreamWriter } from "./write-stream.ts";
 
 /**
@@ -20,6 +21,8 @@ export class ValueWriter implements ValueSink {
    * `Text.roundsLargeIntegers`.
    */
   roundsLargeIntegers = false;
+  /** Converts the metadata and groups of each stream before they are encoded. */
+  adaptStream = (state: StreamState): StreamState => state;
   readonly #field = new Text();
   #kind: ValueKind = "string";
   #isSmall = false;
@@ -69,9 +72,11 @@ export class ValueWriter implements ValueSink {
     this.#count++;
     // The format stores 1 plus the offset from the hash's earliest expiry time, which is unknown here.
     // `#beginLarge` writes 1 ms as the earliest time, so the stored number equals `deadline`.
-    if (this.#hasDeadlines) this.#out.length(deadline);
+    const isValkey = this.#version === valkeyVersion;
+    if (this.#hasDeadlines && !isValkey) this.#out.length(deadline);
     this.#text(this.#field.bytes, this.#field.from, this.#field.to);
     this.#text(bytes, from, to);
+    if (this.#hasDeadlines && isValkey) this.#out.int64(deadline || -1);
   }
 
   /** Adds a sorted set member. Members must be added in order: by score, then by bytes. */
@@ -97,7 +102,7 @@ export class ValueWriter implements ValueSink {
     return {
       entry: (entry) => writer.entry(entry),
       end: (state) => {
-        writer.end(state);
+        writer.end(this.adaptStream(state));
         this.beginStream(writer);
         this.encoded(writer.out.take());
       },
@@ -131,9 +136,13 @@ export class ValueWriter implements ValueSink {
 
   #beginLarge(): void {
     const out = this.#out;
-    this.#writeType(this.#hasDeadlines ? valueTypes.expiringHash : valueTypes[this.#kind]);
+    if (!this.#hasDeadlines) this.#writeType(valueTypes[this.#kind]);
+    else if (this.#version === valkeyVersion) this.#writeType(valueTypes.valkeyHash);
+    else {
+      this.#writeType(valueTypes.expiringHash);
+      out.int64(1);
+    }
     if (this.#kind === "string") return;
-    if (this.#hasDeadlines) out.int64(1);
     if (this.#declaredCount < 0) out.openLength();
     else out.length(this.#declaredCount);
   }

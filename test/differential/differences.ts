@@ -128,6 +128,36 @@ export const knownDifferences: readonly KnownDifference[] = [
     kvorum: ":0",
   },
   {
+    title: "`DIGEST`, `MSETEX`, `SET` with `IFNE`, `IFDEQ` or `IFDNE`",
+    conversation: readScript("SET a 1 | SET a 2 IFDEQ 65cd25028f98f158"),
+    redis: "-ERR syntax error",
+    kvorum: "+OK",
+  },
+  {
+    title: "`BITOP` with `DIFF`, `DIFF1`, `ANDOR` or `ONE`",
+    conversation: readScript("SET a 1 | BITOP ONE b a"),
+    redis: "-ERR syntax error",
+    kvorum: ":1",
+  },
+  {
+    title: "`XREADGROUP` with `CLAIM`, `XNACK`",
+    conversation: readScript("XADD s 1 f v | XGROUP CREATE s g 0 | XREADGROUP GROUP g c CLAIM 0 STREAMS s >"),
+    redis: "-ERR syntax error",
+    kvorum: "*1",
+  },
+  {
+    title: "`INCREX`, `AGGREGATE COUNT` of `ZUNION` and `ZINTER`",
+    conversation: readScript("ZADD z 5 m | ZUNION 1 z AGGREGATE COUNT"),
+    redis: "-ERR syntax error",
+    kvorum: "*1",
+  },
+  {
+    title: "`RESTORE` of payloads from Redis up to 8.8 and Valkey up to 9.1",
+    conversation: says(step("RESTORE", "a", 0, Buffer.from("AAV2YWx1ZVAATtwIqV/4/Jo=", "base64"))),
+    redis: "-ERR DUMP payload version or checksum are wrong",
+    kvorum: "+OK",
+  },
+  {
     title: "`IF`, `ELSE` within MULTI",
     conversation: readScript("SET a 1 | MULTI | IF a NUMBER > 0"),
     redis: "-ERR unknown command 'IF', with args beginning with: 'a' 'NUMBER' '>' '0' ",

@@ -13,7 +13,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 const program8 = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 const redis8 = requireRight(
   existsSync(program8),
-  "compare with Redis 8.6 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
   "the comparison with Redis 7.0 covers most commands",
 );
 
@@ -73,6 +73,8 @@ const handWritten = [
   ],
   ...[
     "mset k0 1 k1 1",
+    "msetex 2 k0 k2 k1 1 ex 1",
+    "xreadgroup group g c claim 0 streams k0 k1 > >",
     "del k0 k1",
     "lmpop 2 k0 k1 left",
     "zunionstore k0 2 k1 k2",
@@ -135,10 +137,10 @@ async function differences(program: string, otherFlags: RegExp): Promise<string[
 
 test("key permissions match Redis 7.0 for every command and option", redis, async () => {
   // Redis 7.0 does not have these options.
-  assert.deepEqual(await differences(redis.path, /IFEQ|IFREV/), []);
+  assert.deepEqual(await differences(redis.path, /IF(?:D?EQ|D?NE|REV)/), []);
 });
 
-test("key permissions match Redis 8.6 for every command and option", redis8, async () => {
+test("key permissions match Redis 8.8 for every command and option", redis8, async () => {
   // IFREV is kvorum's own option. SINTERSTORE has the flags of Redis 7.0, which need the same permissions.
   assert.deepEqual(await differences(program8, /IFREV|^sinterstore/), []);
 });

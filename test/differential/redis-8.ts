@@ -15,6 +15,8 @@ export interface Family {
 }
 
 const commands = 400;
+/** Each batch has its own timeout, which a small one meets even on a busy machine. */
+const stepsPerBatch = 100;
 
 /**
  * A relative time starts when its command arrives. Absolute times, which are after the year 2090, must be
@@ -79,10 +81,12 @@ async function open(port: number, protocol: number): Promise<Side> {
   const subscriber = await RawClient.connect(port);
   await subscriber.call("PSUBSCRIBE", "*");
   return {
-    ask: async (steps) => ({
-      replies: await system.askAll(0, steps),
-      events: (await messagesOf(subscriber)).join(" ").split("pmessage,*,end,of turn"),
-    }),
+    async ask(steps) {
+      const replies: ReplyTree[] = [];
+      for (let from = 0; from < steps.length; from += stepsPerBatch)
+        replies.push(...(await system.askAll(0, steps.slice(from, from + stepsPerBatch))));
+      return { replies, events: (await messagesOf(subscriber)).join(" ").split("pmessage,*,end,of turn") };
+    },
     [Symbol.dispose]() {
       system.close();
       subscriber[Symbol.dispose]();
@@ -91,12 +95,27 @@ async function open(port: number, protocol: number): Promise<Side> {
 }
 
 function isSame({ args }: Step, a: ReplyTree, b: ReplyTree): boolean {
+  if (["xpending", "xreadgroup"].includes(nameOf(args))) return isSameButIdle(a, b);
   const same = sameTimes[nameOf(args)];
   if (same === undefined || a.kind !== "*" || b.kind !== "*" || a.head !== b.head)
     return isDeepStrictEqual(a, b);
   return a.elements.every(
     (time, i) => isDeepStrictEqual(time, b.elements[i]!) || same(time, b.elements[i]!, args, new Set()),
   );
+}
+
+/**
+ * Compares replies that list entries as four elements, of which the third is an idle time. Two idle times
+ * count as equal if they are less than ten minutes apart and have the same sign.
+ */
+function isSameButIdle(a: ReplyTree, b: ReplyTree): boolean {
+  if (a.elements.length === 0 || a.kind !== b.kind || a.head !== b.head) return isDeepStrictEqual(a, b);
+  return a.elements.every((element, i) => {
+    const other = b.elements[i]!;
+    if (a.elements.length !== 4 || i !== 2 || element.kind !== ":") return isSameButIdle(element, other);
+    const [one, two] = [Number(element.head), Number(other.head)];
+    return one < 0 === two < 0 && Math.abs(one - two) < 600_000;
+  });
 }
 
 function showStep({ args }: Step): string {

@@ -135,6 +135,6 @@ test("an incomplete AOF, or one that kvorum cannot replay, fails the import with
   rmSync(incr);
   appendFileSync(base, "*2\r\n$3\r\nDEL");
   await fails(manifest, /is not the last file of the AOF/, []);
-  writeFileSync(base, "VALKEY080\xff", "latin1");
-  await fails(manifest, /cannot read the RDB format of Valkey 9/, []);
+  writeFileSync(base, "VALKEY081\xff", "latin1");
+  await fails(manifest, /version 81 of the format is newer than 80/, []);
 });

@@ -180,7 +180,7 @@ test("a wrong file or server is refused with the cause", redis, async () => {
     [cut, /cut\.rdb: Bad data format: the file is cut off, at byte \d+\n$/],
     [flipped, /flipped\.rdb: Bad data format: /],
     [text, /text: Bad data format: this is no RDB file of Redis, at byte 0\n$/],
-    [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 12, which kvorum reads/],
+    [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 14, which kvorum reads/],
     [join(folder.path, "absent"), /absent: no such file or directory\n$/],
     [`redis://${address}`, new RegExp(`^kvorum: ${address} requires a password: set KVORUM_SOURCE_PASSWORD`)],
     [`redis://${silentAddress}`, new RegExp(`^kvorum: ${silentAddress} did not answer within 5000 ms\n$`)],

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { Redis } from "ioredis";
 import { decodeDump, encodeDump } from "../../src/rdb/dump.ts";
 import { RdbReader } from "../../src/rdb/read-file.ts";
-import type { RdbVersion } from "../../src/rdb/value.ts";
+import type { RdbVersion } from "../../src/rdb/version.ts";
 import { RdbWriter } from "../../src/rdb/write-file.ts";
 import { Collector, give, type Value } from "../support/rdb/collector.ts";
 import { examples, plainExamples } from "../support/rdb/examples.ts";

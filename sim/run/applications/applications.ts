@@ -1,6 +1,6 @@
 import type { Engine } from "../../../src/engine/engine.ts";
 import type { Waiter } from "../../../src/engine/state/waiters/waiter.ts";
-import { groupReaders } from "../../../src/engine/state/waiters/waiters.ts";
+import { groupReaders } from "../../../src/engine/state/waiters/waiter.ts";
 import type { Reply } from "../../../src/protocol/reply.ts";
 import { CopyChecker } from "../../checkers/applications/copies.ts";
 import { DeliveryChecker, type GroupState } from "../../checkers/applications/deliveries.ts";

@@ -45,6 +45,18 @@ export function addLongDouble(a: LongDouble, b: LongDouble): LongDouble | undefi
   return round(sum, exponent, false);
 }
 
+export function negateLongDouble({ mantissa, exponent }: LongDouble): LongDouble {
+  return { mantissa: -mantissa, exponent };
+}
+
+/** Whether `a` is less than `b`. Either may be infinite. */
+export function isLessLongDouble(a: LongDouble, b: LongDouble): boolean {
+  // An infinite value is compared as a power of two above all finite ones.
+  const [ofA, ofB] = [a, b].map(({ exponent }) => Math.min(exponent, exponentMax + mantissaBits));
+  const exponent = Math.min(ofA!, ofB!);
+  return a.mantissa << BigInt(ofA! - exponent) < b.mantissa << BigInt(ofB! - exponent);
+}
+
 /** Formats a finite number like `%.17Lf` in C, without trailing zeros. */
 export function formatLongDouble(value: LongDouble): string {
   const digits = decimals(value, 17).toString().padStart(18, "0");
@@ -55,6 +67,7 @@ export function formatLongDouble(value: LongDouble): string {
 }
 
 export const zeroLongDouble: LongDouble = { mantissa: 0n, exponent: exponentMin };
+export const greatestLongDouble: LongDouble = { mantissa: 2n ** 64n - 1n, exponent: exponentMax };
 
 function parseDecimal(text: string): LongDouble | undefined {
   const match = decimal.exec(text);

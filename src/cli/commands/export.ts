@@ -1,9 +1,14 @@
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { addServerOptions, targetOf } from "../target.ts";
 
 export function addExportCommand(program: Command): void {
   addServerOptions(program.command("export <file>"))
-    .description("Export all keys of a cluster to an RDB file that Redis can load")
+    .description("Export all keys of a cluster to an RDB file that Redis or Valkey can load")
+    .addOption(
+      new Option("--for <SERVER>", "the server that will load the file")
+        .choices(["redis", "valkey"])
+        .default("redis"),
+    )
     .option("--force", "overwrite the file if it exists")
     .option("--json", "print a summary as JSON")
     .addHelpText("after", "\nExample:\n  kvorum export dump.rdb -c 127.0.0.1:6379")
@@ -11,6 +16,7 @@ export function addExportCommand(program: Command): void {
       const { runExport } = await import("../migrate/run-export.ts");
       await runExport(file, {
         target: targetOf(options),
+        server: options.for as "redis" | "valkey",
         isForced: options.force === true,
         asJson: options.json === true,
       });

@@ -83,8 +83,11 @@ export class Fingerprint implements ValueSink {
           this.#words("group", group.name, group.lastId);
           for (const { name, pending } of group.consumers) {
             this.#words("consumer", name);
-            for (const { id, deliveries } of pending) this.#words(id, deliveries);
+            for (const { id, deliveries } of pending) this.#words(id, Number(deliveries));
           }
+          // XPENDING does not show the order of release, so a stream that is read in pages has them by ID.
+          for (const { id, deliveries } of group.released.toSorted((a, b) => a.id.compare(b.id)))
+            this.#words("released", id, Number(deliveries));
         }
         this.end();
       },

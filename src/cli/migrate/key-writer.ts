@@ -1,9 +1,11 @@
 import { ReplyError } from "../../protocol/reply.ts";
 import { encodeDump } from "../../rdb/dump.ts";
 import type { StreamSink, ValueKind, ValueSink } from "../../rdb/value.ts";
+import { quoted } from "../print/print-pretty.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { cannotHold } from "./compare.ts";
 import type { InFlightWrites } from "./in-flight-writes.ts";
+import type { ImportReport } from "./report.ts";
 import { StreamParts } from "./stream-parts.ts";
 
 /** The key to which a value is written. */
@@ -28,6 +30,7 @@ const bytesPerText = 200;
  */
 export class KeyWriter implements ValueSink {
   readonly #inFlight: InFlightWrites;
+  readonly #report: ImportReport;
   #to!: Destination;
   #kind: ValueKind = "string";
   /** The elements that have not been sent yet. For a hash, fields and values alternate. */
@@ -42,8 +45,9 @@ export class KeyWriter implements ValueSink {
    * Writes are tracked in `inFlight`. The caller must wait for capacity there before passing in much more
    * data.
    */
-  constructor(inFlight: InFlightWrites) {
+  constructor(inFlight: InFlightWrites, report: ImportReport) {
     this.#inFlight = inFlight;
+    this.#report = report;
   }
 
   /** Sets the key that the next value is written to. */
@@ -95,7 +99,7 @@ export class KeyWriter implements ValueSink {
 
   stream(): StreamSink {
     const { key, deadline, done } = this.#to;
-    return new StreamParts((payload, isLast) => {
+    return new StreamParts((payload, isLast, state) => {
       const isFirst = this.#parts === undefined;
       // Set the TTL only with the last part. A key that expired between two parts would be reported as a
       // failure.
@@ -104,6 +108,8 @@ export class KeyWriter implements ValueSink {
       this.#then([isFirst ? ["RESTORE", key, ...ttlArguments, "REPLACE"] : ["XRESTORE", key, payload]]);
       this.#clear();
       if (!isLast) return;
+      if (state.hasIdempotentIds)
+        this.#report.skip(`the idempotent IDs (XADD IDMP) of the stream ${quoted(key)}`);
       if (!isFirst && deadline !== 0) this.#then([["PEXPIREAT", key, deadline]]);
       this.#inFlight.add(0, this.#parts!.then(done));
     });

@@ -1,8 +1,8 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { decodeDump, dumpFooterBytes } from "../../rdb/dump.ts";
-import { newestVersion, type ValueSink } from "../../rdb/value.ts";
+import { decodeDump, dialectOfDump } from "../../rdb/dump.ts";
+import type { ValueSink } from "../../rdb/value.ts";
 import { isUnsupported, type SendCommand } from "./cluster-keys.ts";
 import { isTooLarge, PageSize, valid } from "./pages.ts";
 import { readStreamInPages } from "./stream-pages.ts";
@@ -30,8 +30,8 @@ export async function readValue(
  * Whether kvorum can decode a DUMP payload. Newer Redis releases and compatible servers may use later RDB
  * versions.
  */
-export function isKnown(dump: Buffer): boolean {
-  return dump.readUInt16LE(dump.length - dumpFooterBytes) <= newestVersion;
+function isKnown(dump: Buffer): boolean {
+  return dialectOfDump(dump, dump.length) !== undefined;
 }
 
 async function readInParts(

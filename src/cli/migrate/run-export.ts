@@ -8,10 +8,11 @@ import type { Target } from "../target.ts";
 import { ClusterKeys } from "./cluster-keys.ts";
 import { FileCheck } from "./files/file-sinks.ts";
 import { readRdb } from "./files/read-rdb.ts";
-import { type Exported, writeRdb } from "./files/write-rdb.ts";
+import { type Exported, type ServerKind, writeRdb } from "./files/write-rdb.ts";
 
 export interface ExportOptions {
   readonly target: Target;
+  readonly server: ServerKind;
   readonly isForced: boolean;
   readonly asJson: boolean;
 }
@@ -19,7 +20,10 @@ export interface ExportOptions {
 /**
  * Exports the keys of a cluster to an RDB file, verifies the file by reading it back, and prints a summary.
  */
-export async function runExport(file: string, { target, isForced, asJson }: ExportOptions): Promise<void> {
+export async function runExport(
+  file: string,
+  { target, server, isForced, asJson }: ExportOptions,
+): Promise<void> {
   if (!isForced) await refuseExisting(systemDisk, file);
   const cluster = new ClusterKeys(target);
   const interruption = new Interruption(() => cluster.destroy("interrupted: nothing was left behind"));
@@ -31,7 +35,7 @@ export async function runExport(file: string, { target, isForced, asJson }: Expo
       file,
       isForced,
       fill: async (out) => {
-        exported = await writeRdb(cluster, out, bar.update);
+        exported = await writeRdb(cluster, out, server, bar.update);
       },
       check: async (partial) => {
         await readRdb(partial, new FileCheck(), async () => interruption.check());
@@ -45,7 +49,7 @@ export async function runExport(file: string, { target, isForced, asJson }: Expo
   const { keys, since, omitted } = exported!;
   for (const what of omitted) await write(process.stderr, `not exported: ${visible(what)}\n`);
   const text = asJson
-    ? JSON.stringify({ file, keys, redisSince: since, ...(omitted.length > 0 && { omitted }) })
-    : `${file}: ${keys} keys, for Redis ${since} and later`;
+    ? JSON.stringify({ file, keys, [`${server}Since`]: since, ...(omitted.length > 0 && { omitted }) })
+    : `${file}: ${keys} keys, for ${server === "redis" ? "Redis" : "Valkey"} ${since} and later`;
   await write(process.stdout, `${text}\n`);
 }

@@ -1,8 +1,9 @@
 import { KvorumError } from "../../base/errors.ts";
+import type { Int64 } from "../../base/int64.ts";
 import { StreamId } from "../../base/stream-id.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import type { ConsumerValue, GroupValue, StreamSink } from "../../rdb/value.ts";
+import type { ConsumerValue, GroupValue, PendingValue, StreamSink } from "../../rdb/value.ts";
 import type { SendCommand } from "./cluster-keys.ts";
 import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
 
@@ -47,7 +48,8 @@ export async function readStreamInPages(
     );
   // Redis before 7.0 reports neither `entries-added` nor `max-deleted-entry-id`.
   const added = (facts["entries-added"] ?? length) as number | bigint;
-  sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups });
+  const hasIdempotentIds = Number(facts["iids-tracked"]) > 0;
+  sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups, hasIdempotentIds });
 }
 
 async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<GroupValue> {
@@ -69,15 +71,21 @@ async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<G
     const { name: consumer, idle, inactive = idle } = factsOf(each);
     add(consumer as Buffer, Number(idle), Number(inactive));
   }
+  const released: PendingValue[] = [];
   // Fix the upper bound first, or active consumers could keep adding pages forever.
   const greatest = idOf(listOf(await ask(["XPENDING", key, name]))[2]);
   for await (const page of pagesUpTo(greatest, (from, count) =>
     ask(["XPENDING", key, name, from, String(greatest), count]),
   )) {
     const nowMs = systemClock.wallMs();
-    for (const [id, owner, idleMs, deliveries] of page as readonly [Buffer, Buffer, number, number][]) {
+    for (const [id, owner, idleMs, deliveries] of page as readonly [Buffer, Buffer, number, Int64][]) {
+      // An entry that XNACK has released has no owner, and the idle time -1.
+      if (idleMs < 0) {
+        released.push({ id: idOf(id), deliveredAt: 0, deliveries });
+        continue;
+      }
       const consumer = consumers.get(owner.toString("latin1")) ?? add(owner, 0, 0);
-      consumer.pending.push({ id: idOf(id), deliveredAt: nowMs - idleMs, deliveries: Number(deliveries) });
+      consumer.pending.push({ id: idOf(id), deliveredAt: nowMs - idleMs, deliveries });
     }
   }
   return {
@@ -85,6 +93,7 @@ async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<G
     lastId,
     read: (facts["entries-read"] ?? -1) as number | bigint,
     consumers: [...consumers.values()],
+    released,
   };
 }
 

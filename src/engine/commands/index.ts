@@ -62,7 +62,9 @@ import { streamInfoCommands } from "./stream/info.ts";
 import { streamPendingCommands } from "./stream/pending.ts";
 import { streamRangeCommands } from "./stream/ranges.ts";
 import { streamReadCommands } from "./stream/reads.ts";
+import { streamReleaseCommands } from "./stream/releases.ts";
 import { streamCommands } from "./stream/streams.ts";
+import { boundedCounterCommands } from "./string/bounded-counter.ts";
 import { compareCommands } from "./string/compare.ts";
 import { counterCommands } from "./string/counters.ts";
 import { stringEditCommands } from "./string/edit.ts";
@@ -77,6 +79,7 @@ const engineCommands: EngineCommands = {
   ...stringEditCommands,
   ...compareCommands,
   ...counterCommands,
+  ...boundedCounterCommands,
   ...lcsCommands,
   ...keyCommands,
   ...sortCommands,
@@ -124,6 +127,7 @@ const engineCommands: EngineCommands = {
   ...streamDeletionCommands,
   ...streamDeliveryCommands,
   ...streamClaimCommands,
+  ...streamReleaseCommands,
   ...streamPendingCommands,
   ...streamInfoCommands,
   ...rangeCommands,

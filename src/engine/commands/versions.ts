@@ -4,13 +4,16 @@ import { forEachWithin } from "../executor/within.ts";
 import { commandsById } from "./index.ts";
 
 /**
- * Returns the command that needs the highest engine version (the cluster-wide feature level, see
- * ../version.ts), among `command` and those nested in it, such as the commands of a transaction.
+ * Returns the highest engine version (the cluster-wide feature level, see ../version.ts) that `command` or a
+ * command nested in it needs, such as those of a transaction. `what` names that command for an error.
  */
-export function newestWithin(command: Command, args: Arguments): Command {
-  let newest = command;
-  forEachWithin(command, args, (each) => {
-    if (sinceOf(each) > sinceOf(newest)) newest = each;
+export function newestWithin(command: Command, args: Arguments): { since: number; what: string } {
+  let newest = { since: sinceOf(command), what: command.fullName };
+  forEachWithin(command, args, (each, eachArgs) => {
+    if (sinceOf(each) > newest.since) newest = { since: sinceOf(each), what: each.fullName };
+    const newArguments = commandsById[each.id]?.newArguments;
+    if (newArguments !== undefined && newArguments.since > newest.since && newArguments.areIn(eachArgs))
+      newest = { since: newArguments.since, what: `${each.fullName} with these arguments` };
   });
   return newest;
 }

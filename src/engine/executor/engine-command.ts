@@ -17,6 +17,14 @@ interface Registration {
    * the unreleased version for a new command.
    */
   readonly since: 1 | (typeof introducedIn)[keyof typeof introducedIn];
+  /**
+   * Recognizes arguments that need a later engine version than the command, such as a new option. The handler
+   * must also reject them under earlier versions, because scripts and old log entries may contain them.
+   */
+  readonly newArguments?: {
+    readonly since: Registration["since"];
+    readonly areIn: (args: Arguments) => boolean;
+  };
   readonly allocates: Allocation;
   /** The keyspace event for the keys that the command sets, or "none" if it changes no key. */
   readonly event: KeyspaceEvent | "none";

@@ -71,7 +71,7 @@ export class Executor implements NestedExecutor {
     if (state.changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(command.isWrite);
     const { slice } = x;
     if (x.changed) this.#finishWrite(db);
-    if (state.waiters.hasReady) this.#serveWaiters();
+    if (state.waiters.hasReady) this.serveWaiters();
     return slice;
   }
 
@@ -144,7 +144,7 @@ export class Executor implements NestedExecutor {
     if (changes.isHeard) changes.flush(state.revision, out);
     changes.messages.end(true);
     for (const db of changedDbs) state.keyspaces[db]!.defragment();
-    this.#serveWaiters();
+    this.serveWaiters();
     return true;
   }
 
@@ -185,7 +185,7 @@ export class Executor implements NestedExecutor {
       if (!isDone) return false;
       state.isWritingInSlices = false;
       if (x.changed) this.#finishWrite(x.db, by);
-      this.#serveWaiters();
+      this.serveWaiters();
       return true;
     };
   }
@@ -346,7 +346,7 @@ export class Executor implements NestedExecutor {
   }
 
   /** Serves the blocked commands whose keys are ready, unless a command is still executing. */
-  #serveWaiters(): void {
+  serveWaiters(): void {
     const { state } = this;
     if (state.waiters.hasReady && !this.#isNested && !state.isWritingInSlices) serveWaiters(this);
   }

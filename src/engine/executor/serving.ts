@@ -1,5 +1,6 @@
 import { replyToWaiter } from "../state/waiters/replies.ts";
-import { groupReaders, type ReadyKey } from "../state/waiters/waiters.ts";
+import { groupClaimers, groupReaders } from "../state/waiters/waiter.ts";
+import type { ReadyKey } from "../state/waiters/waiters.ts";
 import { kindOf } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
 
@@ -16,16 +17,22 @@ export function serveWaiters(executor: Executor): void {
 /** Serves the commands blocked on a key in FIFO order, until the key has no more data. */
 function serveKey(executor: Executor, ready: ReadyKey): void {
   serveByType(executor, ready);
-  for (const group of executor.state.waiters.groupsOf(ready)) serveGroup(executor, ready, group);
+  for (const group of executor.state.waiters.groupsOf(ready)) {
+    serveGroup(executor, ready, group, groupReaders);
+    serveGroup(executor, ready, group, groupClaimers);
+  }
 }
 
-/** Serves the blocked consumers of a stream consumer group, until it has no new entries. */
-function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer): void {
+/** Serves one queue of the blocked consumers of a stream consumer group, until its first waiter finds nothing. */
+function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer, queue: number): void {
   const { state } = executor;
-  for (let isServed = true; isServed; ) {
-    const next = state.waiters.next(ready, groupReaders, 0, group);
+  const { waiters } = state;
+  for (;;) {
+    const next = waiters.next(ready, queue, 0, group);
     if (next === undefined) return;
-    isServed = replyToWaiter(state, next.waiter, (out) => executor.serve(next.waiter, next.key, out));
+    if (replyToWaiter(state, next.waiter, (out) => executor.serve(next.waiter, next.key, out))) continue;
+    if (queue === groupClaimers) waiters.retryBy(next.waiter, waiters.servableAt);
+    return;
   }
 }
 

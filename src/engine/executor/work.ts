@@ -1,6 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
+import { hasClaimOption, keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import { slabBytesMax } from "../storage/memory/size-classes.ts";
@@ -33,7 +33,8 @@ export function heldWork(command: Command, args: Arguments, steps: number, alloc
 }
 
 function keysOf({ firstKey, lastKey, keyStep, keyCount, keysAfter }: Command, args: Arguments): number {
-  if (keysAfter !== undefined) return keysWithIds(args)[1];
+  // Release 0.1.0 finds no keys after CLAIM, and old log entries must count the same steps.
+  if (keysAfter !== undefined) return hasClaimOption(args) ? 0 : keysWithIds(args)[1];
   const counted = keyCount === undefined ? 0 : parseKeyCount(args, keyCount);
   if (firstKey === 0) return counted;
   const last = lastKey < 0 ? args.count + lastKey : lastKey;

@@ -22,6 +22,8 @@ export interface CommandDefinition {
    * set, `keys` describes only the keys before that argument.
    */
   readonly keyCount?: number;
+  /** The step between the keys that `keyCount` counts, if it is not 1. In MSETEX, a value follows each key. */
+  readonly countedKeyStep?: number;
   /**
    * The keyword, searched from position `from`, that is followed by keys and then one id per key: STREAMS of
    * XREAD.

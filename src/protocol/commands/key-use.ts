@@ -15,10 +15,12 @@ export function keyUseOfSet(args: Arguments, from: number): KeyUse {
   let use: KeyUse = "OW update";
   for (let i = from + 3; i < args.count; i++) {
     if (args.is(i, "get")) return "RW access update";
-    if (args.is(i, "ifeq") || args.is(i, "ifrev")) use = "RW update";
+    if (comparisonsOfSet.some((option) => args.is(i, option))) use = "RW update";
   }
   return use;
 }
+
+const comparisonsOfSet = ["ifeq", "ifne", "ifdeq", "ifdne", "ifrev"] as const;
 
 /**
  * Returns DELEX's key flags. It needs no read permission, since it never returns the value and its options

@@ -37,12 +37,13 @@ function readSpecs(command: Command): readonly KeySpec[] {
     lastKey: last,
     keyStep: step,
     keyCount,
+    countedKeyStep = 1,
     keysAfter,
     storeOptions = [],
     unknownKeys = [],
   } = command;
   const uses = command.keyUse ?? [command.isWrite ? "RW update" : "RO access"];
-  const counted = { last: 0, step: 1, use: uses.at(-1)!, isCounted: true };
+  const counted = { last: 0, step: countedKeyStep, use: uses.at(-1)!, isCounted: true };
   if (keysAfter !== undefined) {
     const { word, from } = keysAfter;
     return [{ first: from, last: -1, step: 1, use: uses[0]!, isCounted: false, keyword: word, hasIds: true }];
@@ -89,7 +90,8 @@ export function keyPositions(spec: KeySpec, args: Arguments, from: number): numb
   }
   const count = isCounted ? parseKeyCount(args, from + first) : 0;
   if (isCounted && count === 0) return undefined;
-  const [begin, last] = isCounted ? [first + 1, first + count] : [first, spec.last];
+  const [begin, last] = isCounted ? [first + 1, first + 1 + (count - 1) * spec.step] : [first, spec.last];
+  if (isCounted && from + last >= args.count) return undefined;
   const end = last < 0 ? args.count - from + last : last;
   const positions: number[] = [];
   for (let at = begin; at <= end; at += spec.step) positions.push(at);
@@ -107,11 +109,21 @@ export function keysWithIds(args: Arguments, from: number = 0): readonly [first:
       const rest = args.count - i - 1;
       return [i + 1, rest % 2 === 0 ? rest / 2 : 0];
     }
-    if (args.is(i, "block") || args.is(i, "count")) i++;
+    if (args.is(i, "block") || args.is(i, "count") || args.is(i, "claim")) i++;
     else if (args.is(i, "group")) i += 2;
     else if (!args.is(i, "noack")) break;
   }
   return [0, 0];
+}
+
+/** Whether XREAD or XREADGROUP has the option CLAIM. */
+export function hasClaimOption(args: Arguments): boolean {
+  for (let i = 1; i < args.count && !args.is(i, "streams"); i++) {
+    if (args.is(i, "claim")) return true;
+    if (args.is(i, "group")) i += 2;
+    else if (!args.is(i, "noack")) i++;
+  }
+  return false;
 }
 
 /**

@@ -181,6 +181,7 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
     queuedSince: row.queuedSince,
     keys: row.keys,
     keyCount: row.keyCount,
+    countedKeyStep: row.countedKeyStep,
     keysAfter: row.keysAfter,
     storeOptions: row.storeOptions,
     unknownKeys: row.unknownKeys,

@@ -1,4 +1,4 @@
-import { newestWithin, sinceOf } from "../../engine/commands/versions.ts";
+import { newestWithin } from "../../engine/commands/versions.ts";
 import type { Engine } from "../../engine/engine.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
@@ -44,8 +44,8 @@ export class VersionGate {
    * wait.
    */
   refusalOf(command: Command, args: Arguments): string | undefined {
-    const newest = newestWithin(command, args);
-    return this.refusalUntil(sinceOf(newest), newest.fullName);
+    const { since, what } = newestWithin(command, args);
+    return this.refusalUntil(since, what);
   }
 
   /** Like `refusalOf`, for anything that needs engine version `version`. The error text calls it `what`. */

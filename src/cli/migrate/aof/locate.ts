@@ -95,7 +95,7 @@ function kindOf(path: string): Promise<"base" | "single" | "other"> {
     };
     const head = await textAt(0, headBytes);
     if (/^(?:\*\d|#TS:)/.test(head)) return "single";
-    if (!head.startsWith("REDIS")) return "other";
+    if (!/^(?:REDIS|VALKEY)/.test(head)) return "other";
     if (head.includes("\x08aof-base\xc0\x01")) return "base";
     // An RDB file ends with the byte 0xff and a checksum of 8 bytes.
     const end = await textAt(Math.max(0, (await file.size()) - 9), 9);

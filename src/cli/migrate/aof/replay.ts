@@ -103,7 +103,7 @@ export class Replay {
   /** Executes a RESTORE in several writes, for a value that exceeds the per-command element limit. */
   async #restoreInParts(db: number, [, key, ttl, payload, ...options]: readonly Buffer[]): Promise<Reply> {
     const underway = new InFlightWrites();
-    const writer = new KeyWriter(underway);
+    const writer = new KeyWriter(underway, this.#report);
     let problem = "";
     writer.setDestination({
       ask: this.#store.open(db),

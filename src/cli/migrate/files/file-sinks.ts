@@ -45,7 +45,7 @@ export class FileCopy extends KeyWriter implements FileSink {
   readonly #report: ImportReport;
 
   constructor(call: Call, report: ImportReport, underway: InFlightWrites) {
-    super(underway);
+    super(underway, report);
     this.#call = call;
     this.#report = report;
   }

@@ -1,4 +1,4 @@
-import type { StreamSink, ValueKind, ValueSink } from "../../../rdb/value.ts";
+import type { StreamSink, StreamState, ValueKind, ValueSink } from "../../../rdb/value.ts";
 import { StreamWriter } from "../../../rdb/write-stream.ts";
 import type { ValueWriter } from "../../../rdb/write-value.ts";
 import type { Entry, Spool } from "../spool.ts";
@@ -11,13 +11,16 @@ export class SpooledValue implements ValueSink {
   /** A description of the value if its type cannot be written to an RDB file, otherwise "". */
   unknownKind = "";
   readonly #spool: Spool;
+  readonly #adaptStream: (state: StreamState) => StreamState;
   #waiting: Entry[] = [];
   #kind: ValueKind = "string";
   #hasDeadlines = false;
   #count = 0;
   #stream: StreamWriter | undefined;
 
-  constructor(spool: Spool) {
+  /** `adaptStream` converts the metadata and groups of a stream before they are encoded. */
+  constructor(spool: Spool, adaptStream = (state: StreamState): StreamState => state) {
+    this.#adaptStream = adaptStream;
     this.#spool = spool;
   }
 
@@ -48,12 +51,9 @@ export class SpooledValue implements ValueSink {
   end(): void {}
 
   stream(): StreamSink {
-    this.#stream = new StreamWriter(false);
-    return this.#stream;
-  }
-
-  get isStream(): boolean {
-    return this.#stream !== undefined;
+    const writer = new StreamWriter(false);
+    this.#stream = writer;
+    return { entry: (entry) => writer.entry(entry), end: (state) => writer.end(this.#adaptStream(state)) };
   }
 
   unknown(what: string): void {
@@ -61,7 +61,7 @@ export class SpooledValue implements ValueSink {
   }
 
   get isEmpty(): boolean {
-    return this.#count === 0 && !this.isStream;
+    return this.#count === 0 && this.#stream === undefined;
   }
 
   /** Writes the elements received since the last call to the temporary file. */

@@ -2,7 +2,9 @@ import { KvorumError } from "../../../base/errors.ts";
 import { writeTo } from "../../../log/file-helpers.ts";
 import type { DiskFile } from "../../../platform/disk/disk.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
-import { decodeDump, isStreamDump } from "../../../rdb/dump.ts";
+import { decodeDump } from "../../../rdb/dump.ts";
+import { type StreamState, valueTypes } from "../../../rdb/value.ts";
+import { type RdbVersion, redis7Version, valkeyVersion } from "../../../rdb/version.ts";
 import { RdbWriter } from "../../../rdb/write-file.ts";
 import { type ClusterKeys, isUnsupported, type SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, findKeys, isAbsent, problemOf } from "../compare.ts";
@@ -19,9 +21,12 @@ const pieceBytes = 1_048_576; // 1 MiB
 /** The number of key groups prefetched while one is being written. */
 const groupsAhead = 4;
 
+/** The server that will load an exported file. The two have different encodings for hash field TTLs. */
+export type ServerKind = "redis" | "valkey";
+
 export interface Exported {
   readonly keys: number;
-  /** The oldest Redis version that can load the file. */
+  /** The oldest release of the server that can load the file. */
   readonly since: string;
   /** Descriptions of the cluster data that an RDB file cannot hold. */
   readonly omitted: readonly string[];
@@ -31,6 +36,7 @@ export interface Exported {
 export async function writeRdb(
   cluster: ClusterKeys,
   out: DiskFile,
+  server: ServerKind,
   onProgress: (done: number, total: number) => void,
 ): Promise<Exported> {
   const info = String(await cluster.ask(0, ["INFO"]));
@@ -41,13 +47,12 @@ export async function writeRdb(
     );
   const databases = await cluster.databases();
   const total = [...databases.values()].reduce((sum, keys) => sum + keys, 0);
-  // Hash field TTLs require RDB version 12.
   const hasFieldTtls = info.includes(",subexpiry=");
   const libraries = await librariesOf(cluster);
-  const version = hasFieldTtls ? 12 : libraries.length > 0 ? 10 : 9;
+  const version = versionFor(server, hasFieldTtls, libraries.length > 0);
   const writer = new RdbWriter(version, { "redis-bits": "64" });
   for (const code of libraries) writer.library(code);
-  const file = new FileOfKeys(out, writer);
+  const file = new FileOfKeys(out, writer, server);
   const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
   for (const db of databases.keys()) {
     const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
@@ -57,8 +62,26 @@ export async function writeRdb(
     }
   }
   await file.end();
-  const since = releases[file.hasStreams && version < 10 ? 10 : version];
-  return { keys: file.keys, since, omitted: await omissionsOf(cluster, leased) };
+  const omitted = await omissionsOf(cluster, leased);
+  if (file.hasAssignedReleased)
+    omitted.push(
+      "the release of stream entries by XNACK, which Valkey lacks: a consumer with an empty name owns them",
+    );
+  return { keys: file.keys, since: oldestRelease(server, version, writer.types), omitted };
+}
+
+/** Returns the oldest RDB version that can hold the data. */
+function versionFor(server: ServerKind, hasFieldTtls: boolean, hasLibraries: boolean): RdbVersion {
+  if (hasFieldTtls) return server === "valkey" ? valkeyVersion : redis7Version;
+  return hasLibraries ? 10 : 9;
+}
+
+/** Returns the oldest release that loads a file with this RDB version and these value types. */
+function oldestRelease(server: ServerKind, version: RdbVersion, types: ReadonlySet<number>): string {
+  if (server === "valkey") return version === valkeyVersion ? "9.0" : "7.2";
+  if (types.has(valueTypes.stream5)) return "8.8";
+  if (version === redis7Version) return "7.4";
+  return version === 10 || types.has(valueTypes.stream2) ? "7.0" : "5.0";
 }
 
 /** Describes the cluster's leases and users, which an RDB file cannot store. */
@@ -75,9 +98,6 @@ async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases
   if (users.length > 0) omitted.push(`the users ${users.join(", ")}: an RDB file cannot hold them`);
   return omitted;
 }
-
-/** The oldest Redis version that can read each RDB version. */
-const releases = { 9: "5.0", 10: "7.0", 12: "7.4" } as const;
 
 /** Yields the dumped keys of a database in groups, prefetching `groupsAhead` groups. */
 async function* prefetchedGroups(
@@ -121,13 +141,15 @@ async function readLarge(
 
 class FileOfKeys {
   keys = 0;
-  /** Whether the file contains a stream. Streams are written in a format that requires Redis 7.0 or later. */
-  hasStreams = false;
+  /** Whether released stream entries were assigned to a consumer, because the server lacks XNACK. */
+  hasAssignedReleased = false;
+  readonly #server: ServerKind;
   readonly #out: DiskFile;
   readonly #writer: RdbWriter;
   #position = 0;
 
-  constructor(out: DiskFile, writer: RdbWriter) {
+  constructor(out: DiskFile, writer: RdbWriter, server: ServerKind) {
+    this.#server = server;
     this.#out = out;
     this.#writer = writer;
   }
@@ -138,23 +160,41 @@ class FileOfKeys {
     const { dump } = found;
     const deadline = Math.max(0, found.deadline);
     if (Buffer.isBuffer(dump)) {
-      decodeDump(dump, 0, dump.length, this.#writer.key(db, deadline, key, 0, key.length));
+      const value = this.#writer.key(db, deadline, key, 0, key.length);
+      value.adaptStream = this.#adaptStream;
+      decodeDump(dump, 0, dump.length, value);
       this.keys++;
-      if (isStreamDump(dump, 0, dump.length)) this.hasStreams = true;
       await this.#flushIfFull();
       return;
     }
     const spool = await Spool.create();
     try {
-      const value = new SpooledValue(spool);
+      const value = new SpooledValue(spool, this.#adaptStream);
       if (!(await readLarge(found, ask, key, value))) return;
       await value.replay(this.#writer.key(db, deadline, key, 0, key.length), () => this.#flushIfFull());
       this.keys++;
-      this.hasStreams ||= value.isStream;
     } finally {
       await spool.remove();
     }
   }
+
+  /** For Valkey, assigns released entries to a consumer. Their delivery time of 0 lets others claim them. */
+  readonly #adaptStream = (state: StreamState): StreamState => {
+    if (this.#server === "redis") return state;
+    const groups = state.groups.map((group) => {
+      if (group.released.length === 0) return group;
+      this.hasAssignedReleased = true;
+      const unnamed = group.consumers.find(({ name }) => name.length === 0);
+      const pending = group.released.concat(unnamed?.pending ?? []).sort((a, b) => a.id.compare(b.id));
+      const owner = { name: Buffer.alloc(0), seenAt: 0, activeAt: -1, ...unnamed, pending };
+      return {
+        ...group,
+        released: [],
+        consumers: [owner, ...group.consumers.filter((each) => each !== unnamed)],
+      };
+    });
+    return { ...state, groups };
+  };
 
   async end(): Promise<void> {
     await this.#write(this.#writer.end());

@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
+import { isRecentDump, isStreamDump } from "../../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { checkDatabase, refusalToEmpty } from "../databases.ts";
@@ -7,7 +8,7 @@ import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf, pagesOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
-import { isKnown, readValue } from "../read-value.ts";
+import { readValue } from "../read-value.ts";
 import type { SourceParts } from "../source.ts";
 import { Spool } from "../spool.ts";
 import type { SourceLeases } from "./leased-keys.ts";
@@ -164,14 +165,16 @@ export class KeyTransfer {
   async #write(db: number, key: Buffer, { dump, deadline }: DumpedKey, source: SendCommand): Promise<string> {
     const ask = this.#askCluster(db);
     if (dump instanceof ReplyError && !isTooLarge(dump)) return dump.message;
-    if (Buffer.isBuffer(dump) && isKnown(dump)) {
+    if (Buffer.isBuffer(dump) && !mayHaveIdempotentIds(dump)) {
       const payload = deadline < 0 ? [0, dump] : [deadline, dump, "ABSTTL"];
       const reply = await ask(["RESTORE", key, ...payload, "REPLACE"]);
-      if (!isTooLarge(reply)) return reply instanceof ReplyError ? reply.message : "";
+      if (!(reply instanceof ReplyError)) return "";
+      // The cluster may not read this RDB version. The value is then converted, or read in pages.
+      if (!isTooLarge(reply) && !isRecentDump(dump, 0, dump.length)) return reply.message;
     }
     let problem = "";
     const underway = new InFlightWrites();
-    const writer = new KeyWriter(underway);
+    const writer = new KeyWriter(underway, this.#parts.report);
     writer.setDestination({
       ask,
       key,
@@ -274,6 +277,11 @@ function shared<T>(items: AsyncGenerator<T, void, undefined>): AsyncIterable<T> 
 
 function totalOf(databases: Databases): number {
   return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
+}
+
+/** Whether a payload may hold the state of XADD IDMP. RESTORE would drop it without a report. */
+function mayHaveIdempotentIds(dump: Buffer): boolean {
+  return isRecentDump(dump, 0, dump.length) && isStreamDump(dump, 0, dump.length);
 }
 
 function bytesOf({ dump }: DumpedKey): number {

@@ -1,16 +1,24 @@
-import { combineBits } from "../../../base/bits.ts";
+import { combineBits, countOccurrences } from "../../../base/bits.ts";
 import { viewOf } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import { bitsPerStep } from "../../costs.ts";
 import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
+import { introducedIn } from "../../version.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { findKey, readString } from "../shared/lookup.ts";
 import { putBytes, removeRecord } from "../shared/values.ts";
 
 export const bitopCommands: EngineCommands = {
-  bitop: { run: bitop, since: 4, allocates: "value", event: ["string", "set"] },
+  bitop: {
+    run: bitop,
+    since: 4,
+    newArguments: { since: 8, areIn: (args) => newOperatorOf(args) !== undefined },
+    allocates: "value",
+    event: ["string", "set"],
+  },
 };
 
 /** Index of the first source key in BITOP operation destination key [key ...]. */
@@ -34,6 +42,19 @@ const or: Operation = { before: 0, differing: -1, common: -1 };
 const xor: Operation = { before: 0, differing: -1, common: 0 };
 const not: Operation = { before: 0xff, differing: -1, common: 0 };
 
+/**
+ * The operators of Redis 8.2 that relate the first source X to the union U of the others, as the operations
+ * that combine X into U. DIFF is X and not U, DIFF1 is U and not X, and ANDOR is X and U.
+ */
+const withUnion = { diff: [and, xor], diff1: [or, xor], andor: [and] } as const;
+
+/** An operator of Redis 8.2. ONE keeps the bits that are set in exactly one source. */
+type NewOperator = keyof typeof withUnion | "one";
+
+function newOperatorOf(args: Arguments): NewOperator | undefined {
+  return (["diff", "diff1", "andor", "one"] as const).find((name) => args.count > 1 && args.is(1, name));
+}
+
 /** Combines the bits of several values. Absent keys and shorter values are padded with zeros. */
 function bitop(x: Execution): void {
   const operation = readOperation(x);
@@ -48,11 +69,37 @@ function bitop(x: Execution): void {
     const old = findKey(x, 2);
     if (old !== 0) removeRecord(x, old);
   } else {
-    const joined = Buffer.allocUnsafe(size).fill(operation.before);
-    for (const handle of sources) join(x, handle, operation, joined);
-    markRaw(arena, putBytes(x, 2, joined, 0, size, 0));
+    markRaw(arena, putBytes(x, 2, combine(x, operation, sources, size), 0, size, 0));
   }
   x.out.integer(size);
+}
+
+/** Returns the `size` bytes that an operator makes of the records `sources`. */
+function combine(
+  x: Execution,
+  operation: Operation | NewOperator,
+  sources: readonly number[],
+  size: number,
+): Buffer {
+  const joined = Buffer.allocUnsafe(size).fill(typeof operation === "object" ? operation.before : 0);
+  if (typeof operation === "object") for (const handle of sources) join(x, handle, operation, joined);
+  else if (operation === "one") keepUnique(x, sources, joined);
+  else {
+    for (const handle of sources.slice(1)) join(x, handle, or, joined);
+    for (const step of withUnion[operation]) join(x, sources[0]!, step, joined);
+  }
+  return joined;
+}
+
+function keepUnique(x: Execution, sources: readonly number[], joined: Buffer): void {
+  const { arena } = x.keyspace;
+  const [once, repeated] = [viewOf(joined), viewOf(Buffer.alloc(joined.length))];
+  for (const handle of sources) {
+    if (handle === 0) continue;
+    const length = valueLength(arena, handle);
+    x.work += 2 * Math.ceil((length * 8) / bitsPerStep);
+    countOccurrences(once, repeated, viewOfPage(arena, handle), valueStart(arena, handle), length);
+  }
 }
 
 /** Combines the value of record `handle` into the result `joined`. Handle 0 stands for an empty value. */
@@ -67,8 +114,14 @@ function join(x: Execution, handle: number, { differing, common }: Operation, jo
   if (differing === 0) joined.fill(0, length);
 }
 
-function readOperation(x: Execution): Operation | undefined {
+function readOperation(x: Execution): Operation | NewOperator | undefined {
   const { args } = x;
+  const name = x.state.version < introducedIn.productionSizes ? undefined : newOperatorOf(args);
+  if (name !== undefined) {
+    if (name === "one" || args.count > firstSource + 1) return name;
+    x.out.error(`ERR BITOP ${name.toUpperCase()} must be called with at least two source keys.`);
+    return undefined;
+  }
   if (args.is(1, "and")) return and;
   if (args.is(1, "or")) return or;
   if (args.is(1, "xor")) return xor;

@@ -1,6 +1,13 @@
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import { decodeDump, dumpFooterBytes, encodeDump, finishDump, isStreamDump } from "../../../rdb/dump.ts";
+import {
+  decodeDump,
+  dumpFooterBytes,
+  encodeDump,
+  finishDump,
+  isStreamDump,
+  wrongFooter,
+} from "../../../rdb/dump.ts";
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
@@ -22,13 +29,26 @@ import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import { DumpSize, dumpBytesMaxOf, emitValue, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
+import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
 
 /** Commands that serialize and deserialize values in the RDB format of Redis. */
 export const dumpCommands: EngineCommands = {
   dump: { run: dump, since: 4, allocates: "none", event: "none" },
-  restore: { run: restore, since: 4, allocates: "result", event: ["generic", "restore"] },
-  xrestore: { run: xrestore, since: 7, allocates: "result", event: ["stream", "xadd"] },
+  restore: {
+    run: restore,
+    since: 4,
+    newArguments: recentPayloadAt(3),
+    allocates: "result",
+    event: ["generic", "restore"],
+  },
+  xrestore: {
+    run: xrestore,
+    since: 7,
+    newArguments: recentPayloadAt(2),
+    allocates: "result",
+    event: ["stream", "xadd"],
+  },
 };
 
 /**
@@ -39,11 +59,6 @@ export const dumpCommands: EngineCommands = {
  */
 const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
-/**
- * The RDB version that DUMP writes for streams: that of Redis 7.0, the first to record how many entries a
- * group has read.
- */
-const versionOfStreams = 10;
 
 function dump(x: Execution): void {
   const handle = readKey(x, 1);
@@ -73,13 +88,11 @@ function dumpStream(x: Execution): void {
   const out = new Output();
   size.begins(x);
   try {
-    writeStream(x, out, size);
+    const payload = finishDump(out, writeStream(x, out, size));
+    x.out.bulk(payload, 0, payload.length);
   } catch (error) {
     replyError(x, error);
-    return;
   }
-  const payload = finishDump(out, versionOfStreams);
-  x.out.bulk(payload, 0, payload.length);
 }
 
 const size = new DumpSize();
@@ -98,6 +111,7 @@ function restore(x: Execution): void {
   const { args } = x;
   const [from, to] = [args.start[3]!, args.end[3]!];
   try {
+    if (isTooRecent(x, 3)) throw wrongFooter();
     // The payload may be corrupt at its very end, so all of it is validated before the first change.
     check.begins(x);
     if (x.state.version >= introducedIn.applications && isStreamDump(args.bytes, from, to)) {
@@ -123,7 +137,8 @@ function restore(x: Execution): void {
 function xrestore(x: Execution): void {
   const { args } = x;
   try {
-    if (isStreamDump(args.bytes, args.start[2]!, args.end[2]!)) continueStream(x, streamAt(x, 2));
+    if (!isTooRecent(x, 2) && isStreamDump(args.bytes, args.start[2]!, args.end[2]!))
+      continueStream(x, streamAt(x, 2));
     else x.out.error("ERR the payload is no DUMP of a stream, or its version or checksum are wrong");
   } catch (error) {
     replyError(x, error);

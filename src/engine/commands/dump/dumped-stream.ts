@@ -5,16 +5,24 @@ import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
 import { readStream } from "../../../rdb/read-stream.ts";
 import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
-import { writeId, writeInt64 } from "../../../rdb/write-stream.ts";
-import { stepsPerChange } from "../../costs.ts";
+import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
+import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
+import { stepsPerChange, stepsPerOrderedDelivery } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
+import {
+  ranksInOrder,
+  readIdInOrder,
+  releasedAt,
+  releasedOf,
+} from "../../structures/streams/delivery-order.ts";
 import { addEntry } from "../../structures/streams/entries.ts";
 import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
-import { blocksPart, groupsPart } from "../../structures/streams/rows.ts";
+import { buildDeliveryOrder, readGroups } from "../../structures/streams/references.ts";
+import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "../shared/errors.ts";
 import type { DumpSize } from "./dumped-value.ts";
@@ -28,12 +36,14 @@ const key = new Span();
 const value = new Span();
 
 /**
- * Serializes the stream at the first key as Redis 7.0 does, preceded by its type. Throws KvorumError if it is
- * too large.
+ * Serializes the stream at the first key preceded by its type, and returns the RDB version that this needs.
+ * That is the one of Redis 7.0, or of 8.8 if XNACK has released entries. Throws KvorumError if it is too large.
  */
-export function writeStream(x: Execution, out: Output, size: DumpSize): void {
+export function writeStream(x: Execution, out: Output, size: DumpSize): RdbVersion {
   stream.open(x, 1);
-  out.byte(valueTypes.stream2);
+  const hasReleased =
+    stream.facts.hasDeliveryOrder && readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
+  out.byte(hasReleased ? valueTypes.stream5 : valueTypes.stream2);
   const { facts, tree } = stream;
   const { leaf } = tree;
   for (let i = 0; i < facts.length; i++) size.add(0);
@@ -52,7 +62,9 @@ export function writeStream(x: Execution, out: Output, size: DumpSize): void {
   writeInt64(out, facts.added);
   const names = namesAt(groupsPart);
   out.length(names.length);
-  for (const name of names) writeGroup(x, out, name, size);
+  for (const name of names) writeGroup(x, out, name, size, hasReleased);
+  if (hasReleased) writeNoIdempotentIds(out);
+  return hasReleased ? redis8Version : 10;
 }
 
 /**
@@ -70,7 +82,7 @@ function namesAt(part: number): Span[] {
   return names;
 }
 
-function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void {
+function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize, isStream5: boolean): void {
   const { wallAheadMs } = x.state;
   const { leaf } = stream.tree;
   group.find(stream, name);
@@ -84,7 +96,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
     pending.read(stream);
     size.add(streamIdBytes);
     out.raw(key.bytes, key.from, key.to);
-    out.int64(pending.deliveredAt + wallAheadMs);
+    out.int64(pending.isReleased ? 0 : pending.deliveredAt + wallAheadMs);
     writeInt64(out, pending.deliveries);
   }
   const consumers = namesAt(-group.number);
@@ -94,6 +106,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
     size.add(each.length);
     out.text(each.bytes, each.from, each.to);
     out.int64(consumer.seenAt + wallAheadMs);
+    if (isStream5) out.int64(consumer.activeAt === never ? -1 : consumer.activeAt + wallAheadMs);
     out.length(pendingOf(stream, consumer.number));
     stream.seek(consumer.number);
     for (leaf.forward(); stream.isAt(consumer.number); leaf.forward()) {
@@ -101,6 +114,16 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize): void
       out.raw(key.bytes, key.from, key.to);
     }
   }
+  if (isStream5) writeReleased(out);
+}
+
+/** Writes the IDs of the open group's released entries, in the order of their release. */
+function writeReleased(out: Output): void {
+  const [first, end] = ranksInOrder(stream, group.number, releasedAt);
+  const [id, idKey] = [new StreamId(), new IdKey()];
+  out.length(end - first);
+  for (let rank = first; rank < end; rank++)
+    out.raw(idKey.of(readIdInOrder(stream, rank, id)).bytes, 0, streamIdBytes);
 }
 
 interface StreamValue extends StreamState {
@@ -199,6 +222,14 @@ function addTo(x: Execution, from: StreamValue): void {
         pending.write(stream, before);
         x.work += stepsPerChange;
       }
+    }
+    if (each.released.length > 0) buildDeliveryOrder(stream, x);
+    for (const { id, deliveries } of each.released) {
+      const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
+      pending.release();
+      pending.deliveries = deliveries;
+      pending.write(stream, before);
+      x.work += stepsPerOrderedDelivery;
     }
   }
   stream.save();

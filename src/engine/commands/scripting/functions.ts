@@ -4,6 +4,7 @@ import { limits } from "../../../base/limits.ts";
 import { budget, Exhausted, OutOfMemory } from "../../../lua/budget.ts";
 import { LuaError } from "../../../lua/error.ts";
 import { finish, start } from "../../../lua/start.ts";
+import { wrongFooter } from "../../../rdb/dump.ts";
 import { decodeFunctions, encodeFunctions } from "../../../rdb/functions.ts";
 import {
   stepsPerCompiledByte,
@@ -21,6 +22,7 @@ import { rulesOf } from "../../scripts/rules.ts";
 import { messageOf, runScript } from "../../scripts/run-script.ts";
 import type { FunctionInfo, Library } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
+import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
 import { readPattern } from "../keys/key-walk.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 import { chargeCompilation } from "./scripts.ts";
@@ -32,7 +34,13 @@ export const functionCommands: EngineCommands = {
   "function|load": { run: load, since: 7, allocates: "request", event: "none" },
   "function|delete": { run: remove, since: 7, allocates: "none", event: "none" },
   "function|flush": { run: flush, since: 7, allocates: "none", event: "none" },
-  "function|restore": { run: restore, since: 7, allocates: "request", event: "none" },
+  "function|restore": {
+    run: restore,
+    since: 7,
+    newArguments: recentPayloadAt(2),
+    allocates: "request",
+    event: "none",
+  },
   "function|list": { run: list, since: 7, allocates: "none", event: "none" },
   "function|dump": { run: dump, since: 7, allocates: "none", event: "none" },
   "function|stats": { run: stats, since: 7, allocates: "none", event: "none" },
@@ -283,6 +291,7 @@ function restore(x: Execution): void {
   }
   let codes: Buffer[];
   try {
+    if (isTooRecent(x, 2)) throw wrongFooter();
     const bytesMax = isContained(x) ? limits.scriptsBytesMax : undefined;
     codes = decodeFunctions(args.bytes, args.start[2]!, args.end[2]!, bytesMax);
   } catch (error) {

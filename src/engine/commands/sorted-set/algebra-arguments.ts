@@ -1,4 +1,6 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { introducedIn } from "../../version.ts";
 import { readCount, readInteger } from "../shared/arguments.ts";
 import { syntaxError, wrongType } from "../shared/errors.ts";
 import { readKey } from "../shared/lookup.ts";
@@ -14,6 +16,20 @@ export interface Source {
   handle: number;
   readonly count: number;
   weight: number;
+  /** Set for AGGREGATE COUNT, which takes every score as 1. */
+  ignoresScores: boolean;
+}
+
+/** Returns what a member with this score in `source` contributes to the result. */
+export function weighted({ weight, ignoresScores }: Source, score: number): number {
+  return ignoresScores ? weight : score * weight;
+}
+
+/** Whether a union or intersection has the option AGGREGATE COUNT of Redis 8.8. */
+export function aggregatesCount(args: Arguments): boolean {
+  for (let i = 3; i + 1 < args.count; i++)
+    if (args.is(i, "aggregate") && args.is(i + 1, "count")) return true;
+  return false;
 }
 
 /** Combines two scores. The order of the operands matches Redis. */
@@ -34,7 +50,7 @@ export interface Options {
 }
 
 /**
- * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]` from argument `first` on.
+ * Reads `[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]` from argument `first` on.
  * Replies with an error and returns undefined on invalid input.
  */
 export function readOptions(
@@ -46,6 +62,7 @@ export function readOptions(
   const { args } = x;
   let aggregate = aggregates.get("sum");
   let hasScores = false;
+  let ignoresScores = false;
   for (let i = first; i < args.count; i++) {
     const left = args.count - i;
     if (isWeighed && left > sources.length && args.is(i, "weights")) {
@@ -55,7 +72,9 @@ export function readOptions(
         source.weight = weight;
       }
     } else if (isWeighed && left > 1 && args.is(i, "aggregate")) {
-      aggregate = aggregates.get(args.text(++i).toLowerCase());
+      const counts = args.is(++i, "count") && x.state.version >= introducedIn.productionSizes;
+      aggregate = aggregates.get(counts ? "sum" : args.text(i).toLowerCase());
+      ignoresScores = counts;
     } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
     else aggregate = undefined;
     if (aggregate === undefined) {
@@ -63,6 +82,7 @@ export function readOptions(
       return undefined;
     }
   }
+  for (const source of sources) source.ignoresScores = ignoresScores;
   return aggregate && { aggregate, hasScores };
 }
 
@@ -89,7 +109,7 @@ export function readSources(x: Execution, at: number): Source[] | undefined {
       wrongType(x);
       return undefined;
     }
-    sources.push({ key: i, handle, count: opened.count, weight: 1 });
+    sources.push({ key: i, handle, count: opened.count, weight: 1, ignoresScores: false });
   }
   return sources;
 }

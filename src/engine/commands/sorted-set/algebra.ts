@@ -24,12 +24,14 @@ import { findKey } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import {
   type Aggregate,
+  aggregatesCount,
   type Options,
   orZero,
   readLimit,
   readOptions,
   readSources,
   type Source,
+  weighted,
 } from "./algebra-arguments.ts";
 import { isTooLong, MemberReply } from "./member-reply.ts";
 import { ScoredMembers } from "./scored-members.ts";
@@ -64,16 +66,24 @@ const difference: Operation = {
 
 /** Registration fields shared by the read-only commands below. */
 const reads = { since: 4, allocates: "none", event: "none" } as const;
+const newArguments = { since: 8, areIn: aggregatesCount } as const;
 
 /** Commands that combine several sorted sets. A set counts as a sorted set whose scores are all 1. */
 export const sortedSetUnionCommands: EngineCommands = {
-  zunion: { run: combining(union), ...reads, isLong: workOfMerge },
-  zinter: { run: combining(intersection), ...reads, isLong: workOfIntersection },
+  zunion: { run: combining(union), ...reads, newArguments, isLong: workOfMerge },
+  zinter: { run: combining(intersection), ...reads, newArguments, isLong: workOfIntersection },
   zdiff: { run: combining(difference), ...reads, isLong: workOfDifference },
-  zunionstore: { run: combining(union), since: 4, allocates: "result", event: ["zset", "zunionstore"] },
+  zunionstore: {
+    run: combining(union),
+    since: 4,
+    newArguments,
+    allocates: "result",
+    event: ["zset", "zunionstore"],
+  },
   zinterstore: {
     run: combining(intersection),
     since: 4,
+    newArguments,
     allocates: "result",
     event: ["zset", "zinterstore"],
   },
@@ -196,8 +206,8 @@ function unite({ x, sources, result, options }: UnionTask, budget: Budget): Gath
       return result.addScored(merge.read(member), sum, merge.hash);
     });
   }
-  return eachMember(x, ordered, 1, budget, (found, score, { weight }) => {
-    result.merge(found, hashOf(x, found), orZero(score * weight), aggregate);
+  return eachMember(x, ordered, 1, budget, (found, score, source) => {
+    result.merge(found, hashOf(x, found), orZero(weighted(source, score)), aggregate);
     return true;
   });
 }
@@ -213,10 +223,10 @@ function aggregateOf(
   aggregate: Aggregate,
   clean: (score: number) => number,
 ): number {
-  let sum = orZero(having[0]!.score * sources[having[0]!.index]!.weight);
+  let sum = orZero(weighted(sources[having[0]!.index]!, having[0]!.score));
   for (let i = 1; i < found; i++) {
     const { score, index } = having[i]!;
-    sum = aggregate(sum, clean(score * sources[index]!.weight));
+    sum = aggregate(sum, clean(weighted(sources[index]!, score)));
   }
   return sum;
 }
@@ -234,11 +244,11 @@ function intersect({ x, sources, result, options }: UnionTask, budget: Budget): 
     });
   }
   return eachMember(x, [smallest!], lookups, budget, (found, score) => {
-    let sum = orZero(score * smallest!.weight);
-    for (const { handle, weight } of others) {
-      const other = scoreIn(x, handle, found);
+    let sum = orZero(weighted(smallest!, score));
+    for (const source of others) {
+      const other = scoreIn(x, source.handle, found);
       if (other === undefined) return true;
-      sum = aggregate(sum, other * weight);
+      sum = aggregate(sum, weighted(source, other));
     }
     return result.addScored(found, sum, hashOf(x, found));
   });

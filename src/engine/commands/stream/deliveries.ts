@@ -3,6 +3,7 @@ import { limits } from "../../../base/limits.ts";
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { hasClaimOption } from "../../../protocol/commands/keys.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange } from "../../costs.ts";
 import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
@@ -10,13 +11,15 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { isOutOfWork } from "../../executor/work.ts";
-import { groupAt, groupReaders } from "../../state/waiters/waiters.ts";
+import { groupClaimers, groupReaders } from "../../state/waiters/waiter.ts";
+import { groupAt } from "../../state/waiters/waiters.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
+import { buildDeliveryOrder, workOfDeliveryOrder } from "../../structures/streams/references.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { waitFor } from "../internal/waits.ts";
@@ -25,6 +28,7 @@ import { wrongType } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { readId, readIds } from "./arguments.ts";
+import { claimableAt, claimIdle } from "./idle-claims.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
@@ -35,6 +39,7 @@ export const streamDeliveryCommands: EngineCommands = {
     serve,
     giveBack: "nothing",
     since: 7,
+    newArguments: { since: 8, areIn: hasClaimOption },
     allocates: "result",
     event: ["silent", "xreadgroup"],
   },
@@ -64,15 +69,18 @@ function xreadgroup(x: Execution): void {
   readArgument(x, options.group + 1, consumerName);
   if (!canRedeliver(x, options, after)) return;
   let served = 0;
+  let retryAt = Number.POSITIVE_INFINITY;
   for (const [i, from] of after.entries()) {
     openConsumer(x, options.firstKey + i);
-    if (from === undefined ? seekNew() : true) {
+    const claimTime = from === undefined ? nextClaim(x, options) : Number.POSITIVE_INFINITY;
+    retryAt = Math.min(retryAt, claimTime);
+    if (from !== undefined || claimTime <= x.now || hasNew()) {
       served++;
       if (!isMap) out.array(2);
       replySpan(x, readArgument(x, options.firstKey + i, keyName));
       const most = options.most || Number.POSITIVE_INFINITY;
       const share = Math.ceil(x.state.limits.deliveredMax / after.length);
-      if (from === undefined) deliver(x, Math.min(most, share), options.isAcknowledged);
+      if (from === undefined) deliver(x, Math.min(most, share), options);
       else redeliver(x, from, most);
     }
     consumer.write(stream, group.number, consumerName);
@@ -82,10 +90,22 @@ function xreadgroup(x: Execution): void {
   if (served > 0) out.enclose(start, served, isMap);
   else if (options.blockMs < 0) out.nullArray();
   else {
-    const { firstKey, keys, blockMs } = options;
+    const { firstKey, keys, blockMs, minIdle } = options;
     const args = withGroupFirst(x, options.group);
-    waitFor(x, { kind: groupReaders, firstKey, endKey: firstKey + keys, timeoutMs: blockMs, args });
+    const kind = minIdle < 0 ? groupReaders : groupClaimers;
+    waitFor(x, { kind, firstKey, endKey: firstKey + keys, timeoutMs: blockMs, args, minIdle, retryAt });
   }
+}
+
+/** Returns the cluster time from which the CLAIM option finds an entry of the open group, or Infinity. */
+function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
+  if (minIdle < 0) return Number.POSITIVE_INFINITY;
+  if (!stream.facts.hasDeliveryOrder) {
+    stream.touch();
+    buildDeliveryOrder(stream, x);
+    stream.save();
+  }
+  return claimableAt(x, stream, group.number, minIdle);
 }
 
 /**
@@ -116,11 +136,12 @@ function withGroupFirst({ args }: Execution, group: number): Arguments {
 }
 
 /**
- * Serves a blocked XREADGROUP with the new entries of one stream, or with an error if the stream or the group
+ * Serves a blocked XREADGROUP with the new or claimed entries of one stream, or with an error if the stream or the group
  * no longer exists.
  */
 function serve(x: Execution, key: number): boolean {
-  const { most, group: nameAt, isAcknowledged } = readReadOptions(x)!;
+  const options = readReadOptions(x)!;
+  const { most, group: nameAt } = options;
   const { out } = x;
   if (!stream.open(x, key) || !stream.exists) {
     out.error("UNBLOCKED the stream key no longer exists");
@@ -130,15 +151,20 @@ function serve(x: Execution, key: number): boolean {
     out.error("NOGROUP the consumer group this client was blocked on no longer exists");
     return true;
   }
-  if (!hasNew()) return false;
+  // The key may hold another stream by now.
+  if (options.minIdle >= 0 && refusesWork(x, workOfDeliveryOrder(stream))) return true;
+  const claimTime = nextClaim(x, options);
+  if (claimTime > x.now && !hasNew()) {
+    x.state.waiters.servableAt = claimTime;
+    return false;
+  }
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, nameAt + 1, consumerName);
   openConsumer(x, key);
-  seekNew();
   if (!isMap) out.array(2);
   replySpan(x, readArgument(x, key, keyName));
-  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax), isAcknowledged);
+  deliver(x, Math.min(most || Number.POSITIVE_INFINITY, x.state.limits.deliveredMax), options);
   consumer.write(stream, group.number, consumerName);
   stream.save();
   releaseIds();
@@ -155,6 +181,7 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   const { args, out } = x;
   const { firstKey, keys } = options;
   const after: (StreamId | undefined)[] = [];
+  let orderingWork = 0;
   readArgument(x, options.group, groupName);
   for (let i = firstKey; i < firstKey + keys; i++) {
     if (!stream.open(x, i)) {
@@ -177,8 +204,9 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
     if (!args.is(i + keys, ">") && !readId(x, i + keys, from)) return undefined;
     // As in Redis, the maximum ID is equivalent to `>`.
     after.push(from.isGreatest ? undefined : from);
+    if (from.isGreatest && options.minIdle >= 0) orderingWork += workOfDeliveryOrder(stream);
   }
-  return after;
+  return orderingWork > 0 && refusesWork(x, orderingWork) ? undefined : after;
 }
 
 /** Opens a stream and its group, and finds or creates the consumer. */
@@ -211,23 +239,33 @@ function hasNew(): boolean {
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 
-/** Delivers up to `most` new entries to the consumer, starting at the current one. */
-function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
+/** Delivers up to `most` entries to the consumer: first those that CLAIM finds, then new ones. */
+function deliver(x: Execution, most: number, options: Readonly<ReadOptions>): void {
+  const { minIdle } = options;
+  const start = x.out.length;
+  let count = minIdle < 0 ? 0 : claimIdle(x, stream, group.number, consumer, minIdle, most);
+  if (count < most && seekNew()) count += deliverNew(x, most - count, options);
+  x.out.enclose(start, count);
+}
+
+/** Delivers up to `most` new entries, starting at the current one, and returns their number. */
+function deliverNew(x: Execution, most: number, { isAcknowledged, minIdle }: Readonly<ReadOptions>): number {
   const { out } = x;
-  const start = out.length;
+  // With CLAIM, each entry is followed by its idle time and its previous delivery count.
+  const extra = minIdle < 0 ? 0 : 2;
   let count = 0;
   let bytes = 0;
   const { deliveredBytesMax } = x.state.limits;
   do {
     group.advance(stream, walk.id, firstId);
     collectId(count++, walk.id);
-    const size = replyEntry(out, walk.block);
+    const size = replyEntry(out, walk.block, extra);
+    for (let i = 0; i < extra; i++) out.integer(0);
     bytes += size;
     x.work += size + stepsPerChange;
   } while (count < most && bytes < deliveredBytesMax && !isBatchFull(x, out.bulkBytes) && walk.next());
-  out.enclose(start, count);
   group.write(stream, groupName);
-  if (isAcknowledged) return;
+  if (isAcknowledged) return count;
   consumer.activeAt = x.now;
   for (let i = 0; i < count; i++) {
     // After XGROUP SETID, the entry may already be pending for another consumer.
@@ -239,6 +277,7 @@ function deliver(x: Execution, most: number, isAcknowledged: boolean): void {
     pending.deliveries = 1;
     pending.write(stream, before);
   }
+  return count;
 }
 
 /**

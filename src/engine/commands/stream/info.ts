@@ -6,6 +6,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
+import { releasedOf } from "../../structures/streams/delivery-order.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, pendingOf, readFirstId, unknown } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
@@ -16,7 +17,7 @@ import { isTooLong } from "../shared/element-reply.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { replyInteger, replySpan } from "../shared/reply.ts";
 import { noGroupOf, refuseSyntax } from "./groups.ts";
-import { replyNameOf } from "./pending.ts";
+import { replyOwner } from "./pending.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
 /** XINFO, which describes a stream, its groups and their consumers. */
@@ -235,7 +236,7 @@ function replyGroup(x: Execution, most: number): void {
   const { out } = x;
   const { wallAheadMs } = x.state;
   const { rank } = stream.tree;
-  out.map(7);
+  out.map(stream.facts.hasDeliveryOrder ? 8 : 7);
   out.bulkText("name");
   replySpan(x, group.name);
   out.bulkText("last-delivered-id");
@@ -262,17 +263,22 @@ function replyPending(x: Execution, owner: number, most: number): void {
   const { out } = x;
   out.bulkText("pel-count");
   out.integer(pendingOf(lookupCursor, owner));
+  const isOfGroup = owner === group.number;
+  // Older clients reject unknown fields, so only streams that have used XNACK or CLAIM report this one.
+  if (isOfGroup && stream.facts.hasDeliveryOrder) {
+    out.bulkText("nacked-count");
+    out.integer(releasedOf(lookupCursor, owner));
+  }
   out.bulkText("pending");
   const start = out.length;
-  const isOfGroup = owner === group.number;
   let count = 0;
   least.fill(0);
   for (let isFound = seekPending(owner, least); isFound && count < most && mayList(x); count++) {
     pending.find(lookupCursor, group.number, id);
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
-    if (isOfGroup) replyNameOf(x, lookupCursor, pending.consumer);
-    out.integer(pending.deliveredAt + x.state.wallAheadMs);
+    if (isOfGroup) replyOwner(x, lookupCursor, pending);
+    out.integer(pending.isReleased ? 0 : pending.deliveredAt + x.state.wallAheadMs);
     replyInteger(x, pending.deliveries);
     isFound = id.forward() && seekPending(owner, id);
   }

@@ -136,8 +136,8 @@ function replyRange(x: Execution): void {
     x.work += 4 * stepsPerElement;
     out.array(4);
     replyId(out, id);
-    replyNameOf(x, lookupCursor, pending.consumer);
-    out.integer(idle);
+    replyOwner(x, lookupCursor, pending);
+    out.integer(pending.isReleased ? -1 : idle);
     replyInteger(x, pending.deliveries);
     if (isTooLong(x, start, "ask for fewer entries")) return;
   }
@@ -151,9 +151,13 @@ function readId(): StreamId {
   return id.read(key.view, key.from);
 }
 
-/** Writes the name of the consumer with the given number. */
-export function replyNameOf(x: Execution, stream: Stream, number: number): void {
-  stream.seek(number);
+/** Writes the name of the consumer that owns a pending entry, or an empty string if it is released. */
+export function replyOwner(x: Execution, stream: Stream, entry: Pending): void {
+  if (entry.isReleased) {
+    x.out.bulkText("");
+    return;
+  }
+  stream.seek(entry.consumer);
   const { leaf } = stream.tree;
   leaf.readValue(leaf.at, name);
   x.work += name.length;

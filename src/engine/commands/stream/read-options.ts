@@ -1,5 +1,6 @@
 import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 
@@ -19,6 +20,8 @@ export interface ReadOptions {
   group: number;
   /** Whether NOACK was given, so that delivered entries count as acknowledged immediately. */
   isAcknowledged: boolean;
+  /** CLAIM: the idle time in ms after which pending entries are claimed, or -1 without that option. */
+  minIdle: number;
 }
 
 /** Reads the arguments before the ids. Replies with an error and returns undefined if they are invalid. */
@@ -32,6 +35,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
     keys: 0,
     group: 0,
     isAcknowledged: false,
+    minIdle: -1,
   };
   for (let i = 1; i < args.count && options.firstKey === 0; i++) {
     const left = args.count - i - 1;
@@ -54,6 +58,12 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
     } else if (args.is(i, "noack")) {
       if (!isOfGroup) return refuse(x, onlyOfGroups("NOACK"));
       options.isAcknowledged = true;
+    } else if (left > 0 && args.is(i, "claim") && x.state.version >= introducedIn.productionSizes) {
+      if (!isOfGroup) return refuse(x, onlyOfGroups("CLAIM"));
+      const minIdle = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
+      if (minIdle === undefined) return refuse(x, "ERR min-idle-time is not an integer or out of range");
+      if (minIdle < 0) return refuse(x, "ERR min-idle-time must be a positive integer");
+      options.minIdle = Number(minIdle);
     } else return refuse(x, syntaxError);
   }
   if (options.firstKey === 0) return refuse(x, syntaxError);

@@ -21,10 +21,11 @@ function writeHalf(at: number, high: number, low: number): number {
 /**
  * Writes an entry with its fields and values, and returns its approximate size in bytes. The size is computed
  * even if `out` discards the reply, so that all cluster members count the same work for a write.
+ * The caller adds `extra` more elements to the entry's array.
  */
-export function replyEntry(out: ReplyWriter, block: Block): number {
+export function replyEntry(out: ReplyWriter, block: Block, extra: number = 0): number {
   let bytes = bytesAround;
-  out.array(2);
+  out.array(2 + extra);
   replyId(out, block.id);
   out.array(2 * block.fields);
   for (let left = block.fields; left > 0; left--) {

@@ -1,6 +1,17 @@
+import { xxh3 } from "../../../base/hash/xxh3.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { stepsPerDigest, stepsPerDigestedByte } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { bytesOf, isCollection, modifiedOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import {
+  bytesOf,
+  isCollection,
+  modifiedOf,
+  valueLength,
+  valueStart,
+  viewOfPage,
+} from "../../storage/memory/record.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { notAnInteger } from "../shared/errors.ts";
 import { findKey, findString, readString } from "../shared/lookup.ts";
@@ -8,12 +19,19 @@ import { replyValue } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
 
 /**
- * Commands for compare-and-swap on a key's value or modification revision. Unlike a value, a revision
+ * Commands for compare-and-swap on a key's value, digest or modification revision. Unlike a value, a revision
  * identifies one write, so it reveals that a key was changed and changed back, or deleted and created again.
  */
 export const compareCommands: EngineCommands = {
   getrev: { run: getrev, since: 1, allocates: "none", event: "none" },
-  delex: { run: delex, since: 1, allocates: "none", event: ["generic", "del"] },
+  digest: { run: digest, since: 8, allocates: "none", event: "none" },
+  delex: {
+    run: delex,
+    since: 1,
+    newArguments: { since: 8, areIn: comparesDigest },
+    allocates: "none",
+    event: ["generic", "del"],
+  },
   delifeq: { run: delifeq, since: 1, allocates: "none", event: ["generic", "del"] },
 };
 
@@ -32,6 +50,12 @@ function getrev(x: Execution): void {
   x.out.integer(modifiedOf(x.keyspace.arena, handle));
 }
 
+function digest(x: Execution): void {
+  const handle = readString(x, 1);
+  if (handle === 0) x.out.null();
+  else if (handle !== undefined) x.out.bulkText(digestOf(x, handle));
+}
+
 /**
  * DELEX of Redis 8.4, plus the condition IFREV, which works for keys of any type. No condition holds for an
  * absent key.
@@ -46,7 +70,15 @@ function delex(x: Execution): void {
     x.out.error("ERR Key should be of string type if conditions are specified");
   } else if (args.is(2, "ifeq")) removeIf(x, handle, valueIs, 3);
   else if (args.is(2, "ifne")) removeIf(x, handle, valueIsNot, 3);
-  else x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
+  else if (x.state.version < introducedIn.productionSizes)
+    x.out.error("ERR Invalid condition. Use IFEQ, IFNE or IFREV");
+  else if (handle === 0) x.out.integer(0);
+  else if (!comparesDigest(args)) x.out.error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+  else if (checkDigest(x, 3)) removeIf(x, handle, args.is(2, "ifdeq") ? digestIs : digestIsNot, 3);
+}
+
+function comparesDigest(args: Arguments): boolean {
+  return args.count === 4 && (args.is(2, "ifdeq") || args.is(2, "ifdne"));
 }
 
 /** DELIFEQ key value (from Valkey 9.0): deletes the key if it has that value. */
@@ -84,6 +116,34 @@ export function valueIs(x: Execution, handle: number, index: number): boolean {
   const end = start + valueLength(arena, handle);
   return bytesOf(arena, handle).compare(args.bytes, args.start[index]!, args.end[index]!, start, end) === 0;
 }
+
+/** Checks that an argument has the length of a digest. If not, replies with an error and returns false. */
+export function checkDigest(x: Execution, index: number): boolean {
+  if (x.args.lengthOf(index) === digestLength) return true;
+  x.out.error(`ERR must be exactly ${digestLength} hexadecimal characters`);
+  return false;
+}
+
+/** Whether the digest of a record's value equals an argument, in upper or lower case. */
+export function digestIs(x: Execution, handle: number, index: number): boolean {
+  return x.args.text(index).toLowerCase() === digestOf(x, handle);
+}
+
+function digestIsNot(x: Execution, handle: number, index: number): boolean {
+  return !digestIs(x, handle, index);
+}
+
+/** Returns the XXH3 hash of a record's value, in hexadecimal. */
+function digestOf(x: Execution, handle: number): string {
+  const { arena } = x.keyspace;
+  const [start, length] = [valueStart(arena, handle), valueLength(arena, handle)];
+  x.work += stepsPerDigest + length * stepsPerDigestedByte;
+  return xxh3(viewOfPage(arena, handle), start, start + length)
+    .toString(16)
+    .padStart(digestLength, "0");
+}
+
+const digestLength = 16;
 
 /** Whether record `handle` was last modified at `revision`. Revision 0 matches a missing key. */
 export function revisionIs(x: Execution, handle: number, revision: number): boolean {

@@ -150,7 +150,7 @@ function longDoubleOf(x: Execution, handle: number): LongDouble | undefined {
 /**
  * Stores the first `length` bytes of `bytes` as the value of the first key. An existing key keeps its TTL.
  */
-function setNumber(x: Execution, handle: number, bytes: Buffer, length: number): void {
+export function setNumber(x: Execution, handle: number, bytes: Buffer, length: number): void {
   if (handle === 0) putBytes(x, 1, bytes, 0, length, 0);
   else x.keyspace.replace(handle, bytes, 0, length);
   x.changed = true;

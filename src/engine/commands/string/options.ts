@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
+import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { readRevision } from "./compare.ts";
@@ -17,21 +18,29 @@ const PX = 128;
 const EXAT = 256;
 const PXAT = 512;
 export const IFREV = 1024;
+export const IFNE = 2048;
+export const IFDEQ = 4096;
+export const IFDNE = 8192;
+/** The conditions of Redis 8.4, which need `introducedIn.productionSizes`. */
+const newConditions: number = IFNE | IFDEQ | IFDNE;
+/** The conditions that read the old value, which must therefore be a string. */
+export const valueConditions: number = IFEQ | newConditions;
 const times: number = EX | PX | EXAT | PXAT;
-const comparisons: number = IFEQ | IFREV;
-const conditions: number = NX | XX | comparisons;
+const comparisons: number = valueConditions | IFREV;
+export const conditions: number = NX | XX | comparisons;
 /** Options that give a Unix time instead of a duration. */
 const absolute: number = EXAT | PXAT;
 
-export const optionsOfSet: number = NX | XX | IFEQ | IFREV | GET | KEEPTTL | times;
+export const optionsOfSet: number = conditions | GET | KEEPTTL | times;
+export const optionsOfMsetex: number = NX | XX | KEEPTTL | times;
 export const optionsOfGetex: number = PERSIST | times;
 
-/** The parsed options of SET or GETEX. The next command reuses the object. */
+/** The parsed options of SET, MSETEX or GETEX. The next command reuses the object. */
 export const options = {
   flags: 0,
   /** The index of the argument after EX, PX, EXAT or PXAT, or 0 if none of them was given. */
   time: 0,
-  /** The argument index of IFEQ's value, or the parsed revision of IFREV. */
+  /** The argument index of the compared value or digest, or the parsed revision of IFREV. */
   comparison: 0,
 };
 
@@ -49,6 +58,7 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     const takesNext = (option & (times | comparisons)) !== 0;
     if (
       (option & allowed) === 0 ||
+      ((option & newConditions) !== 0 && x.state.version < introducedIn.productionSizes) ||
       (options.flags & conflictsOf(option)) !== 0 ||
       (takesNext && i + 1 === args.count)
     ) {
@@ -62,6 +72,16 @@ export function parseOptions(x: Execution, first: number, allowed: number): bool
     else options.time = i;
   }
   return (options.flags & IFREV) === 0 || parseRevisionOption(x);
+}
+
+/** Whether SET has one of the conditions IFNE, IFDEQ and IFDNE. */
+export function hasNewCondition(args: Arguments): boolean {
+  for (let i = 3; i < args.count; i++) {
+    const option = optionAt(args, i);
+    if ((option & newConditions) !== 0) return true;
+    if ((option & (times | comparisons)) !== 0) i++;
+  }
+  return false;
 }
 
 /**
@@ -111,6 +131,11 @@ function conflictsOf(option: number): number {
   switch (option) {
     case NX:
     case XX:
+      // As in Redis, NX or XX may follow the newer conditions, and then both must hold.
+      return (conditions ^ option) & ~newConditions;
+    case IFNE:
+    case IFDEQ:
+    case IFDNE:
       return conditions ^ option;
     case IFEQ:
     case IFREV:
@@ -138,8 +163,11 @@ function optionAt(args: Arguments, i: number): number {
     case 4:
       if (args.is(i, "exat")) return EXAT;
       if (args.is(i, "pxat")) return PXAT;
+      if (args.is(i, "ifne")) return IFNE;
       return args.is(i, "ifeq") ? IFEQ : 0;
     case 5:
+      if (args.is(i, "ifdeq")) return IFDEQ;
+      if (args.is(i, "ifdne")) return IFDNE;
       return args.is(i, "ifrev") ? IFREV : 0;
     case 7:
       if (args.is(i, "keepttl")) return KEEPTTL;

@@ -4,13 +4,14 @@ import { keepReply } from "../sessions/keep-reply.ts";
 import type { State } from "../state.ts";
 import type { Waiter } from "./waiter.ts";
 
-/** Times out up to `limit` waiters (blocked commands, such as BLPOP) whose deadline has passed. */
+/** Times out or retries up to `limit` waiters (blocked commands, such as BLPOP) whose time has come. */
 export function endWaiters(state: State, limit: number): void {
   const { waiters } = state;
   for (let ended = 0; ended < limit; ended++) {
     const waiter = waiters.firstTimedOut();
     if (waiter === undefined) return;
-    endWaiter(state, waiter, (out) => out.nullArray());
+    if (waiter.retryAt > 0) waiters.retry(waiter);
+    else endWaiter(state, waiter, (out) => out.nullArray());
   }
 }
 

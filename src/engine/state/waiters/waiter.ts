@@ -4,6 +4,14 @@ import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { type RowKey, readNumber } from "../tables/row-key.ts";
 
+/**
+ * A pseudo value type for `Waiter.kind`, used by XREADGROUP. Such a waiter is also woken when its stream is
+ * deleted, whatever type the key has afterwards.
+ */
+export const groupReaders = 254;
+/** Like `groupReaders`, for XREADGROUP CLAIM, which also waits for a pending entry to become idle. */
+export const groupClaimers = 253;
+
 /** A blocked command, such as BLPOP, that waits for data in one of its keys. */
 export interface Waiter {
   /** The revision at which the command blocked, so IDs order waiters by arrival. */
@@ -11,7 +19,7 @@ export interface Waiter {
   readonly db: number;
   /**
    * The value type that the command waits for: a type number from `kinds` in storage/trees/head.ts, or
-   * `groupReaders` for XREADGROUP.
+   * `groupReaders` or `groupClaimers` for XREADGROUP.
    */
   readonly kind: number;
   /** Cluster time at which the command times out; 0 for never. */
@@ -28,6 +36,10 @@ export interface Waiter {
   readonly args: Arguments;
   readonly firstKey: number;
   readonly endKey: number;
+  /** The min-idle-time of XREADGROUP CLAIM; 0 for other commands. */
+  readonly minIdle: number;
+  /** Cluster time before `deadline` at which the command is retried even if no key changes; 0 for never. */
+  readonly retryAt: number;
 }
 
 /**
@@ -36,6 +48,7 @@ export interface Waiter {
  *     deadline, session, sequence, firstKey, endKey   6-byte integers (../tables/row-key.ts)
  *     db, kind, length of `member`                    one byte each
  *     member                                          UTF-8
+ *     minIdle, retryAt                                6-byte integers, only for `groupClaimers`
  *     command                                         RESP
  */
 export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
@@ -43,6 +56,7 @@ export function writeWaiter(into: RowKey, waiter: Waiter): RowKey {
   const name = Buffer.from(member);
   into.clear().number(deadline).number(session).number(sequence).number(firstKey).number(endKey);
   into.byte(db).byte(kind).byte(name.length).rest(name, 0, name.length);
+  if (kind === groupClaimers) into.number(waiter.minIdle).number(waiter.retryAt);
   into.rest(head, 0, writeText(head, 0, `*${args.count}\r\n`));
   return into.rest(args.bytes, firstBulk(args), args.to);
 }
@@ -51,7 +65,8 @@ export function readWaiter(id: number, row: Span): Waiter {
   const bytes = row.copy();
   const nameEnd = namesAt + 3 + bytes[namesAt + 2]!;
   const args = new Arguments();
-  readWholeCommand(bytes, nameEnd, args);
+  const isClaimer = bytes[namesAt + 1] === groupClaimers;
+  readWholeCommand(bytes, isClaimer ? nameEnd + 12 : nameEnd, args);
   return {
     id,
     db: bytes[namesAt]!,
@@ -63,6 +78,8 @@ export function readWaiter(id: number, row: Span): Waiter {
     args,
     firstKey: readNumber(row, 18),
     endKey: readNumber(row, 24),
+    minIdle: isClaimer ? readNumber(row, nameEnd) : 0,
+    retryAt: isClaimer ? readNumber(row, nameEnd + 6) : 0,
   };
 }
 

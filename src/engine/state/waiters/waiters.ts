@@ -7,7 +7,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
-import { readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
+import { groupClaimers, groupReaders, readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
 
 /** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
@@ -30,11 +30,6 @@ export interface Caller {
   readonly sequence: number;
 }
 
-/**
- * A pseudo value type for `Waiter.kind`, used by XREADGROUP. Such a waiter is also woken when its stream is
- * deleted, whatever type the key has afterwards.
- */
-export const groupReaders = 254;
 /** The index of the group name in the stored arguments of a blocked XREADGROUP. */
 export const groupAt = 2;
 
@@ -47,6 +42,9 @@ export interface Wanted {
   readonly timeoutMs: number;
   /** The arguments to retry the command with, if they differ from the original ones. */
   readonly args?: Arguments;
+  /** For `groupClaimers`: the min-idle-time, and the cluster time at which an entry will have reached it. */
+  readonly minIdle?: number;
+  readonly retryAt?: number;
 }
 
 /** A key that has changed while commands waited for it. */
@@ -64,7 +62,7 @@ export interface ReadyKey {
  */
 export class Waiters {
   count = 0;
-  /** Cluster time at which the next waiter times out; Infinity if none does. */
+  /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
   earliest: number = Number.POSITIVE_INFINITY;
   /** Set while the running command is allowed to block. Undefined inside a transaction or script. */
   caller: Caller | undefined;
@@ -73,6 +71,8 @@ export class Waiters {
    * which client is waiting.
    */
   begun = 0;
+  /** Set by a `serve` function that returns false: the cluster time at which it will succeed, or Infinity. */
+  servableAt: number = Number.POSITIVE_INFINITY;
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
 
@@ -91,7 +91,8 @@ export class Waiters {
    * Blocks a command that found no data, or replies with an error if a limit is exceeded. Returns false,
    * without a reply, if the command may not block; the handler must then reply immediately.
    */
-  begin(x: BlockingCommand, { kind, firstKey, endKey, timeoutMs, args = x.args }: Wanted): boolean {
+  begin(x: BlockingCommand, wanted: Wanted): boolean {
+    const { kind, firstKey, endKey, timeoutMs, args = x.args } = wanted;
     const { caller } = this;
     if (caller === undefined) return false;
     const { limits } = x.state;
@@ -107,7 +108,23 @@ export class Waiters {
     const until = caller.deadline || (timeoutMs === 0 ? 0 : x.now + timeoutMs);
     const id = this.#context.revision;
     const deadline = until > u48Max ? 0 : until;
-    this.#add({ id, db: x.db, kind, deadline, member, session, sequence, args, firstKey, endKey });
+    const minIdle = kind === groupClaimers ? Math.min(wanted.minIdle!, u48Max) : 0;
+    const waiter = {
+      id,
+      db: x.db,
+      kind,
+      deadline,
+      member,
+      session,
+      sequence,
+      args,
+      firstKey,
+      endKey,
+      minIdle,
+      retryAt: 0,
+    };
+    this.#add(waiter);
+    if (wanted.retryAt !== undefined) this.retryBy(waiter, wanted.retryAt);
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
@@ -119,7 +136,8 @@ export class Waiters {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
     this.#tables.set(tables.waiters, row.clear().number(id), writeWaiter(value, waiter));
     for (let key = firstKey; key < endKey; key++)
-      this.#tables.add(tables.awaited, this.#keyOf(waiter, key), value.clear().number(key));
+      for (const kind of queuesOf(waiter))
+        this.#tables.add(tables.awaited, this.#keyOf(waiter, key, kind), value.clear().number(key));
     if (deadline > 0) this.#tables.set(tables.waitEnds, row.clear().number(deadline).number(id), nothing);
     if (session > 0)
       this.#tables.set(
@@ -136,20 +154,57 @@ export class Waiters {
     const { id, deadline, session, sequence, firstKey, endKey } = waiter;
     this.#tables.delete(tables.waiters, row.clear().number(id));
     for (let key = firstKey; key < endKey; key++)
-      this.#tables.delete(tables.awaited, this.#keyOf(waiter, key));
+      for (const kind of queuesOf(waiter))
+        this.#tables.delete(tables.awaited, this.#keyOf(waiter, key, kind));
     if (deadline > 0) this.#tables.delete(tables.waitEnds, row.clear().number(deadline).number(id));
     if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
     this.count--;
     if (deadline > 0 && deadline <= this.earliest) this.#readEarliest();
+    if (waiter.kind !== groupClaimers) return;
+    // Only the first claimer of a group is sure to have a retry time, so the next one may need its own now.
+    this.#moveRetry(waiter, 0);
+    this.#markKeysReady(waiter);
+  }
+
+  /** Ensures that a waiter is retried at the cluster time `time` or earlier, unless it times out first. */
+  retryBy(waiter: Waiter, time: number): void {
+    if (time < (waiter.retryAt || waiter.deadline || u48Max)) this.#setRetry(waiter, time);
+  }
+
+  /** Marks the keys of a waiter as ready, because its retry time has come. */
+  retry(waiter: Waiter): void {
+    this.#setRetry(waiter, 0);
+    this.#markKeysReady(waiter);
+  }
+
+  #setRetry(waiter: Waiter, retryAt: number): void {
+    this.#tables.set(
+      tables.waiters,
+      row.clear().number(waiter.id),
+      writeWaiter(value, { ...waiter, retryAt }),
+    );
+    this.#moveRetry(waiter, retryAt);
+  }
+
+  /** Moves a waiter's row in the table of timeouts from its retry time to `to`. A time of 0 has no row. */
+  #moveRetry({ id, retryAt }: Waiter, to: number): void {
+    if (retryAt > 0) this.#tables.delete(tables.waitEnds, row.clear().number(retryAt).number(id));
+    if (to > 0) this.#tables.set(tables.waitEnds, row.clear().number(to).number(id), nothing);
+    this.#readEarliest();
+  }
+
+  #markKeysReady({ db, args, firstKey, endKey }: Waiter): void {
+    for (let key = firstKey; key < endKey; key++) this.#ready.push({ db, key: args.copyOf(key) });
   }
 
   /**
    * The row key that indexes a waiter by one of its keys: database, key, kind, the group name for XREADGROUP,
-   * and ID.
+   * the min-idle-time in the queue of claimers, and ID.
    */
-  #keyOf({ id, db, kind, args }: Waiter, key: number): RowKey {
+  #keyOf({ id, db, args, minIdle }: Waiter, key: number, kind: number): RowKey {
     row.clear().byte(db).text(args.bytes, args.start[key]!, args.end[key]!).byte(kind);
-    if (kind === groupReaders) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
+    if (kind >= groupClaimers) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
+    if (kind === groupClaimers) row.number(minIdle);
     return row.number(id);
   }
 
@@ -183,7 +238,7 @@ export class Waiters {
 
   /**
    * Returns the first waiter on this key with an ID above `after` and a matching kind (and group), together
-   * with the index of the key in its arguments.
+   * with the index of the key in its arguments. The first of `groupClaimers` has the lowest min-idle-time.
    */
   next(
     { db, key }: ReadyKey,
@@ -196,9 +251,9 @@ export class Waiters {
     row.clear().byte(db).text(key, 0, key.length).byte(kind);
     if (group !== undefined) row.text(group, 0, group.length);
     const { length } = row;
-    rows.seek(tables.awaited, row.number(after + 1));
+    rows.seek(tables.awaited, kind === groupClaimers ? row : row.number(after + 1));
     if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
-    const id = readNumber(found, length);
+    const id = readNumber(found, found.length - 6);
     const index = readNumber(rows.readValue(found), 0);
     return { waiter: this.find(id)!, key: index };
   }
@@ -213,7 +268,7 @@ export class Waiters {
     return ids.map((id) => this.find(id)!);
   }
 
-  /** The waiter that timed out first; undefined if none has. */
+  /** The waiter whose timeout or retry time came first; undefined if none has come. */
   firstTimedOut(): Waiter | undefined {
     if (this.earliest > this.#context.now) return undefined;
     this.#rows.seek(tables.waitEnds, row.clear());
@@ -287,6 +342,11 @@ export class Waiters {
       ? readNumber(rows.readKey(found), 0)
       : Number.POSITIVE_INFINITY;
   }
+}
+
+/** The queues in which a waiter waits on each of its keys. A claimer also waits for new entries. */
+function queuesOf({ kind }: Waiter): readonly number[] {
+  return kind === groupClaimers ? [groupClaimers, groupReaders] : [kind];
 }
 
 const row: RowKey = new RowKey();

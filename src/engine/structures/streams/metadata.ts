@@ -8,7 +8,7 @@ import { StreamId } from "../../../base/stream-id.ts";
  *     8  …    last generated ID, 16 bytes
  *    24  …    greatest ID that XDEL has deleted, 16 bytes
  *    40  i64  number of entries ever added
- *    48  u32  last internal number assigned to a group or consumer (rows.ts)
+ *    48  u32  last internal number assigned to a group or consumer (rows.ts); the top bit is `hasDeliveryOrder`
  */
 export class StreamMetadata {
   length = 0;
@@ -16,6 +16,8 @@ export class StreamMetadata {
   readonly deletedId: StreamId = new StreamId();
   added: Int64 = 0;
   lastNumber = 0;
+  /** Whether the pending entries of all groups are indexed by delivery time (delivery-order.ts). */
+  hasDeliveryOrder = false;
 
   clear(): void {
     this.length = 0;
@@ -23,6 +25,7 @@ export class StreamMetadata {
     this.deletedId.fill(0);
     this.added = 0;
     this.lastNumber = 0;
+    this.hasDeliveryOrder = false;
   }
 
   /** Counts an added entry. As in Redis, the count wraps around after 2^63 − 1. */
@@ -35,7 +38,9 @@ export class StreamMetadata {
     this.lastId.read(view, at + 8);
     this.deletedId.read(view, at + 24);
     this.added = joinInt64(view.getInt32(at + 44, true), view.getUint32(at + 40, true));
-    this.lastNumber = view.getUint32(at + 48, true);
+    const numberAndFlag = view.getInt32(at + 48, true);
+    this.lastNumber = numberAndFlag & ~topBit;
+    this.hasDeliveryOrder = numberAndFlag < 0;
   }
 
   write(view: DataView, at: number): void {
@@ -47,6 +52,8 @@ export class StreamMetadata {
       view.setUint32(at + 40, added, true);
       view.setInt32(at + 44, Math.floor(added / 2 ** 32), true);
     } else view.setBigInt64(at + 40, added, true);
-    view.setUint32(at + 48, this.lastNumber, true);
+    view.setInt32(at + 48, this.hasDeliveryOrder ? this.lastNumber | topBit : this.lastNumber, true);
   }
 }
+
+const topBit: number = 1 << 31;

@@ -1,7 +1,8 @@
 import { type Int64, joinInt64 } from "../../../base/int64.ts";
-import type { StreamId } from "../../../base/stream-id.ts";
+import { StreamId } from "../../../base/stream-id.ts";
 import { viewOf } from "../../../base/words.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addToOrder, releasedAt, removeFromOrder } from "./delivery-order.ts";
 import { IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
@@ -9,17 +10,35 @@ import type { Stream } from "./stream.ts";
  * An entry of a pending entries list (PEL): delivered but not yet acknowledged. It has one row under its
  * group and one under its consumer. The layout of the group row's value:
  *
- *     0  u32  internal number of the consumer (rows.ts)
+ *     0  u32  internal number of the consumer (rows.ts), or `nobody`
  *     4  f64  cluster time of the last delivery
- *    12  u32  delivery count; an i64 if it does not fit
+ *    12  u32  delivery count; an i64 if it does not fit, or if the next field is present
+ *    20  f64  sequence number in the delivery order, if the stream has one (delivery-order.ts)
  */
 export class Pending {
   consumer = 0;
   deliveredAt = 0;
   deliveries: Int64 = 0;
+  #group = 0;
+  /** The entry's stored position in the delivery order. The sequence number is -1 if it has none. */
+  #orderedAt = 0;
+  #sequence = -1;
+
+  /** Whether XNACK has released the entry, so that no consumer owns it. */
+  get isReleased(): boolean {
+    return this.consumer === nobody;
+  }
+
+  /** Takes the entry from its consumer. The stream must have a delivery order. Call `write` afterwards. */
+  release(): void {
+    this.consumer = nobody;
+    this.deliveredAt = releasedAt;
+  }
 
   /** Loads the pending entry `id` of the group numbered `group`. Returns false if there is none. */
   find(stream: Stream, group: number, id: StreamId): boolean {
+    this.#group = group;
+    this.#sequence = -1;
     if (!stream.seek(group, key.of(id))) return false;
     this.read(stream);
     return true;
@@ -34,6 +53,8 @@ export class Pending {
     this.deliveredAt = view.getFloat64(from + 4, true);
     const low = view.getUint32(from + 12, true);
     this.deliveries = row.length === shortBytes ? low : joinInt64(view.getInt32(from + 16, true), low);
+    this.#orderedAt = this.deliveredAt;
+    this.#sequence = row.length === orderedBytes ? view.getFloat64(from + longBytes, true) : -1;
   }
 
   /**
@@ -44,26 +65,43 @@ export class Pending {
     const { consumer, deliveries } = this;
     view.setUint32(0, consumer, true);
     view.setFloat64(4, this.deliveredAt, true);
-    const isShort = deliveries >= 0 && deliveries < 2 ** 32;
+    const { hasDeliveryOrder } = stream.facts;
+    if (hasDeliveryOrder) view.setFloat64(longBytes, this.#reorder(stream), true);
+    const isShort = !hasDeliveryOrder && deliveries >= 0 && deliveries < 2 ** 32;
     if (isShort) view.setUint32(12, Number(deliveries), true);
     else view.setBigInt64(12, BigInt(deliveries), true);
-    stream.write(before !== 0, written.set(bytes, 0, isShort ? shortBytes : bytes.length, view));
+    const length = isShort ? shortBytes : hasDeliveryOrder ? orderedBytes : longBytes;
+    stream.write(before !== 0, written.set(bytes, 0, length, view));
     if (before === consumer) return;
-    if (before !== 0 && stream.seek(before, key)) stream.tree.remove();
-    stream.write(stream.seek(consumer, key), nothing);
+    if (before !== 0 && before !== nobody && stream.seek(before, key)) stream.tree.remove();
+    if (consumer !== nobody) stream.write(stream.seek(consumer, key), nothing);
+  }
+
+  /** Moves the entry to its new position in the delivery order, and returns its sequence number. */
+  #reorder(stream: Stream): number {
+    if (this.#sequence >= 0) removeFromOrder(stream, this.#group, this.#orderedAt, this.#sequence);
+    const sequence = addToOrder(stream, this.#group, this.deliveredAt, entryId.read(key.view, 0));
+    stream.seek(this.#group, key);
+    return sequence;
   }
 
   /** Removes the pending entry that `find` has just found. */
   remove(stream: Stream): void {
     stream.tree.remove();
-    if (stream.seek(this.consumer, key)) stream.tree.remove();
+    if (!this.isReleased && stream.seek(this.consumer, key)) stream.tree.remove();
+    if (this.#sequence >= 0) removeFromOrder(stream, this.#group, this.#orderedAt, this.#sequence);
   }
 }
 
+/** The consumer number of a released entry. */
+const nobody: number = 2 ** 32 - 1;
 const shortBytes = 16;
+const longBytes = 20;
+const orderedBytes = 28;
+const entryId: StreamId = new StreamId();
 const key: IdKey = new IdKey();
 const row: Span = new Span();
 const nothing: Span = new Span();
-const bytes: Buffer = Buffer.alloc(20);
+const bytes: Buffer = Buffer.alloc(orderedBytes);
 const view: DataView = viewOf(bytes);
 const written: Span = new Span();

@@ -1,7 +1,9 @@
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "./consumer.ts";
+import { ranksInOrder } from "./delivery-order.ts";
 import { type Group, pendingOf } from "./group.ts";
+import { Pending } from "./pending.ts";
 import { groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
@@ -13,6 +15,8 @@ export function removeGroup(stream: Stream, group: Group, name: Span): number {
     consumer.read(stream);
     consumers.push(consumer.number);
   }
+  const [first, end] = ranksInOrder(stream, group.number, Number.POSITIVE_INFINITY);
+  if (end > first) stream.tree.removeRange(first, end - first);
   for (const number of [...consumers, group.number, -group.number]) stream.removePart(number);
   if (stream.seek(groupsPart, name)) stream.tree.remove();
   return consumers.length;
@@ -29,14 +33,20 @@ export function removeConsumer(stream: Stream, group: Group, { number }: Consume
     leaf.readKey(leaf.at, key);
     key.bytes.copy(ids, at, key.from, key.to);
   }
-  for (let at = 0; at < ids.length; at += streamIdBytes)
-    if (stream.seek(group.number, key.set(ids, at, at + streamIdBytes))) stream.tree.remove();
+  for (let at = 0; at < ids.length; at += streamIdBytes) {
+    key.set(ids, at, at + streamIdBytes);
+    if (!stream.facts.hasDeliveryOrder) {
+      if (stream.seek(group.number, key)) stream.tree.remove();
+    } else if (pending.find(stream, group.number, id.read(key.view, at))) pending.remove(stream);
+  }
   stream.removePart(number);
   if (stream.seek(-group.number, name)) stream.tree.remove();
   return count;
 }
 
 const consumer: Consumer = new Consumer();
+const pending: Pending = new Pending();
+const id: StreamId = new StreamId();
 const key: Span = new Span();
 /** A key that sorts after a consumer's name row and before all its pending entries. */
 const leastId: IdKey = new IdKey().of(new StreamId());

@@ -7,6 +7,7 @@ import { Span } from "../../storage/trees/item.ts";
  * internal number from 1 up, which rows use instead of its name to stay short. The row types:
  *
  *     number       key             value
+ *     1 − 2^31     group, time     ID of a pending entry, in delivery order (delivery-order.ts)
  *     −group       consumer name   consumer number, seen and active times (consumer.ts)
  *     0            group name      group number, read position (group.ts)
  *     group        (empty)         group name
@@ -19,6 +20,7 @@ import { Span } from "../../storage/trees/item.ts";
  * ranks.
  */
 export const blocksPart: number = 2 ** 31 - 1;
+export const deliveryOrderPart: number = -blocksPart;
 export const groupsPart = 0;
 /** Maximum internal number of a group or consumer. After it, freed numbers are reused. */
 export const numberMax: number = blocksPart - 1;

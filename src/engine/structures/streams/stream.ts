@@ -123,6 +123,8 @@ export class Stream {
     this.facts.write(view, start + metadataAt);
     view.setUint8(height, tree.height);
     view.setUint32(height + 1, tree.root, true);
+    // Any change to the pending entries may affect when a blocked XREADGROUP CLAIM can be served.
+    if (this.facts.hasDeliveryOrder && this.#isTouched) this.wakeWaiters();
   }
 
   /** Finds a row. If there is none, moves to where it belongs. */

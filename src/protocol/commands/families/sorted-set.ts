@@ -274,7 +274,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     since: "6.2.0",
     summary: "Computes the union of sorted sets, summing the scores by default",
     complexity: "O(N log N) where N is the number of members in all the sets",
-    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+    syntax:
+      "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
   },
   {
     ...combines,
@@ -282,7 +283,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     since: "6.2.0",
     summary: "Computes the intersection of sorted sets, summing the scores by default",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
-    syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]",
+    syntax:
+      "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
   },
   {
     ...combines,
@@ -298,7 +300,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     since: "2.0.0",
     summary: "Stores the union of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N log N) where N is the number of members in all the sets",
-    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+    syntax:
+      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
   },
   {
     ...combinesAndStores,
@@ -306,7 +309,8 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
     since: "2.0.0",
     summary: "Stores the intersection of sorted sets as a new sorted set, summing the scores by default",
     complexity: "O(N * K) where N is the size of the smallest set and K the number of sets",
-    syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
+    syntax:
+      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
   },
   {
     ...combinesAndStores,

@@ -194,7 +194,7 @@ export const streamDefinitions: readonly CommandDefinition[] = family("stream", 
       "Gets entries not yet delivered to the group, and can block until there are some; or rereads the consumer's pending entries",
     complexity: "O(N) where N is the number of entries in the reply",
     syntax:
-      "<GROUP group consumer> [COUNT count] [BLOCK milliseconds] [NOACK] <STREAMS key [key ...] id [id ...]>",
+      "<GROUP group consumer> [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] <STREAMS key [key ...] id [id ...]>",
   },
   {
     name: "xack",
@@ -205,6 +205,17 @@ export const streamDefinitions: readonly CommandDefinition[] = family("stream", 
     summary: "Acknowledges entries for a consumer group",
     complexity: "O(N) where N is the number of ids",
     syntax: "key group id [id ...]",
+  },
+  {
+    name: "xnack",
+    arity: -7,
+    flags: ["write", "fast"],
+    keys: [1, 1, 1],
+    since: "8.8.0",
+    summary:
+      "Releases pending entries without acknowledging them, so that any consumer can claim them immediately",
+    complexity: "O(N) where N is the number of ids",
+    syntax: "key group <SILENT | FAIL | FATAL> <IDS numids id [id ...]> [RETRYCOUNT count] [FORCE]",
   },
   {
     name: "xpending",

@@ -1,0 +1,19 @@
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { isRecentDump } from "../../../rdb/dump.ts";
+import type { EngineCommand } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { introducedIn } from "../../version.ts";
+
+/** The `newArguments` of a command whose argument `index` may be a payload of Redis 8.6, Valkey 9 or later. */
+export function recentPayloadAt(index: number): NonNullable<EngineCommand["newArguments"]> {
+  return { since: introducedIn.productionSizes, areIn: (args) => isRecentAt(args, index) };
+}
+
+/** Whether the engine version is too old for the RDB version of the payload in argument `index`. */
+export function isTooRecent({ args, state }: Execution, index: number): boolean {
+  return state.version < introducedIn.productionSizes && isRecentAt(args, index);
+}
+
+function isRecentAt({ bytes, start, end, count }: Arguments, index: number): boolean {
+  return index < count && isRecentDump(bytes, start[index]!, end[index]!);
+}

@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { commandOf, EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import { encodeArguments } from "../executor/transaction.ts";
+import { introducedIn } from "../version.ts";
+import { newestWithin } from "./versions.ts";
+
+/** The replies of Redis 8.8 and Valkey 9.1 to DUMP of the string "value", and of Redis to FUNCTION DUMP. */
+const ofRedis = Buffer.from("AAV2YWx1ZQ4A860ZR5KZjx8=", "base64");
+const ofValkey = Buffer.from("AAV2YWx1ZVAATtwIqV/4/Jo=", "base64");
+const noFunctions = Buffer.from("0e002fc0843f5c4cb6ab", "hex");
+const wrongVersion = "-ERR DUMP payload version or checksum are wrong";
+const syntaxError = "-ERR syntax error";
+
+/** Each command with its reply under engine version 7, which is that of release 0.1.0, and its reply now. */
+const cases: readonly (readonly [words: string | readonly Word[], before: string, now: string])[] = [
+  ["SET k 2 IFNE 2", syntaxError, "OK"],
+  ["SET k 2 PX 100 IFDEQ 65cd25028f98f158", syntaxError, "OK"],
+  ["SET k 2 IFDNE 65cd25028f98f158", syntaxError, "nil"],
+  ["DELEX k IFDEQ 65cd25028f98f158", "-ERR Invalid condition. Use IFEQ, IFNE or IFREV", "1"],
+  ["BITOP DIFF d k absent", syntaxError, "1"],
+  ["BITOP ONE d k", syntaxError, "1"],
+  ["ZUNION 1 z AGGREGATE COUNT", syntaxError, "[]"],
+  ["ZINTERSTORE d 1 z AGGREGATE COUNT", syntaxError, "0"],
+  ["XREADGROUP GROUP g c CLAIM 0 STREAMS s >", syntaxError, "nil"],
+  [["RESTORE", "copy", 0, ofRedis], wrongVersion, "OK"],
+  [["RESTORE", "copy", 0, ofValkey], wrongVersion, "OK"],
+  [["FUNCTION", "RESTORE", noFunctions], wrongVersion, "OK"],
+];
+
+function neededBy(words: readonly Word[]): number {
+  const args = encodeArguments(words.map((word) => Buffer.from(typeof word === "number" ? `${word}` : word)));
+  return newestWithin(commandOf(words), args).since;
+}
+
+test("new arguments of old commands need engine version 8, and old log entries keep their errors", () => {
+  for (const [line, before, now] of cases) {
+    const words = typeof line === "string" ? line.split(" ") : line;
+    const old = new EngineClient();
+    old.engine.raiseVersion(introducedIn.applications);
+    const replies = [old, newestClient()].map((client) => {
+      client.run("SET", "k", 1);
+      client.run("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM");
+      return client.run(...words);
+    });
+    assert.deepEqual([...replies, neededBy(words)], [before, now, introducedIn.productionSizes], `${line}`);
+  }
+});
+
+test("values that look like new options need no new engine version", () => {
+  const lines = [
+    "SET ifne ifne IFEQ ifne",
+    "XREADGROUP GROUP claim claim STREAMS claim >",
+    "BITOP OR one diff",
+  ];
+  for (const line of lines) assert.ok(neededBy(line.split(" ")) < introducedIn.productionSizes, line);
+});

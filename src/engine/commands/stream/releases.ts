@@ -1,0 +1,102 @@
+import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
+import { stepsPerOrderedDelivery } from "../../costs.ts";
+import { refusesWork } from "../../executor/command-work.ts";
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { isOutOfWork } from "../../executor/work.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { EntryWalk } from "../../structures/streams/entry-walk.ts";
+import { Group } from "../../structures/streams/group.ts";
+import { Pending } from "../../structures/streams/pending.ts";
+import { buildDeliveryOrder, workOfDeliveryOrder } from "../../structures/streams/references.ts";
+import { Stream } from "../../structures/streams/stream.ts";
+import { readArgument, readInteger } from "../shared/arguments.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { readIds } from "./arguments.ts";
+
+/** XNACK, which takes pending entries from their consumers, so that any consumer can claim them immediately. */
+export const streamReleaseCommands: EngineCommands = {
+  xnack: { run: xnack, since: 8, allocates: "result", event: ["silent", "xnack"] },
+};
+
+const stream = new Stream();
+const group = new Group();
+const pending = new Pending();
+const walk = new EntryWalk();
+const groupName = new Span();
+
+/** How each mode changes the delivery count. */
+const modes: Readonly<Record<string, (deliveries: Int64) => Int64>> = {
+  silent: (deliveries) => (deliveries > 0 ? addInt64(deliveries, -1)! : deliveries),
+  fail: (deliveries) => deliveries,
+  fatal: () => 2n ** 63n - 1n,
+};
+
+interface Release {
+  /** The IDs are the arguments [firstId, endId). */
+  firstId: number;
+  endId: number;
+  /** Returns an entry's new delivery count. */
+  recount: (deliveries: Int64) => Int64;
+  /** FORCE: also releases entries of the stream that are not pending. */
+  isForced: boolean;
+}
+
+function xnack(x: Execution): void {
+  const { args, out } = x;
+  if (!openToWrite(x, stream)) return;
+  if (!group.find(stream, readArgument(x, 2, groupName))) {
+    out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
+    return;
+  }
+  const release = readRelease(x);
+  const ids = release && readIds(x, release.firstId, release.endId);
+  if (release === undefined || ids === undefined) return;
+  if (refusesWork(x, workOfDeliveryOrder(stream) + ids.length * stepsPerOrderedDelivery)) return;
+  let count = 0;
+  for (const id of ids) {
+    if (isOutOfWork(x)) break;
+    x.work += stepsPerOrderedDelivery;
+    if (!pending.find(stream, group.number, id) && !(release.isForced && walk.find(stream, id))) continue;
+    count++;
+    stream.touch();
+    buildDeliveryOrder(stream, x);
+    const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
+    pending.deliveries = release.recount(before === 0 ? 0 : pending.deliveries);
+    pending.release();
+    pending.write(stream, before);
+  }
+  if (count > 0) stream.save();
+  out.integer(count);
+}
+
+/** Reads the mode and the options. Replies with an error and returns undefined on invalid input. */
+function readRelease(x: Execution): Release | undefined {
+  const { args } = x;
+  const recount = Object.entries(modes).find(([name]) => args.is(3, name))?.[1];
+  if (recount === undefined) return refuse(x, "mode must be SILENT, FAIL, or FATAL");
+  const release: Release = { firstId: 0, endId: 0, recount, isForced: false };
+  for (let i = 4; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (args.is(i, "force")) release.isForced = true;
+    else if (hasNext && args.is(i, "ids")) {
+      const count = parseInt64(args.bytes, args.start[++i]!, args.end[i]!) ?? 0;
+      if (count < 1) return refuse(x, "numids must be a positive integer");
+      if (count >= args.count - i) return refuse(x, "number of IDs doesn't match numids");
+      release.firstId = i + 1;
+      i += Number(count);
+      release.endId = i + 1;
+    } else if (hasNext && args.is(i, "retrycount")) {
+      const count = readInteger(x, ++i);
+      if (count === undefined) return undefined;
+      if (count < 0) return refuse(x, "Invalid RETRYCOUNT value, must be >= 0");
+      release.recount = () => count;
+    } else return refuse(x, `Unrecognized XNACK option '${args.quoted(i)}'`);
+  }
+  return release.firstId === 0 ? refuse(x, "syntax error, expected IDS keyword") : release;
+}
+
+function refuse({ out }: Execution, problem: string): undefined {
+  out.error(`ERR ${problem}`);
+  return undefined;
+}
