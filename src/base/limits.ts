@@ -81,8 +81,10 @@ assert(
   "an oversized reply must be rejected before it overflows the output buffer",
 );
 assert(limits.outputBytesMax < limits.replyBytesMax, "the client must accept the server's largest reply");
-assert(limits.valueBytesMax < limits.callBytesUnsentMax, "the largest value must be sendable");
-assert(limits.itemBytesMax < limits.logPayloadBytesMax, "the largest item must fit into an entry");
+assert(
+  limits.batchBytesMax + limits.keyBytesMax + limits.elementBytesMax + 1024 < limits.logPayloadBytesMax,
+  "a command with the largest element must fit into an entry",
+);
 assert(limits.logPayloadBytesMax < limits.logUnstableBytesMax, "the largest entry must fit into the queue");
 assert(
   limits.logSegmentBytesMin <= limits.logBallastBytes * 0.8,

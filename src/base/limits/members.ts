@@ -64,7 +64,7 @@ export const memberLimits = {
    */
   configurationBytesMax: 65_536, // 64 KiB
   /** Maximum body size of a peer frame, enough for the largest log entry plus its framing. */
-  peerBodyBytesMax: 67_174_400, // 64 MiB + 64 KiB
+  peerBodyBytesMax: 69_271_552, // 66 MiB + 64 KiB
   /**
    * Maximum size of a snapshot chunk in one frame. It is small enough not to delay heartbeats, and large
    * enough for one disk read.

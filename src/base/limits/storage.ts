@@ -70,10 +70,10 @@ export const storageLimits = {
   imagePendingBytesMax: 268_435_456, // 256 MiB
 
   /**
-   * Maximum size of one log entry, enough for the largest command plus others batched in the same event loop
-   * iteration.
+   * Maximum size of one log entry. It is enough for a batch plus the largest write that is not split: the one
+   * that returns a popped element to its key after a blocked client has disconnected.
    */
-  logPayloadBytesMax: 67_108_864, // 64 MiB
+  logPayloadBytesMax: 69_206_016, // 66 MiB
   /**
    * Maximum bytes of log entries waiting to be written to disk, enough for two of the largest entries. Above
    * this the log applies backpressure.

@@ -152,7 +152,7 @@ function inText(reply: Reply): Reply {
 /** Returns the highest revision in an EXEC reply, or 0 if there is none. */
 export function lastRevision(reply: Reply, commands: readonly Command<unknown>[]): number {
   if (!Array.isArray(reply)) return 0;
-  return Math.max(0, ...commands.map(({ revisionIn }, i) => revisionIn?.(reply[i]!) ?? 0));
+  return commands.reduce((last, { revisionIn }, i) => Math.max(last, revisionIn?.(reply[i]!) ?? 0), 0);
 }
 
 export function bulk<T extends Bulk>(reply: Reply): T | null {

@@ -127,7 +127,7 @@ export class ConditionalTransaction<
         "ERR",
         `${method}: expected a function that adds to its transaction and returns it: (tx) => tx.set("a", 1)`,
       );
-    this.#commands.push(...list.map(convertedLater));
+    for (const command of list) this.#commands.push(convertedLater(command));
   }
 }
 

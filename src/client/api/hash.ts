@@ -85,8 +85,8 @@ export class Hash<T> extends Collection {
     const words: RequestArgument[] = [];
     appendOptions(words, options, fieldWords);
     if (words.length === 0) return this.run("write", "HSET", given, isDone, options, optionsOfFields);
-    words.push("FIELDS", given.length / 2, ...given);
-    return this.run("write", "HSETEX", words, isSome, options, optionsOfFields);
+    const all = [...words, "FIELDS", given.length / 2, ...given];
+    return this.run("write", "HSETEX", all, isSome, options, optionsOfFields);
   }
 
   /** Deletes one or more fields. Resolves with the number of fields deleted. */

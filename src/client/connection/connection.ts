@@ -256,6 +256,8 @@ class Connection {
   }
 
   #hasRoom(count: number): boolean {
+    // An idle connection accepts a call of any size, or a large transaction could never be sent.
+    if (this.#waiting.size === 0) return true;
     const unsentBytes = this.#stream.unsentBytes + this.#output.length;
     return this.#waiting.size + count <= limits.callsWaitingMax && unsentBytes <= limits.callBytesUnsentMax;
   }

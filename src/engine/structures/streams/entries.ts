@@ -22,6 +22,7 @@ export function addEntry(stream: Stream, entry: NewEntry): void {
   const { facts } = stream;
   if (stream.lastBlock() && fitsInLastBlock(stream, entry)) appendTo(stream, entry);
   else addBlock(stream, entry);
+  if (packed.out.end > retainedBytesMax) packed = new ListpackWriter();
   facts.length++;
   facts.countAdded();
   facts.lastId.assign(entry.id);
@@ -63,7 +64,7 @@ function appendTo({ tree }: Stream, entry: NewEntry): void {
   copyRange(bytes, viewOf(bytes), listpackHeadBytes, end, leaf.bytes, view, to - more - 1);
   view.setUint8(to - 1, listpackEnd);
   view.setUint32(from, to - from, true);
-  view.setUint16(from + 4, view.getUint16(from + 4, true) + packed.count, true);
+  view.setUint16(from + 4, Math.min(view.getUint16(from + 4, true) + packed.count, unknownCount), true);
   view.setUint8(from + countAt, block.count + 1);
 }
 
@@ -97,8 +98,13 @@ export function markDeleted(leaf: Stream["tree"]["leaf"], at: number): void {
 /** The offset of the live entry count in a block. The deleted entry count follows it. */
 const countAt = listpackHeadBytes;
 
+/** The element count in the header of a listpack that has too many elements to count in 16 bits. */
+const unknownCount = 65_535;
+/** Maximum size of the scratch listpack that is kept for the next entry. */
+const retainedBytesMax = 1_048_576;
+
 const block: Block = new Block();
 const walk: EntryWalk = new EntryWalk();
 const value: Span = new Span();
 const idKey: IdKey = new IdKey();
-const packed: ListpackWriter = new ListpackWriter();
+let packed: ListpackWriter = new ListpackWriter();
