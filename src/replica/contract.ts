@@ -78,6 +78,8 @@ export interface PauseStats {
   /** Number and total duration of the pauses of at least `limits.longPauseMs`. */
   readonly longCount: number;
   readonly longMs: number;
+  /** Total duration of the pauses that interrupted the last second of service. */
+  readonly recentMs: number;
   /** Returns the age at which an operation has timed out: `timeoutMs` plus the pauses within that age. */
   extend(timeoutMs: number): number;
 }

@@ -30,10 +30,10 @@ async function termOf(cluster: Cluster): Promise<unknown> {
 }
 
 /**
- * Sends `words` to member `id`, and meanwhile lets a client of each member renew a lease, write and read
+ * Runs `execute`, and meanwhile lets a client of each member renew a lease, write and read
  * without a break. Asserts that none of that fails, and that the cluster does not notice a failure.
  */
-async function assertUndisturbed(cluster: Cluster, id: string, ...words: readonly string[]): Promise<void> {
+async function assertUndisturbed(cluster: Cluster, execute: () => Promise<unknown>): Promise<void> {
   const term = await termOf(cluster);
   const logged = await Promise.all(ids.map((one) => cluster.logs(one, /$/)));
   let isOver = false;
@@ -48,9 +48,8 @@ async function assertUndisturbed(cluster: Cluster, id: string, ...words: readonl
     }
     client.socket.destroy();
   });
-  const long = cluster.call(id, ...words).then((reply) => {
+  const long = execute().finally(() => {
     isOver = true;
-    assert.doesNotMatch(String(reply), /^-/);
   });
   await Promise.all([long, ...load]);
   assert.equal(await termOf(cluster), term);
@@ -60,41 +59,55 @@ async function assertUndisturbed(cluster: Cluster, id: string, ...words: readonl
   }
 }
 
-test("long commands on one member or on all of them cause no election, timeout or expired lease", async () => {
-  using folder = new TemporaryFolder();
-  assert.equal((await runKvorum(["cert", folder.path])).code, 0);
+/** Creates a new CA and a certificate in `folder`, and returns them as settings: name, path, name, path … */
+async function certificatesIn(folder: string): Promise<string[]> {
+  assert.equal((await runKvorum(["cert", folder])).code, 0);
   const files = { cert: "node.crt", key: "node.key", "ca-cert": "ca.crt" };
-  const tls = Object.entries(files).flatMap(([name, file]) => [
-    `--tls-${name}-file`,
-    join(folder.path, file),
-  ]);
-  await using cluster = await start(...tls, "--tls-cluster", "yes", ...patient);
-  const leader = await cluster.leader("n1");
-  const follower = ids.find((id) => id !== leader)!;
-  await assertUndisturbed(cluster, leader, "GET", `block:${blockMs}`);
-  await assertUndisturbed(cluster, follower, "SET", `block:${blockMs}`, "1");
-  await cluster.logs(leader, /this node was blocked for \d+\.\d s/);
+  return Object.entries(files).flatMap(([name, file]) => [`tls-${name}-file`, join(folder, file)]);
+}
+
+function tlsOptions(certificates: readonly string[]): string[] {
+  return [...certificates.map((word, i) => (i % 2 === 0 ? `--${word}` : word)), "--tls-cluster", "yes"];
+}
+
+test("long commands on one member or on all cause no election, timeout, disconnect or expired lease", async () => {
+  await using cluster = await start(...patient);
+  const addresses = ids.map((id) => cluster.clientsOf(id));
+  await using client = new KvClient({ addresses, readFrom: "leader", timeout: 60_000 });
+  await client.set("key", "value");
+  const lost: unknown[] = [];
+  client.on("disconnect", ({ error }) => error && lost.push(error));
+  await assertUndisturbed(cluster, () => client.get(`block:${blockMs}`));
+  await cluster.logs(await cluster.leader("n1"), /this node was blocked for \d+\.\d s/);
+  await assertUndisturbed(cluster, () => client.set(`block:${blockMs}`, "1"));
+  assert.deepEqual(lost, []);
 });
 
-test("a leader keeps its term while its only follower is busy, also after that has restarted elsewhere", async () => {
-  await using cluster = await start(...patient);
+test("a leader keeps its term while its only follower is busy, also with a new address and new certificates", async () => {
+  using folder = new TemporaryFolder();
+  const first = await certificatesIn(join(folder.path, "first"));
+  const second = await certificatesIn(join(folder.path, "second"));
+  await using cluster = await start(...tlsOptions(first), ...patient);
   const leader = await cluster.leader("n1");
   const [moved, dead] = ids.filter((id) => id !== leader) as [string, string];
   await cluster.kill(moved);
-  cluster.start(
-    moved,
-    "--cluster",
-    cluster.list,
-    "--peer-listen",
-    `${cluster.hostOf(moved)}:16380`,
-    ...patient,
-  );
-  await cluster.logs(leader, new RegExp(`(?:the liveness channel from ${moved} is open[\\s\\S]*?){2}`));
+  assert.equal(await cluster.call(leader, "CONFIG", "SET", ...second), "OK");
+  const { length } = await cluster.logs(leader, /$/);
+  const address = ["--peer-listen", `${cluster.hostOf(moved)}:16380`];
+  cluster.start(moved, "--cluster", cluster.list, ...address, ...tlsOptions(second), ...patient);
+  await cluster.logs(moved, new RegExp(`the liveness channel from ${leader} is open`));
+  await cluster.logs(leader, new RegExp(`^[^]{${length},}the liveness channel from ${moved} is open`));
   await cluster.call(moved, "SET", "key", "1");
   await cluster.kill(dead);
   const before = await cluster.logs(leader, /$/);
   assert.equal(await cluster.call(moved, "SET", `block:${blockMs}:${moved}`, "1"), "OK");
   assert.doesNotMatch((await cluster.logs(leader, /$/)).slice(before.length), /lost the leader/);
+});
+
+test("the bundled program starts the liveness thread, and exits although it runs", async () => {
+  await using cluster = await Cluster.start("n1", "n2");
+  await cluster.logs("n2", /the liveness channel from n1 is open/);
+  assert.equal(await cluster.stop("n1"), 0);
 });
 
 test("a leader that hangs outside commands is replaced, and so is one that is stopped during a command", async () => {
@@ -119,17 +132,6 @@ async function pausedMsAt(cluster: Cluster, id: string): Promise<number> {
   const status = (await cluster.call(id, "KVORUM", "STATUS")) as unknown[];
   return Number(status[status.indexOf("paused_ms") + 1]);
 }
-
-test("KvClient keeps its connections and sends a long command once", async () => {
-  await using cluster = await start(...patient);
-  await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });
-  await client.set("key", "1");
-  const lost: unknown[] = [];
-  client.on("disconnect", ({ error }) => error && lost.push(error));
-  assert.equal(await client.get(`block:${blockMs}`), null);
-  await client.set(`block:${blockMs}`, "1");
-  assert.deepEqual(lost, []);
-});
 
 test("a node with --memory extends leases after a long command", async () => {
   await using cluster = new Cluster(["n1"]);

@@ -11,6 +11,9 @@ import { extensionCommand, needsExtension } from "./extension.ts";
 import type { ApplyProgress } from "./progress.ts";
 import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
+/** The shortest TTL that etcd grants by default. */
+const shortTtlMs = 2_000;
+
 export interface OwnEntriesParts {
   readonly engine: Engine;
   readonly time: ClusterTime;
@@ -84,8 +87,10 @@ export class OwnEntries {
     if (pauseMs === 0) return;
     consensus.pauses.compensated(pauseMs);
     if (!consensus.leads || engine.version < introducedIn.productionSizes) return;
-    // Entries that are not applied yet may grant leases too.
-    if (consensus.status().lastIndex === progress.applied.index && !needsExtension(engine, timeMs)) return;
+    // Entries that are not applied yet may grant leases too, which matters once a pause is as long as a short TTL.
+    const mayGrant =
+      consensus.status().lastIndex > progress.applied.index && consensus.pauses.recentMs >= shortTtlMs;
+    if (!mayGrant && !needsExtension(engine, timeMs)) return;
     reached("leases-extended");
     // The entry must not advance cluster time, which would expire the leases before they are extended.
     const entry = encodeEntry(Math.max(0, engine.now), extensionCommand(engine, timeMs, pauseMs));

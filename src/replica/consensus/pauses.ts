@@ -25,6 +25,7 @@ interface Period {
 const periodsMax = 1_024;
 /** A timeout grows by at most this many of the longest commands, so that no client waits forever. */
 const awaitedCommandsMax = 4;
+const recentServiceMs = 1_000;
 
 /**
  * Tracks the periods in which this member could not serve clients although nothing had failed, so that
@@ -82,6 +83,10 @@ export class Pauses implements PauseStats {
       ageMs += toMs - fromMs;
     }
     return Math.min(ageMs, timeoutMs + awaitedCommandsMax * this.#parts.commandMsMax());
+  }
+
+  get recentMs(): number {
+    return this.extend(recentServiceMs) - recentServiceMs;
   }
 
   /**

@@ -144,7 +144,7 @@ function status({ out, server }: ClientContext): void {
     ["state_check_alarm", persistence?.stateCheck.alarm ?? "none"],
     ["state_check_index", persistence?.stateCheck.passedIndex ?? 0],
     ["state_repairs", persistence?.stateCheck.repairs ?? 0],
-    ["paused_ms", Math.round((replica.pauses?.extend(recentMs) ?? recentMs) - recentMs)],
+    ["paused_ms", Math.round(replica.pauses?.recentMs ?? 0)],
   ];
   out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);
@@ -211,6 +211,3 @@ function stateOf(trouble: Unavailability | undefined): string {
 function votersIn({ configuration }: NodeStatus): number {
   return configuration.members.filter(({ isVoter }) => isVoter).length;
 }
-
-/** `paused_ms` covers the pauses that interrupted this much of the latest service time. */
-const recentMs = 1_000;
