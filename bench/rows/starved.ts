@@ -92,8 +92,8 @@ async function termOf(cluster: Cluster, termAt: (port: number) => Promise<number
 }
 
 async function kvorumTerm(port: number): Promise<number> {
-  const status = (await ask(port, "KVORUM", "STATUS")) as unknown[];
-  return Number(status[status.indexOf("term") + 1]);
+  const status = (await ask(port, "KVORUM", "STATUS")) as Map<unknown, unknown>;
+  return Number(status.get("term"));
 }
 
 async function etcdTerm(port: number): Promise<number> {

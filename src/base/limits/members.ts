@@ -171,8 +171,8 @@ export const memberLimits = {
    * `hungCommandMsMin` if that is longer. The other members then stop waiting for its member. Counted time is
    * within a factor of two of CPU time, and the rest allows for an overloaded machine.
    */
-  hungCommandFactor: 6,
-  hungCommandMsMin: 30_000,
+  hungCommandFactor: 12,
+  hungCommandMsMin: 60_000,
   /**
    * A pause of this length is counted in the metrics and extends leases. The shortest practical lease, 500 ms
    * renewed at a third of its TTL, survives a shorter one.
