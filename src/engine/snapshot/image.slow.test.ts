@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { Pair, type Step, steps } from "../../../test/support/engine/steps.ts";
-import { limits } from "../../base/limits.ts";
 import { Engine } from "../engine.ts";
+import { limitsOf } from "../replicated-limits.ts";
 import { loadChunk } from "./chunk.ts";
 import { SnapshotImage } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
@@ -73,7 +73,10 @@ function assertWhole(engine: Engine): void {
     client.db = db;
     const mortal = keyspace.deadlines.size;
     const all = keyspace.records;
-    assert.equal(client.run("DBSIZE"), String(all - Math.min(mortal, limits.expiredPerTick)));
+    assert.equal(
+      client.run("DBSIZE"),
+      String(all - Math.min(mortal, limitsOf(engine.version).countedExpiredMax)),
+    );
   }
   while (engine.advance(client.now, 1000) > 0) assert.ok(true);
   assert.equal(engine.earliestDeadline, Number.POSITIVE_INFINITY);

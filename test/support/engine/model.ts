@@ -1,4 +1,5 @@
 import { limits } from "../../../src/base/limits.ts";
+import { limitsOf } from "../../../src/engine/replicated-limits.ts";
 import { SessionModel } from "./session-model.ts";
 
 /** The expiry time of a key, in cluster time or in wall time. A clock correction affects only the latter. */
@@ -362,7 +363,7 @@ const commands: Readonly<Record<string, ModelCommand>> = {
   },
   DBSIZE(m) {
     const dead = [...m.selected.values()].filter((entry) => !m.isLive(entry)).length;
-    return String(m.selected.size - Math.min(dead, limits.expiredPerTick));
+    return String(m.selected.size - Math.min(dead, limitsOf(m.version).countedExpiredMax));
   },
   FLUSHDB(m) {
     m.clear(m.selected);
