@@ -51,10 +51,13 @@ export class SeedThread {
     let timer: NodeJS.Timeout | undefined;
     const first = await new Promise<RunResult | Loss | undefined>((resolve) => {
       const ended = (text: string): void => resolve({ text, traceLines: [] });
-      worker.once("message", resolve);
+      worker.on("message", (message: RunResult | "started") => {
+        // The time that a new thread takes to load its modules does not count.
+        if (message === "started") timer = setTimeout(resolve, this.#patienceMs, undefined);
+        else resolve(message);
+      });
       worker.once("error", (error) => ended(`The thread has failed: ${error.stack ?? error}`));
       worker.once("exit", (code) => ended(`The thread has ended with ${code}.`));
-      timer = setTimeout(resolve, this.#patienceMs, undefined);
       worker.postMessage(task);
     });
     clearTimeout(timer);

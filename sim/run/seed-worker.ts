@@ -16,6 +16,7 @@ process.on("unhandledRejection", (error) => {
 });
 
 parentPort?.on("message", async ({ seed, options }: SeedTask) => {
+  parentPort!.postMessage("started");
   parentPort!.postMessage(await resultOf(seed, options));
 });
 

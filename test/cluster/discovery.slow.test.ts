@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { Cluster } from "../support/cluster.ts";
 import { testBesideRedis } from "../support/server-harness.ts";
+import { until } from "../support/until.ts";
 
 /** An in-memory node is not a cluster, like Redis without cluster-enabled. */
 testBesideRedis({
@@ -34,8 +35,10 @@ test("clients discover the leader and all other members from any member, under s
   await cluster.serving("n4");
   const ids = ["n1", "n2", "n3", "n4"];
   const leader = await cluster.leader("n1");
-  const answers: Slots[] = [];
-  for (const id of ids) answers.push((await cluster.call(id, "CLUSTER", "SLOTS")) as unknown as Slots);
+  const slotsAt = async (id: string) => (await cluster.call(id, "CLUSTER", "SLOTS")) as unknown as Slots;
+  // A follower may learn about the new member after that one has begun to serve.
+  for (const id of ids) await until(async () => (await slotsAt(id))[0]!.slice(2).length === ids.length);
+  const answers = await Promise.all(ids.map(slotsAt));
   const [[first, last, primary, ...replicas]] = answers[0] as unknown as [Slots[0]];
   assert.deepEqual([first, last], [0, 16_383]);
   assert.equal(`${primary![0]}:${primary![1]}`, cluster.clientsOf(leader));

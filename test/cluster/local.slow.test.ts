@@ -57,6 +57,7 @@ class Local {
       for (;;) {
         const reply = await client.call(...words);
         if (!/^-(CLUSTERDOWN|LOADING|NOREPLICAS)/.test(String(reply))) return reply;
+        await new Promise((resolve) => setTimeout(resolve, 20));
       }
     } finally {
       client.socket.destroy();

@@ -142,7 +142,7 @@ test("quorum reads need no leader, stale reads no other member, and linearizable
   cluster.kill(leader);
   // Two of three can vote, but their elections are lost: there is no leader any more.
   cluster.loses = ({ type }) => type === "consensus";
-  await new Promise((resolve) => setTimeout(resolve, 700));
+  await until(() => cluster.nodes.get(other!)!.durable.member.status.leaderId === undefined);
   const client = cluster.nodes.get(other!)!.client();
   client.readMode = "quorum";
   assert.equal(await client.call("GET", "a"), "$1\r\n1\r\n");

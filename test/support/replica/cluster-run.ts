@@ -76,6 +76,8 @@ export class ClusterRun {
     this.disks.set(id, disk);
     const node = await DurableRun.start(disk, {
       random: new Prng(Number.parseInt(id.slice(1), 10) + 100 * this.#starts++),
+      // A request that spans a restart and an election must not time out on a busy machine.
+      writeTimeoutMs: 30_000,
       ...this.#options,
       nodeId: id,
       clock: new MortalClock(),
