@@ -216,6 +216,8 @@ const burdens: readonly Burden[] = [
  */
 const turnMsMax = 10 * (limits.turnMsMax + 20);
 
+const filling = inOnePiece(times(keys / 5_000, (i) => ["MSET", ...pairs(i * 5_000, 5_000)]));
+
 for (const { what, before = [], commands } of burdens) {
   test(`no event loop iteration exceeds its limit, and other clients are served in between: ${what}`, async () => {
     let longestMs = Number.POSITIVE_INFINITY;
@@ -223,8 +225,7 @@ for (const { what, before = [], commands } of burdens) {
       const clock = new WorkClock();
       const conversation = new Conversation(local, "calm", {}, clock);
       await conversation.open(1);
-      const filling = Array.from({ length: keys / 5_000 }, (_, i) => ["MSET", ...pairs(i * 5_000, 5_000)]);
-      conversation.take({ client: 0, sends: inOnePiece([...filling, ...before]) });
+      conversation.take({ client: 0, sends: Buffer.concat([filling, inOnePiece(before)]) });
       const { replies } = conversation.clients[0]!;
       replies.length = 0;
       clock.longestTurnMs = 0;

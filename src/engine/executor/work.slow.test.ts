@@ -34,27 +34,28 @@ import { introducedIn } from "../version.ts";
 const sharesMax = 10;
 const tries = 5;
 
-for (const [what, make] of Object.entries(makers)) {
-  test(`a transaction of maximum size does not block others for long: ${what}`, () => {
-    let shares = Number.POSITIVE_INFINITY;
-    for (let i = 0; i < tries && shares > sharesMax; i++)
-      shares = Math.min(shares, shareOfTime(make) / slowness());
-    assert.ok(shares <= sharesMax, `${shares.toFixed(2)} times as long`);
-  });
+/** Asserts that one of several measurements stays within `sharesMax`, allowing for a slow machine. */
+function assertShort(what: string, measure: () => number): void {
+  let shares = Number.POSITIVE_INFINITY;
+  for (let i = 0; i < tries && shares > sharesMax; i++) {
+    shares = measure();
+    if (shares > sharesMax) shares /= slowness();
+  }
+  assert.ok(shares <= sharesMax, `${what}: ${shares.toFixed(2)} times as long`);
 }
+
+for (const [what, make] of Object.entries(makers))
+  test(`a transaction of maximum size does not block others for long: ${what}`, () =>
+    assertShort(what, () => shareOfTime(make)));
 
 test("a transaction of commands that iterate over whole collections does not block others for long", () => {
   // Each transaction is rolled back, so all can share one engine.
   const engine = newestClient().engine;
   addAllCollections(engine);
   engine.scriptTime.setLimit(budgetMs);
-  const slow = slowness();
   for (const line of passingCommands) {
     const words = line.split(" ");
-    let shares = shareOfTime(() => words, engine) / slow;
-    for (let i = 1; i < tries && shares > sharesMax; i++)
-      shares = shareOfTime(() => words, engine) / slowness();
-    assert.ok(shares <= sharesMax, `${line}: ${shares.toFixed(2)} times as long`);
+    assertShort(line, () => shareOfTime(() => words, engine));
   }
 });
 

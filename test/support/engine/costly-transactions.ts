@@ -14,18 +14,15 @@ import { workedMs } from "./work.ts";
  */
 export type Words = readonly Word[];
 
-function encode(words: Words): Arguments {
-  return encodeArguments(words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word)))));
+function queuedOf(words: Words): { readonly db: number; readonly bytes: Buffer } {
+  const { bytes, from, to } = encodeArguments(
+    words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word)))),
+  );
+  return { db: 0, bytes: bytes.subarray(from, to) };
 }
 
 export function itemOf(queued: readonly Words[]): Arguments {
-  return encodeTransaction(
-    [],
-    queued.map((words) => {
-      const { bytes, from, to } = encode(words);
-      return { db: 0, bytes: bytes.subarray(from, to) };
-    }),
-  );
+  return encodeTransaction([], queued.map(queuedOf));
 }
 
 /** Executes a transaction and returns the first 200 bytes of its reply. */
@@ -40,13 +37,13 @@ const values: Readonly<Record<string, number>> = {
   tiny: 1,
   page: 100_000,
   large: 1_048_576,
-  huge: limits.valueBytesMax,
 };
 
 /** The time limit under which transactions are measured. The default would only make that take longer. */
 export const budgetMs = 20;
 
-export function filled(): Engine {
+/** Returns an engine with keys for `makers`. The largest value is only created if the command `words` names it. */
+export function filled(words: Words = []): Engine {
   const engine = new Engine([1, 2]);
   engine.raiseVersion(engineVersionMax);
   engine.advance(1_700_000_000_000, 0);
@@ -64,6 +61,8 @@ export function filled(): Engine {
   for (const [name, size] of Object.entries(values)) {
     carryOut(engine, itemOf([["SET", name, Buffer.alloc(size, "v")]]));
   }
+  if (words.includes("huge"))
+    carryOut(engine, itemOf([["SET", "huge", Buffer.alloc(limits.valueBytesMax, "v")]]));
   engine.scriptTime.setLimit(budgetMs);
   return engine;
 }
@@ -219,23 +218,22 @@ const bytesMax = 12 * 1_048_576;
 
 /** Returns a transaction of such commands that is as long as `commandsMax` and `bytesMax` allow. */
 function longest(make: (i: number) => Words): Arguments {
-  const queued: Words[] = [];
+  const queued = [];
   let bytes = 0;
   while (queued.length < commandsMax) {
-    const words = make(queued.length);
-    const { from, to } = encode(words);
-    bytes += to - from;
+    const command = queuedOf(make(queued.length));
+    bytes += command.bytes.length;
     if (bytes > bytesMax) break;
-    queued.push(words);
+    queued.push(command);
   }
-  return itemOf(queued);
+  return encodeTransaction([], queued);
 }
 
 /**
  * Runs the longest transaction of such commands, and returns its CPU time as a fraction of a transaction's
  * time budget. The time counts whether it commits or is rolled back.
  */
-export function shareOfTime(make: (i: number) => Words, engine: Engine = filled()): number {
+export function shareOfTime(make: (i: number) => Words, engine: Engine = filled(make(0))): number {
   const item = longest(make);
   const startMs = workedMs();
   carryOut(engine, item);
