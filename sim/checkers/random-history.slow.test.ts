@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { testSize } from "../../test/support/test-size.ts";
 import { hasChanged, type Operation } from "../history/history.ts";
 import { Prng } from "../prng.ts";
 import { checkHistory } from "./history.ts";
@@ -27,7 +28,7 @@ function changed(
 }
 
 test("right histories of every kind are accepted", () => {
-  for (let seed = 1; seed <= 300; seed++) {
+  for (let seed = 1; seed <= testSize(100, 300); seed++) {
     const { operations } = new ValidHistory(seed, 150);
     assert.deepEqual(textsOf(operations), [], `seed ${seed}`);
   }

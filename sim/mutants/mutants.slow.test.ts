@@ -4,6 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { testSize } from "../../test/support/test-size.ts";
+import type { RunOptions } from "../run/options.ts";
 import { hunt } from "./hunt.ts";
 import { mutants, mutantsFoundBy, notPlanted } from "./index.ts";
 import { Planted } from "./plant.ts";
@@ -35,23 +37,22 @@ test("there are bugs for all points of the checklist, but for those that have a 
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length);
 });
 
-/**
- * The first seed that finds each bug, so that earlier seeds can be skipped. If a change shifts it, one of the
- * next finds the bug.
- */
-const foundBy: Readonly<Record<string, number>> = {
-  "vote-forgotten-by-loser": 5,
-  "linearizable-reads-stale": 1,
-  "log-not-synced": 3,
-  "keys-survive-lease": 1,
-  "acknowledged-comes-again": 1,
+const noPrograms = { programs: 0, applications: 0 };
+
+/** For each bug, a run that is just large enough to show it. The long tests use the usual size instead. */
+const smallRuns: Readonly<Record<string, RunOptions>> = {
+  "vote-forgotten-by-loser": { seconds: 10, clients: 1, ...noPrograms },
+  "linearizable-reads-stale": { seconds: 4 },
+  "log-not-synced": { seconds: 6, clients: 2, ...noPrograms },
+  "keys-survive-lease": { seconds: 5 },
+  "acknowledged-comes-again": { seconds: 5 },
 };
 
-for (const [name, first] of Object.entries(foundBy)) {
-  test(`the usual seeds find ${name}`, async () => {
+for (const [name, small] of Object.entries(smallRuns)) {
+  test(`the simulator finds ${name}`, async () => {
     const mutant = mutants.find((one) => one.name === name)!;
-    const found = await hunt(mutant, { first, most: 40, threads: 1, run: {} });
-    assert.ok(found !== undefined, "40 seeds have found nothing");
+    const found = await hunt(mutant, { first: 1, most: 60, threads: 1, run: testSize(small, {}) });
+    assert.ok(found !== undefined, "60 seeds have found nothing");
   });
 }
 
@@ -77,6 +78,8 @@ test("the command line tells who found what; a bug that nobody knows is wrong us
     "1",
     "--seeds",
     "40",
+    "--seconds",
+    "4",
     "--threads",
     "1",
   );

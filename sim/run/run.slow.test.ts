@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { testSize } from "../../test/support/test-size.ts";
 import { SimRun } from "./run.ts";
 import { soundRun } from "./sound-run.ts";
 
 /** KVORUM_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs, as .ci/run does. */
 const first = Number(process.env.KVORUM_SEED ?? 1);
-const count = Number(process.env.KVORUM_SEEDS ?? 6);
+const count = Number(process.env.KVORUM_SEEDS ?? testSize(4, 6));
 
 test("a seed is a run: the same one twice has one trace, another one has another", async () => {
   // The seeds cover a network that duplicates, partitions and corrupts, crashes, and a quiet run.
+  const hashes = new Set<unknown>();
   for (const seed of [8, 11, 24]) {
-    const [one, again, other] = [
-      await new SimRun(seed, { seconds: 5 }).run(),
-      await new SimRun(seed, { seconds: 5 }).run(),
-      await new SimRun(seed + 100, { seconds: 5 }).run(),
-    ];
+    const one = await new SimRun(seed, { seconds: 5 }).run();
+    const again = await new SimRun(seed, { seconds: 5 }).run();
     assert.equal(one.traceHash, again.traceHash, `seed ${seed}`);
     assert.equal(one.traceLines.join("\n"), again.traceLines.join("\n"));
     assert.deepEqual(one.operations, again.operations);
     assert.ok(one.reached.length > 0);
     assert.deepEqual(one.reached, again.reached);
-    assert.notEqual(one.traceHash, other.traceHash);
+    hashes.add(one.traceHash);
   }
+  assert.equal(hashes.size, 3);
 });
 
 test(`clusters keep every promise under all faults (seeds ${first} to ${first + count - 1})`, async () => {

@@ -1,29 +1,15 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { requireRight } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { testSize } from "../support/test-size.ts";
 import { Namespaces } from "./namespaces.ts";
-import { runChaos } from "./run.ts";
+import { ChaosCluster } from "./run.ts";
 import { type StrikeName, strikes } from "./strikes.ts";
 import type { Sum } from "./sum.ts";
 
-/** Runs each fault alone for one round. `npm run chaos` runs longer and mixes faults. */
-const struck: readonly StrikeName[] = [
-  "kill-leader",
-  "kill-majority",
-  "kill-all",
-  "pause-leader",
-  "cut-leader",
-  "one-way",
-  "full-disk",
-  "failing-disk",
-  "hung-disk",
-  "clock-jump",
-  "transfer",
-  "members",
-  "rolling-restart",
-  "unplug",
-];
+/** A round repeats its fault for this long, and injects it at least once. `npm run chaos` also mixes faults. */
+const roundSeconds = testSize(0, 5);
 
 const namespaces = requireRight(
   Namespaces.whyNot === undefined,
@@ -31,26 +17,38 @@ const namespaces = requireRight(
   "cut-leader shows it with proxies",
 );
 
-for (const name of struck) {
-  test(`${name}: ${strikes[name].says}`, name === "unplug" ? namespaces : {}, async () => {
-    const sum = await roundOf(name);
-    assert.deepEqual(sum.wrong, []);
-    assert.ok(sum.operations.known > 100, sum.inShort);
-    assert.ok(sum.counted > 100, sum.inShort);
-    assert.ok((sum.struck.get(name) ?? 0) > 0);
-    // A client of a node that has exited sees only the closed connection.
-    if (strikes[name].isHarmless)
-      assert.deepEqual(
-        [...sum.errors.keys()].filter((code) => code !== "closed"),
-        [],
-      );
-  });
+test("faults that clients must not notice", (t) =>
+  injectEach(t, ["kill-leader", "transfer", "rolling-restart", "clock-jump"]));
+
+test("faults that may interrupt the service", (t) =>
+  injectEach(t, [
+    ...(["kill-majority", "kill-all", "pause-leader", "cut-leader", "one-way"] as const),
+    ...(["full-disk", "failing-disk", "hung-disk", "members"] as const),
+  ]));
+
+test("faults in network namespaces", namespaces, (t) => injectEach(t, ["unplug"]));
+
+/** Starts a cluster, and runs one round for each fault on it. */
+async function injectEach(t: TestContext, names: readonly StrikeName[]): Promise<void> {
+  using folder = new TemporaryFolder();
+  const hasNamespaces = names.includes("unplug");
+  await using cluster = new ChaosCluster({ nodes: 3, hasNamespaces, directory: folder.path });
+  await cluster.start();
+  for (const name of names)
+    await t.test(`${name}: ${strikes[name].says}`, async () =>
+      check(name, await cluster.run({ seed: 1, seconds: 0, roundSeconds, strikes: [name], print: () => {} })),
+    );
 }
 
-async function roundOf(name: StrikeName): Promise<Sum> {
-  using folder = new TemporaryFolder();
-  const print = (): void => {};
-  return runChaos({
-    ...{ seed: 1, nodes: 3, seconds: 0, roundSeconds: 5, strikes: [name], directory: folder.path, print },
-  });
+function check(name: StrikeName, sum: Sum): void {
+  assert.deepEqual(sum.wrong, []);
+  assert.ok(sum.operations.known > 100, sum.inShort);
+  assert.ok(sum.counted > 100, sum.inShort);
+  assert.ok((sum.struck.get(name) ?? 0) > 0);
+  // A client of a node that has exited sees only the closed connection.
+  if (strikes[name].isHarmless)
+    assert.deepEqual(
+      [...sum.errors.keys()].filter((code) => code !== "closed"),
+      [],
+    );
 }

@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Argument, Command, CommanderError, InvalidArgumentError } from "commander";
 import { Namespaces } from "./namespaces.ts";
-import { runChaos } from "./run.ts";
+import { ChaosCluster, type ChaosOptions, type ClusterOptions } from "./run.ts";
 import { type StrikeName, strikeNames, strikes } from "./strikes.ts";
+import type { Sum } from "./sum.ts";
 
 /** `npm run chaos`: injects faults into a cluster of real processes. */
 const exitCodes = { done: 0, found: 1, wrongUsage: 2 } as const;
@@ -55,13 +56,20 @@ async function run(name: StrikeName | "mixture", options: Options): Promise<void
   if (whyNot !== undefined) program.error(`unplug ${whyNot}`);
   const directory = keep ?? mkdtempSync(join(tmpdir(), "kvorum-chaos-"));
   console.log(`seed ${seed}, data, logs and histories in ${directory}`);
-  const sum = await runChaos({
-    ...{ seed, nodes, seconds: minutes * 60, roundSeconds: seconds, directory, print: console.log },
-    strikes: name === "mixture" ? strikeNames.filter((one) => !apart.includes(one)) : [name],
-  });
+  const chosen = name === "mixture" ? strikeNames.filter((one) => !apart.includes(one)) : [name];
+  const sum = await runOnce(
+    { nodes, hasNamespaces: chosen.includes("unplug"), directory },
+    { seed, seconds: minutes * 60, roundSeconds: seconds, strikes: chosen, print: console.log },
+  );
   for (const line of sum.lines()) console.log(line);
   if (sum.wrong.length > 0) process.exitCode = exitCodes.found;
   else if (keep === undefined) rmSync(directory, { recursive: true });
+}
+
+async function runOnce(setup: ClusterOptions, options: ChaosOptions): Promise<Sum> {
+  await using cluster = new ChaosCluster(setup);
+  await cluster.start();
+  return await cluster.run(options);
 }
 
 function positive(word: string): number {

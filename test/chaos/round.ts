@@ -30,10 +30,7 @@ export interface RoundResult {
 }
 
 const agreeMsMax = 30_000;
-/**
- * The minimum number of replies in a round. On a slow machine the cluster has barely recovered when the last
- * fault ends.
- */
+/** The number of replies that a round waits for before the first fault, and again after the last. */
 const answersMin = 150;
 const answersMsMax = 30_000;
 const clients = 6;
@@ -59,6 +56,8 @@ export class Round {
     await this.#clear();
     const players = this.#clients();
     const playing = Promise.all([...players, ...ledgers].map((one) => one.run()));
+    // Faults begin once there is acknowledged data to lose.
+    await this.#answers(ledgers);
     const mixes = this.#options.strikes.length > 1 && this.#random.chance(0.5);
     await Promise.all(Array.from({ length: mixes ? 2 : 1 }, () => this.#strike()));
     await this.#answers(ledgers);
@@ -95,20 +94,24 @@ export class Round {
 
   async #strike(): Promise<void> {
     const until = performance.now() + this.#options.seconds * 1000;
-    while (performance.now() < until) {
+    for (;;) {
       const name = this.#random.pick(this.#options.strikes);
       this.#struck.set(name, (this.#struck.get(name) ?? 0) + 1);
       await strikes[name].strike(this.#fleet, this.#random);
+      if (performance.now() >= until) return;
       await pause(300 + this.#random.below(1_500));
     }
   }
 
-  /** Waits until the cluster serves clients and ledgers again after the faults, or until the timeout. */
+  /** Waits until the clients and the ledgers have each received `answersMin` more replies, or until the timeout. */
   async #answers(ledgers: readonly Ledger[]): Promise<void> {
     const until = performance.now() + answersMsMax;
-    const isServed = (): boolean =>
-      this.#history.counts.known >= answersMin &&
-      ledgers.reduce((sum, { acknowledged }) => sum + acknowledged, 0) >= answersMin;
+    const counts = (): number[] => [
+      this.#history.counts.known,
+      ledgers.reduce((sum, { acknowledged }) => sum + acknowledged, 0),
+    ];
+    const before = counts();
+    const isServed = (): boolean => counts().every((count, i) => count >= before[i]! + answersMin);
     while (!isServed() && performance.now() < until) await pause(50);
   }
 

@@ -4,16 +4,17 @@ import { after, before, describe, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
+import { testSize } from "../support/test-size.ts";
 import { type OpenPair, openPair } from "./pair.ts";
 import { freshSeed, runSeed, runSeeds, shrinkMs } from "./run.ts";
 import { showConversation, showDifference } from "./show.ts";
 import { shrink } from "./shrink.ts";
 
 /** The number of conversations with fixed seeds, and with a fresh seed, in each full test run. */
-const fixedSeeds = 60;
-const freshSeeds = 40;
-const durableSeeds = 25;
-const clusterSeeds = 20;
+const fixedSeeds = testSize(20, 60);
+const freshSeeds = testSize(15, 40);
+const durableSeeds = testSize(8, 25);
+const clusterSeeds = testSize(6, 20);
 const ids = ["n1", "n2", "n3"];
 
 describe("kvorum and Redis reply with the same bytes", redis, () => {

@@ -2,6 +2,7 @@ import { after, before, describe, test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { type RedisServer, redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
+import { testSize } from "../support/test-size.ts";
 import { freshSeed } from "./run.ts";
 import { compareSeeds } from "./waiting.ts";
 
@@ -19,17 +20,17 @@ describe("blocked clients get the same replies as from Redis", redis, () => {
     await using live = await LiveServer.start();
     const first = freshSeed();
     t.diagnostic(`seeds from ${first} on`);
-    await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], first, 20);
+    await compareSeeds(reference.port, [{ host: "127.0.0.1", port: live.port }], first, testSize(8, 20));
   });
 
   test("through a follower", async () => {
     const leader = await cluster.leader("n1");
     const follower = ids.find((id) => id !== leader)!;
-    await compareSeeds(reference.port, [cluster.addressOf(follower)], 101, 8);
+    await compareSeeds(reference.port, [cluster.addressOf(follower)], 101, testSize(4, 8));
   });
 
   test("through all members at once", async () => {
     const addresses = ids.map((id) => cluster.addressOf(id));
-    await compareSeeds(reference.port, addresses, 201, 8);
+    await compareSeeds(reference.port, addresses, 201, testSize(4, 8));
   });
 });

@@ -41,7 +41,7 @@ export async function killAgainAndAgain(seed: number, loop: readonly KillRounds[
       Array.from({ length: clients }, (_, c) => Load.begin(node.port, `${round}:${c}`)),
     );
     // On a busy machine, the random delay alone ends most rounds before any write is acknowledged.
-    if (round % 2 === 0) await until(() => loads.some((load) => load.sets > 0), 1);
+    if (round % 2 === 0) await until(() => loads.every((load) => load.sets >= pipeline), 1);
     await new Promise((resolve) => setTimeout(resolve, chance.below(lifeMsMax)));
     await node.kill();
     for (const load of loads) acknowledged.push(await load.ended());

@@ -1,18 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freshSeed } from "../differential/run.ts";
+import { testSize } from "../support/test-size.ts";
 import { killAgainAndAgain } from "./kill-loop.ts";
 
-test("a node that is killed 110 times under load keeps all that it acknowledged", async (t) => {
+test("a node that is killed repeatedly under load keeps all that it acknowledged", async (t) => {
   const seed = freshSeed();
   t.diagnostic(`seed ${seed}`);
   const sets = await killAgainAndAgain(seed, [
     // The log grows from round to round.
-    { rounds: 50, options: [] },
+    { rounds: testSize(14, 50), options: [] },
     // The node takes snapshots and drops its log all the time.
-    { rounds: 45, options: ["--snapshot-log-size", "100kb"] },
+    { rounds: testSize(16, 45), options: ["--snapshot-log-size", "100kb"] },
     // The OS already has everything that the process wrote, so killing the process loses nothing.
-    { rounds: 15, options: ["--fsync", "interval"] },
+    { rounds: testSize(6, 15), options: ["--fsync", "interval"] },
   ]);
   assert.ok(sets > 2_000, `${sets} acknowledged writes`);
 });

@@ -2,13 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RawNode } from "../../src/raft/index.ts";
 import { RaftStorm } from "../support/raft/storm.ts";
+import { testSize } from "../support/test-size.ts";
 
 /**
  * Seeded runs of whole clusters (storm.ts), checked by checker.ts. KVORUM_SEED and KVORUM_SEEDS choose
  * others, and a failure names its seed.
  */
 const first = Number(process.env.KVORUM_SEED ?? 1);
-const count = Number(process.env.KVORUM_SEEDS ?? 200);
+const count = Number(process.env.KVORUM_SEEDS ?? testSize(80, 200));
 
 test(`random runs keep every guarantee and recover (seeds ${first} to ${first + count - 1})`, () => {
   const sums = { committed: 0, elections: 0, reads: 0 };

@@ -7,6 +7,7 @@ import { limits } from "../../src/base/limits.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
 import { hold, holdDurably, late, local, type Step } from "../support/server/conversation.ts";
 import { LiveServer } from "../support/server/live-server.ts";
+import { testSize } from "../support/test-size.ts";
 
 /**
  * Runs the same conversations over the local replica, which replies immediately, and over one that replies
@@ -162,7 +163,7 @@ test("a pipeline is answered with the same bytes by a late replica", async () =>
       if (ends) steps.push({ client: 0, does: "end" });
       return assertSame(steps, 1, chance);
     }),
-    { numRuns: 200 },
+    { numRuns: testSize(80, 200) },
   );
 });
 
@@ -171,7 +172,7 @@ test("a conversation over the text protocol is the same with a late replica", as
     fc.asyncProperty(textBytes, seeds, (bytes, chance) =>
       assertSame([{ client: 0, sends: bytes }], 1, chance),
     ),
-    { numRuns: 200 },
+    { numRuns: testSize(80, 200) },
   );
 });
 
@@ -190,7 +191,7 @@ test("several clients in turn see the same with a late replica", async () => {
     fc.asyncProperty(fc.array(step, { maxLength: 12 }), seeds, (steps, chance) =>
       assertSame([...steps, ...allRead], 3, chance),
     ),
-    { numRuns: 100 },
+    { numRuns: testSize(40, 100) },
   );
 });
 

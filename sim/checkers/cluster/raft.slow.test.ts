@@ -12,6 +12,7 @@ import { coreAt, withMutant } from "../../../test/support/raft/core.ts";
 import type { Core } from "../../../test/support/raft/member.ts";
 import type { MemoryDisk } from "../../../test/support/raft/memory-disk.ts";
 import { RaftStorm } from "../../../test/support/raft/storm.ts";
+import { testSize } from "../../../test/support/test-size.ts";
 import { mutants } from "../../mutants/index.ts";
 import { ClusterCheckers } from "./index.ts";
 import type { Observation } from "./observation.ts";
@@ -93,7 +94,8 @@ function run(core: Core, seed: number): string[] {
 }
 
 test("a right core is found to be right", () => {
-  for (let seed = 1; seed <= 60; seed++) assert.deepEqual(run({ RawNode }, seed), [], `seed ${seed}`);
+  for (let seed = 1; seed <= testSize(20, 60); seed++)
+    assert.deepEqual(run({ RawNode }, seed), [], `seed ${seed}`);
 });
 
 /** Planted bugs, each with the checker that must find it. */

@@ -19,6 +19,7 @@ import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
 import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
 import { slowness } from "../../../test/support/engine/work.ts";
+import { testSize } from "../../../test/support/test-size.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
 import { limitsOf } from "../replicated-limits.ts";
@@ -113,7 +114,7 @@ function member(): EngineClient {
 test("a rolled-back transaction changes nothing, including in an image in progress", () => {
   const chance = new Chance(11);
   let undone = 0;
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < testSize(40, 60); round++) {
     const client = member();
     const { engine } = client;
     for (let i = 0; i < 40; i++) client.run(...anyWrite(chance));

@@ -5,6 +5,7 @@ import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
 import { Life, type Promised } from "../../../test/support/log/lifecycle.ts";
 import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
+import { testSize } from "../../../test/support/test-size.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
 import { DiskError } from "../../platform/disk/disk.ts";
 
@@ -223,7 +224,7 @@ for (const fsync of ["always", "interval"] as const) {
     const steps = fc.array(step, { maxLength: 40 });
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, (seed, list) => new Lives(seed, fsync).run(list)),
-      { numRuns: 400 },
+      { numRuns: testSize(150, 400) },
     );
   });
 }
