@@ -312,6 +312,11 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "too many keys are rejected together, and already watched keys stay watched",
   },
   {
+    title: `\`SUNION\`, \`ZINTER\` and similar commands with more than ${count(limits.combinedKeysMax)} keys`,
+    file: "src/engine/commands/set/sets.test.ts",
+    test: "a set operation with too many keys is rejected and changes nothing",
+  },
+  {
     title: "Unsent replies over 1 GiB, such as the reply to one `EXEC`",
     file: "test/server/closing.slow.test.ts",
     test: "replies over the limit disconnect only their own client",

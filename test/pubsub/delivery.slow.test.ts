@@ -128,6 +128,8 @@ test("a subscriber is never idle", async () => {
   await conversation.open(2);
   say(conversation, listener, ["SUBSCRIBE", "news"]);
   conversation.take({ passesMs: 2_000 });
+  // The jump looks like a pause, after which the server skips the timeouts once.
+  conversation.take({ passesMs: 200 });
   assert.deepEqual(
     conversation.clients.map(({ isClosed }) => isClosed),
     [true, false],

@@ -98,6 +98,11 @@ export const commandLimits = {
    */
   serverCommandArgumentsMax: 65_536,
   serverCommandBytesMax: 75_497_472, // 72 MiB
+  /**
+   * Maximum number of input keys of SUNION, ZINTERSTORE and similar commands. Each needs a cursor of about
+   * 2 KiB on the JavaScript heap. Earlier engine versions accepted fewer arguments than this.
+   */
+  combinedKeysMax: 131_072,
   /** Maximum capacity of the argument array that a connection retains between commands. */
   argumentsKept: 16_384,
   /**

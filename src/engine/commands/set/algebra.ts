@@ -9,6 +9,7 @@ import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readCount } from "../shared/arguments.ts";
+import { refusesCombinedKeys } from "../shared/combined-keys.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
 import { rejectSyntax, wrongType } from "../shared/errors.ts";
 import { replySpan } from "../shared/reply.ts";
@@ -98,6 +99,7 @@ function begin(
   operation: Operation,
   ending?: Ending,
 ): void {
+  if (refusesCombinedKeys(x, keys)) return;
   const task = spare ?? new SetTask();
   spare = undefined;
   if (task.open(x, run, firstKey, keys, operation, ending)) runJob(x, task);

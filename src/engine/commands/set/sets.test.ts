@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 
 let c: EngineClient;
@@ -252,4 +253,13 @@ test("SRANDMEMBER returns distinct members, and allows repeats with a negative c
     ],
   );
   assert.equal(c.run("SCARD", "s"), "500");
+});
+
+test("a set operation with too many keys is rejected and changes nothing", () => {
+  c.run("SADD", "s", "m");
+  withLimits({ combinedKeysMax: 2 }, () => {
+    for (const start of ["SUNIONSTORE to", "SINTERCARD 3", "ZUNIONSTORE to 3", "ZINTERCARD 3"])
+      assert.match(c.run(...`${start} s s s`.split(" ")), /^-TOO_LARGE \w+ may combine 2 keys/);
+    says(["EXISTS to", "0"], ["SUNIONSTORE to s s", "1"], ["ZUNIONSTORE to 2 s s", "1"]);
+  });
 });

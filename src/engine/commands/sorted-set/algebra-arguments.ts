@@ -2,6 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
 import { readCount, readInteger } from "../shared/arguments.ts";
+import { refusesCombinedKeys } from "../shared/combined-keys.ts";
 import { syntaxError, wrongType } from "../shared/errors.ts";
 import { readKey } from "../shared/lookup.ts";
 import { ScoredSet } from "./scored-set.ts";
@@ -102,6 +103,7 @@ export function readSources(x: Execution, at: number): Source[] | undefined {
     out.error(syntaxError);
     return undefined;
   }
+  if (refusesCombinedKeys(x, Number(count))) return undefined;
   const sources: Source[] = [];
   for (let i = at + 1; i <= at + Number(count); i++) {
     const handle = readKey(x, i);
