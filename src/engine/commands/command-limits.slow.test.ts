@@ -1,6 +1,8 @@
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { encodeArguments } from "../executor/transaction.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import { commandOf, decode, show, EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { ReplyError } from "../../protocol/reply.ts";
@@ -84,6 +86,21 @@ test("a command that would take too long is refused before it changes anything",
   });
   assert.match(client.run("SRANDMEMBER", "set", -1e12), /^-TOO_LARGE SRANDMEMBER would answer/);
   assert.equal(stateHash(client.engine), before);
+});
+
+test("DUMP runs in slices, and returns the value as it was at the start", () => {
+  const client = withCollections(introducedIn.productionSizes);
+  for (const key of ["list", "set", "hash", "zset"]) {
+    const [atOnce] = withLimits({ elementsAtOnce: 1e9, elementBytesAtOnce: 1e9 }, () => [client.run("DUMP", key)]);
+    const out = new ReplyWriter();
+    const args = encodeArguments([Buffer.from("DUMP"), Buffer.from(key)]);
+    const slice = client.engine.executor.execute(commandOf(["DUMP", key]), args, 0, out)!;
+    assert.equal(slice(), false);
+    client.run("DUMP", "text");
+    client.run("SET", key, "replaced");
+    while (!slice()) client.run("RPUSH", "other", ...Array<string>(100).fill("element"));
+    assert.ok(show(decode(out)[0]!) === atOnce, key);
+  }
 });
 
 test("a difference is refused if it would hash a long member for too many sets", () => {

@@ -1,13 +1,7 @@
+import { ValueWriter } from "../../../rdb/write-value.ts";
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
-import {
-  decodeDump,
-  dumpFooterBytes,
-  encodeDump,
-  finishDump,
-  isStreamDump,
-  wrongFooter,
-} from "../../../rdb/dump.ts";
+import { decodeDump, dumpFooterBytes, finishDump, isStreamDump, wrongFooter } from "../../../rdb/dump.ts";
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
@@ -18,7 +12,7 @@ import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
-import { kindOf, kinds } from "../../storage/trees/head.ts";
+import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
@@ -27,7 +21,7 @@ import { hasPassed } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
 import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
-import { DumpSize, dumpBytesMaxOf, emitValue, hasFieldDeadlines } from "./dumped-value.ts";
+import { DumpSize, dumpBytesMaxOf, type Dumped, emitElements, emitString, openDumped, hasFieldDeadlines } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
@@ -70,18 +64,35 @@ function dump(x: Execution): void {
     dumpStream(x);
     return;
   }
-  const version = hasFieldDeadlines(x, handle) ? versionWithDeadlines : defaultRdbVersion;
+  const hasDeadlines = hasFieldDeadlines(x, handle);
+  const collection = openDumped(x, handle);
+  runJob(x, {
+    isolation: "snapshot",
+    ...(collection && { collection }),
+    // Fields could expire between slices, after their number has been written.
+    elements: collection === undefined || mayHaveFieldTtls(x.keyspace.arena, handle) ? 0 : collection.count,
+    steps: (own, budget, opened: Dumped | undefined) => replyPayload(own, budget, opened ?? handle, hasDeadlines),
+  });
+}
+
+/** Replies with the payload of `value`: a collection, or the record handle of a string. */
+function* replyPayload(x: Execution, budget: Budget, value: Dumped | number, hasDeadlines: boolean): Steps {
+  const version = hasDeadlines ? versionWithDeadlines : defaultRdbVersion;
+  const out = new Output();
+  const writer = new ValueWriter(out, version);
+  // Release 0.1.0 rounds integers near 2^53 (see `roundsIntegers`). That is reproduced only in a
+  // transaction or script, whose reply can become replicated state and so must match on all members.
+  writer.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
   try {
-    const payload = encodeDump(version, (value) => {
-      // Release 0.1.0 rounds integers near 2^53 (see `roundsIntegers`). That is reproduced only in a
-      // transaction or script, whose reply can become replicated state and so must match on all members.
-      value.roundsLargeIntegers = x.state.isInTransaction && roundsIntegers(x);
-      emitValue(x, handle, value);
-    });
-    x.out.bulk(payload, 0, payload.length);
+    if (typeof value === "number") emitString(x, value, writer);
+    else yield* emitElements(x, budget, value, writer, hasDeadlines);
   } catch (error) {
     replyError(x, error);
+    return;
   }
+  writer.end();
+  const payload = finishDump(out, version);
+  x.out.bulk(payload, 0, payload.length);
 }
 
 function dumpStream(x: Execution): void {

@@ -1,3 +1,4 @@
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
@@ -14,67 +15,71 @@ import { List } from "../../structures/collections/list.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 
-const list = new List();
-const set = new MemberSet();
 const hash = new Hash();
-const sorted = new SortedSet();
 const element = new Span();
 const value = new Span();
 
-/**
- * Passes the value of the first key, whose record is `handle`, to `sink`. Throws KvorumError if it is too
- * large.
- */
-export function emitValue(x: Execution, handle: number, sink: ValueSink): void {
+/** A collection that DUMP encodes element by element. */
+export type Dumped = List | MemberSet | Hash | SortedSet;
+
+/** Opens the collection at the first key, whose record is `handle`. Returns undefined for a string. */
+export function openDumped(x: Execution, handle: number): Dumped | undefined {
+  const collection = collections[kindOf(x.keyspace.arena, handle)];
+  collection?.open(x, 1);
+  return collection;
+}
+
+const collections: Readonly<Record<number, Dumped>> = {
+  [kinds.list]: new List(),
+  [kinds.set]: new MemberSet(),
+  [kinds.hash]: hash,
+  [kinds.zset]: new SortedSet(),
+};
+
+/** Passes the string in record `handle` to `sink`. Throws KvorumError if it is too large. */
+export function emitString(x: Execution, handle: number, sink: ValueSink): void {
   const { arena } = x.keyspace;
+  const start = valueStart(arena, handle);
+  const size = new DumpSize();
   size.begins(x);
-  switch (kindOf(arena, handle)) {
-    case kinds.list:
-      list.open(x, 1);
-      emitItems(list, "list", sink);
-      break;
-    case kinds.set:
-      set.open(x, 1);
-      emitItems(set, "set", sink);
-      break;
-    case kinds.hash:
-      emitFields(x, handle, sink);
-      break;
-    case kinds.zset:
-      emitMembers(x, sink);
-      break;
-    default: {
-      const start = valueStart(arena, handle);
-      sink.begin("string", 1, false);
-      size.add(valueLength(arena, handle));
-      sink.item(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+  sink.begin("string", 1, false);
+  size.add(valueLength(arena, handle));
+  sink.item(bytesOf(arena, handle), start, start + valueLength(arena, handle));
+}
+
+/** Passes the elements of a collection to `sink`. Throws KvorumError if it is too large. */
+export function* emitElements(x: Execution, budget: Budget, from: Dumped, sink: ValueSink, hasDeadlines: boolean): Steps {
+  const size = new DumpSize();
+  size.begins(x);
+  size.expects(from.count);
+  if (from instanceof Hash) {
+    sink.begin("hash", from.count, hasDeadlines);
+    for (let hasField = from.first(); hasField; hasField = from.next()) {
+      emitField(x, from, size, sink);
+      if (budget.isSpent()) yield;
     }
+    return;
   }
-  sink.end();
-}
-
-function emitItems(from: List | MemberSet, kind: "list" | "set", sink: ValueSink): void {
-  sink.begin(kind, from.count, false);
-  from.elements.seekRank(0);
-  for (let left = from.count; left > 0; left--, from.next()) {
-    from.read(element);
+  sink.begin(from instanceof SortedSet ? "zset" : from instanceof List ? "list" : "set", from.count, false);
+  const { elements } = from;
+  for (elements.seekRank(0); elements.isAtElement; elements.forward()) {
+    elements.pack.readKey(elements.pack.at, element);
     size.add(element.length);
-    sink.item(element.bytes, element.from, element.to);
+    if (from instanceof SortedSet) {
+      from.readScore();
+      sink.member(element.bytes, element.from, element.to, from.score);
+    } else sink.item(element.bytes, element.from, element.to);
+    if (budget.isSpent()) yield;
   }
 }
 
-function emitFields(x: Execution, handle: number, sink: ValueSink): void {
-  const hasDeadlines = hasFieldDeadlines(x, handle);
-  hash.open(x, 1);
-  sink.begin("hash", hash.count, hasDeadlines);
-  for (let hasField = hash.first(); hasField; hasField = hash.next()) {
-    hash.readField(element);
-    hash.readValue(value);
-    size.add(element.length + value.length);
-    const deadline = hash.deadline === 0 ? 0 : wallTimeOf(hash.deadline, x.state.wallAheadMs);
-    sink.field(element.bytes, element.from, element.to);
-    sink.value(value.bytes, value.from, value.to, deadline);
-  }
+function emitField(x: Execution, from: Hash, size: DumpSize, sink: ValueSink): void {
+  from.readField(element);
+  from.readValue(value);
+  size.add(element.length + value.length);
+  const deadline = from.deadline === 0 ? 0 : wallTimeOf(from.deadline, x.state.wallAheadMs);
+  sink.field(element.bytes, element.from, element.to);
+  sink.value(value.bytes, value.from, value.to, deadline);
 }
 
 /** Whether the first key, whose record is `handle`, holds a hash with field TTLs. */
@@ -83,16 +88,6 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
   hash.open(x, 1);
   for (let hasField = hash.first(); hasField; hasField = hash.next()) if (hash.deadline !== 0) return true;
   return false;
-}
-
-function emitMembers(x: Execution, sink: ValueSink): void {
-  sorted.open(x, 1);
-  sink.begin("zset", sorted.count, false);
-  sorted.forEach(0, sorted.count, false, (member, score) => {
-    size.add(member.length);
-    sink.member(member.bytes, member.from, member.to, score);
-    return true;
-  });
 }
 
 /** The largest uncompressed value that DUMP and RESTORE accept, in bytes. Any string fits. */
@@ -110,11 +105,20 @@ export class DumpSize {
   #x!: Execution;
   #elements = 0;
   #bytes = 0;
+  #elementsMax = 0;
+  #bytesMax = 0;
 
   begins(x: Execution): void {
     this.#x = x;
     this.#elements = 0;
     this.#bytes = 0;
+    this.#elementsMax = x.state.limits.dumpElementsMax;
+    this.#bytesMax = dumpBytesMaxOf(x);
+  }
+
+  /** Throws KvorumError if `count` elements are too many, so that none of them has to be encoded first. */
+  expects(count: number): void {
+    if (count > limits.dumpElementsMax && hasProductionSizes(this.#x)) this.#refuse();
   }
 
   /** Counts one element of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
@@ -138,15 +142,14 @@ export class DumpSize {
     this.#bytes += bytes;
     this.#x.work += bytes * stepsPerDumpedByte;
     if (isOutOfWork(this.#x)) throw new KvorumError("TOO_LARGE", takesTooLong(this.#x));
-    const { dumpElementsMax } = this.#x.state.limits;
-    const dumpBytesMax = dumpBytesMaxOf(this.#x);
-    if (this.#elements <= dumpElementsMax && this.#bytes <= dumpBytesMax) return;
+    if (this.#elements > this.#elementsMax || this.#bytes > this.#bytesMax) this.#refuse();
+  }
+
+  #refuse(): never {
     const name = this.#x.command.name.toUpperCase();
     throw new KvorumError(
       "TOO_LARGE",
-      `${name} takes values of up to ${dumpElementsMax} elements and ${dumpBytesMax} bytes: copy this one in parts`,
+      `${name} takes values of up to ${this.#elementsMax} elements and ${this.#bytesMax} bytes: copy this one in parts`,
     );
   }
 }
-
-const size = new DumpSize();
