@@ -116,6 +116,13 @@ export function combineBits(
   common: number,
 ): void {
   let at = 0;
+  if (length >= alignedBytes.length && joined.byteOffset % 4 === 0) {
+    const words = new Int32Array(joined.buffer, joined.byteOffset, length >>> 2);
+    for (; at + alignedBytes.length <= length; at += alignedBytes.length) {
+      alignedBytes.set(new Uint8Array(value.buffer, value.byteOffset + start + at, alignedBytes.length));
+      combineAligned(words.subarray(at >>> 2), differing, common);
+    }
+  }
   for (const whole = length - 3; at < whole; at += 4) {
     const a = joined.getInt32(at, true);
     const b = value.getInt32(start + at, true);
@@ -155,3 +162,17 @@ export function countOccurrences(
     once.setUint8(at, (before | bits) & ~several);
   }
 }
+
+/** Like `combineBits`, for `alignedWords` and the start of `words`. Aligned words are faster than a DataView. */
+function combineAligned(words: Int32Array, differing: number, common: number): void {
+  const other = alignedWords;
+  for (let i = 0; i < other.length; i++) {
+    const a = words[i]!;
+    const b = other[i]!;
+    words[i] = ((a ^ b) & differing) | (a & b & common);
+  }
+}
+
+/** A copy of the next part of a long value, whose own bytes may start at any offset. */
+const alignedWords: Int32Array = new Int32Array(4_096);
+const alignedBytes: Uint8Array = new Uint8Array(alignedWords.buffer);

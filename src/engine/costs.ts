@@ -97,6 +97,13 @@ export const stepsPerGeoMember = 300;
 /** Steps to format a distance, a geohash or a pair of coordinates as text. */
 export const stepsPerGeoNumber = 2_000;
 
+// Streams
+
+/** Steps to create a pending entry or to move it to another consumer, in addition to `stepsPerChange`. */
+export const stepsPerPendingEntry = 2_000;
+/** Steps to find one pending entry and its consumer for a reply. */
+export const stepsPerListedPending = 1_000;
+
 // Sorting
 
 /** Steps to copy one element for SORT and compute its weight. */

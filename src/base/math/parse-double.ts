@@ -39,8 +39,8 @@ export function parseDouble(bytes: Buffer, start: number, end: number): number |
  * whitespace is skipped, the string ends at a NUL byte, and an empty string is 0.
  */
 export function parseTextDouble(bytes: Buffer, start: number, end: number): number | undefined {
-  const zero = bytes.subarray(start, end).indexOf(0);
-  const textEnd = zero < 0 ? end : start + zero;
+  let textEnd = start;
+  while (textEnd < end && bytes[textEnd] !== 0) textEnd++;
   if (start === textEnd) return 0;
   let from = start;
   while (from < textEnd && isSpace(bytes[from]!)) from++;

@@ -1,12 +1,19 @@
-import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { encodeArguments } from "../executor/transaction.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { commandOf, decode, show, EngineClient, newestClient, type Word } from "../../../test/support/engine/harness.ts";
+import {
+  commandOf,
+  decode,
+  EngineClient,
+  newestClient,
+  show,
+  type Word,
+} from "../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../test/support/with-limits.ts";
 import { limits } from "../../base/limits.ts";
 import { ReplyError } from "../../protocol/reply.ts";
+import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { Engine } from "../engine.ts";
+import { encodeArguments } from "../executor/transaction.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
 import { introducedIn } from "../version.ts";
 
@@ -91,7 +98,9 @@ test("a command that would take too long is refused before it changes anything",
 test("DUMP runs in slices, and returns the value as it was at the start", () => {
   const client = withCollections(introducedIn.productionSizes);
   for (const key of ["list", "set", "hash", "zset"]) {
-    const [atOnce] = withLimits({ elementsAtOnce: 1e9, elementBytesAtOnce: 1e9 }, () => [client.run("DUMP", key)]);
+    const [atOnce] = withLimits({ elementsAtOnce: 1e9, elementBytesAtOnce: 1e9 }, () => [
+      client.run("DUMP", key),
+    ]);
     const out = new ReplyWriter();
     const args = encodeArguments([Buffer.from("DUMP"), Buffer.from(key)]);
     const slice = client.engine.executor.execute(commandOf(["DUMP", key]), args, 0, out)!;

@@ -115,6 +115,18 @@ test("BITOP combines values of any length, and deletes the destination if the re
   );
 });
 
+test("BITOP combines long values of different lengths", () => {
+  const bytesOf = (length: number, factor: number): Buffer =>
+    Buffer.from(Array.from({ length }, (_, i) => (i * factor) % 251));
+  const [a, b] = [bytesOf(50_003, 7), bytesOf(33_001, 13)];
+  c.run("MSET", "a", a, "key-b", b);
+  const operators = { AND: (x: number, y: number) => x & y, XOR: (x: number, y: number) => x ^ y };
+  for (const [name, combine] of Object.entries(operators)) {
+    c.run("BITOP", name, "to", "a", "key-b");
+    assert.ok((c.reply("GET", "to") as Buffer).equals(a.map((byte, i) => combine(byte, b[i] ?? 0))), name);
+  }
+});
+
 test("before engine version 8, BITOP reads at most 32 MiB", () => {
   c.run("SET", "k", Buffer.alloc(limitsOf(1).elementBytesMax, "v"));
   const keys = Array<string>(limitsOf(1).bitopBytesMax / limitsOf(1).elementBytesMax).fill("k");

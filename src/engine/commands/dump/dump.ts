@@ -1,9 +1,9 @@
-import { ValueWriter } from "../../../rdb/write-value.ts";
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import { decodeDump, dumpFooterBytes, finishDump, isStreamDump, wrongFooter } from "../../../rdb/dump.ts";
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
+import { ValueWriter } from "../../../rdb/write-value.ts";
 import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
 import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -21,7 +21,15 @@ import { hasPassed } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
 import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
-import { DumpSize, dumpBytesMaxOf, type Dumped, emitElements, emitString, openDumped, hasFieldDeadlines } from "./dumped-value.ts";
+import {
+  type Dumped,
+  DumpSize,
+  dumpBytesMaxOf,
+  emitElements,
+  emitString,
+  hasFieldDeadlines,
+  openDumped,
+} from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
 import { RestoredValue, ValueCheck } from "./restored-value.ts";
@@ -71,7 +79,8 @@ function dump(x: Execution): void {
     ...(collection && { collection }),
     // Fields could expire between slices, after their number has been written.
     elements: collection === undefined || mayHaveFieldTtls(x.keyspace.arena, handle) ? 0 : collection.count,
-    steps: (own, budget, opened: Dumped | undefined) => replyPayload(own, budget, opened ?? handle, hasDeadlines),
+    steps: (own, budget, opened: Dumped | undefined) =>
+      replyPayload(own, budget, opened ?? handle, hasDeadlines),
   });
 }
 

@@ -1,10 +1,10 @@
-import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { KvorumError } from "../../../base/errors.ts";
 import { limits } from "../../../base/limits.ts";
 import type { ValueSink } from "../../../rdb/value.ts";
 import { stepsPerDumpedByte, stepsPerDumpedElement } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
+import type { Budget, Steps } from "../../executor/long/budget.ts";
 import { isOutOfWork, takesTooLong } from "../../executor/work.ts";
 import { wallTimeOf } from "../../storage/keys/deadline.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -48,7 +48,13 @@ export function emitString(x: Execution, handle: number, sink: ValueSink): void 
 }
 
 /** Passes the elements of a collection to `sink`. Throws KvorumError if it is too large. */
-export function* emitElements(x: Execution, budget: Budget, from: Dumped, sink: ValueSink, hasDeadlines: boolean): Steps {
+export function* emitElements(
+  x: Execution,
+  budget: Budget,
+  from: Dumped,
+  sink: ValueSink,
+  hasDeadlines: boolean,
+): Steps {
   const size = new DumpSize();
   size.begins(x);
   size.expects(from.count);

@@ -285,8 +285,10 @@ function readOptions(x: Execution): SortOptions | undefined {
 
 /** Truncates `text` at its first zero byte. */
 function cutAtZero(text: Span): void {
-  const zero = text.bytes.subarray(text.from, text.to).indexOf(0);
-  if (zero >= 0) text.to = text.from + zero;
+  const { bytes, from, to } = text;
+  let end = from;
+  while (end < to && bytes[end] !== 0) end++;
+  text.to = end;
 }
 
 const none: Buffer = Buffer.alloc(0);

@@ -17,14 +17,14 @@ const countIds = (reply: string): number => reply.match(/\d-0"/g)?.length ?? 0;
 
 test("new entries and claims are returned in limited batches, and pending entries all at once or not at all", () => {
   const { run } = withEntries();
-  withLimits({ atOnceWorkMax: 105_000 }, () => {
+  withLimits({ atOnceWorkMax: 308_000 }, () => {
     const readNew = (): number => countIds(run("XREADGROUP GROUP g ann STREAMS s >"));
     assert.deepEqual([readNew(), readNew(), readNew()], [102, 102, 46]);
     assert.match(run("XREADGROUP GROUP g ann STREAMS s 0"), /^-TOO_LARGE XREADGROUP would take longer/);
     assert.match(run("XPENDING s g - + 1"), /, 1\]\]$/);
     run("XDEL s 7");
     assert.equal(countIds(run("XREADGROUP GROUP g ann COUNT 100 STREAMS s 0")), 100);
-    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["106-0".*\["7-0"\]\]$/);
+    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["104-0".*\["7-0"\]\]$/);
   });
 });
 

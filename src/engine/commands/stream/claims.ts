@@ -2,12 +2,13 @@ import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange } from "../../costs.ts";
+import { stepsPerChange, stepsPerPendingEntry } from "../../costs.ts";
 import { isBatchFull } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group } from "../../structures/streams/group.ts";
@@ -72,7 +73,7 @@ function xclaim(x: Execution): void {
   let count = 0;
   for (const id of ids) {
     if (isOutOfWork(x)) break;
-    if (!walk.find(stream, id)) {
+    if (!walk.find(stream, id, id !== ids[0])) {
       if (pending.find(stream, group.number, id)) pending.remove(stream);
       continue;
     }
@@ -181,6 +182,7 @@ function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
   if (claim.deliveries >= 0) pending.deliveries = claim.deliveries;
   else if (!claim.isIdOnly) pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
   pending.write(stream, before);
+  addWork(x, stepsPerPendingEntry);
   consumer.activeAt = now;
   if (claim.isIdOnly) {
     replyId(out, id);
@@ -192,7 +194,8 @@ function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
     if (!out.muted) out.overflowed = true;
     return 1;
   }
-  walk.find(stream, id);
+  // The caller has just found the entry, but writing the pending entry has moved the cursor.
+  walk.find(stream, id, true);
   return replyEntry(out, walk.block);
 }
 
@@ -220,7 +223,7 @@ function xautoclaim(x: Execution): void {
   for (; hasPending && examined < examinedMax && count + deletedCount < countMax; examined++) {
     if (bytes > deliveredBytesMax || isBatchFull(x, bytes + examined * idBytesMax)) break;
     x.work += stepsPerChange;
-    if (!walk.find(stream, next)) {
+    if (!walk.find(stream, next, examined > 0)) {
       if (pending.find(stream, group.number, next)) pending.remove(stream);
       replyId(deleted, next);
       deletedCount++;

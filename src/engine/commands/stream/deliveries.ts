@@ -5,7 +5,7 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { hasClaimOption } from "../../../protocol/commands/keys.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange } from "../../costs.ts";
+import { stepsPerChange, stepsPerListedPending, stepsPerPendingEntry } from "../../costs.ts";
 import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -67,7 +67,10 @@ function xreadgroup(x: Execution): void {
   const start = out.length;
   const isMap = out.protocol > 2;
   readArgument(x, options.group + 1, consumerName);
-  if (!canRedeliver(x, options, after)) return;
+  if (!canRedeliver(x, options, after)) {
+    releaseIds();
+    return;
+  }
   let served = 0;
   let retryAt = Number.POSITIVE_INFINITY;
   for (const [i, from] of after.entries()) {
@@ -263,6 +266,7 @@ function deliverNew(x: Execution, most: number, { isAcknowledged, minIdle }: Rea
     for (let i = 0; i < extra; i++) out.integer(0);
     bytes += size;
     x.work += size + stepsPerChange;
+    if (!isAcknowledged) addWork(x, stepsPerPendingEntry);
   } while (count < most && bytes < deliveredBytesMax && !isBatchFull(x, out.bulkBytes) && walk.next());
   group.write(stream, groupName);
   if (isAcknowledged) return count;
@@ -300,7 +304,8 @@ function canRedeliver(
     if (!consumer.find(stream, group.number, consumerName)) continue;
     const count = collectPendingIds(from, Math.min(options.most || Number.POSITIVE_INFINITY, collectedMax));
     entries += count;
-    if (refusesWork(x, count * stepsPerChange)) return false;
+    if (refusesWork(x, count * (stepsPerChange + stepsPerListedPending))) return false;
+    addWork(x, count * stepsPerListedPending);
     x.work += count * stepsPerChange;
     if (entries <= streamListingMax && !isOutOfWork(x)) {
       const size = replyCollected(discardingWriter, count, () => {});

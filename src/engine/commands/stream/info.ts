@@ -1,10 +1,11 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerListedPending } from "../../costs.ts";
 import { refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import { releasedOf } from "../../structures/streams/delivery-order.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
@@ -275,6 +276,7 @@ function replyPending(x: Execution, owner: number, most: number): void {
   least.fill(0);
   for (let isFound = seekPending(owner, least); isFound && count < most && mayList(x); count++) {
     pending.find(lookupCursor, group.number, id);
+    addWork(x, stepsPerListedPending);
     out.array(isOfGroup ? 4 : 3);
     replyId(out, id);
     if (isOfGroup) replyOwner(x, lookupCursor, pending);

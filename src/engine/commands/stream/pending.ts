@@ -1,9 +1,10 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerListedPending } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { Consumer } from "../../structures/streams/consumer.ts";
 import { Group, pendingOf } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
@@ -134,6 +135,7 @@ function replyRange(x: Execution): void {
     if (idle < range.minIdle) continue;
     count++;
     x.work += 4 * stepsPerElement;
+    addWork(x, stepsPerListedPending / 2);
     out.array(4);
     replyId(out, id);
     replyOwner(x, lookupCursor, pending);

@@ -83,6 +83,11 @@ export class Block {
     this.#read(this.#entriesAt);
   }
 
+  /** Moves to the entry that starts `offset` bytes after the start of the block. */
+  moveTo(offset: number): void {
+    this.#read(this.from + offset);
+  }
+
   /** Moves to the next entry, which may be deleted. Returns false after the last one. */
   next(): boolean {
     let at = this.#textAt;

@@ -70,9 +70,10 @@ function appendTo({ tree }: Stream, entry: NewEntry): void {
 
 /**
  * Deletes the entry with this ID. Returns false if there is none. Call `Stream.save` after the last deletion.
+ * `isResumed` states that the previous call was for the same stream and command, which speeds up the search.
  */
-export function deleteEntry(stream: Stream, id: StreamId): boolean {
-  if (!walk.find(stream, id)) return false;
+export function deleteEntry(stream: Stream, id: StreamId, isResumed: boolean = false): boolean {
+  if (!walk.find(stream, id, isResumed)) return false;
   stream.touch();
   const { facts, tree } = stream;
   facts.length--;

@@ -1,4 +1,4 @@
-import type { StreamId } from "../../../base/stream-id.ts";
+import { StreamId } from "../../../base/stream-id.ts";
 import { Block } from "./block.ts";
 import type { Stream } from "./stream.ts";
 
@@ -15,13 +15,21 @@ export class EntryWalk {
     return this.block.id;
   }
 
-  /** Moves to the first entry with an ID of at least `from`. Returns false if there is none. */
-  seek(stream: Stream, from: StreamId): boolean {
+  /**
+   * Moves to the first entry with an ID of at least `from`. Returns false if there is none.
+   *
+   * `isResumed` states that the walk's last search was in the same stream and command. The search then continues
+   * from that position if it can, since an entry keeps its offset in its block even when others are deleted.
+   */
+  seek(stream: Stream, from: StreamId, isResumed: boolean = false): boolean {
     this.#stream = stream;
     if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
+    const offset = isResumed && this.id.compare(from) <= 0 ? this.block.at - this.block.from : 0;
+    if (offset > 0) resumedBlockId.assign(this.block.firstId);
     this.block.open(stream.tree.leaf);
+    if (offset > 0 && resumedBlockId.compare(this.block.firstId) === 0) this.block.moveTo(offset);
     // Consumers that are caught up read the newest entries, so search the last block backwards.
-    if (stream.tree.rank === stream.tree.count - 1 && from.compare(this.block.firstId) > 0) {
+    else if (stream.tree.rank === stream.tree.count - 1 && from.compare(this.block.firstId) > 0) {
       this.block.last();
       while (this.id.compare(from) > 0 && this.block.back());
     } else this.block.first();
@@ -41,9 +49,9 @@ export class EntryWalk {
     return isFound;
   }
 
-  /** Moves to the entry with this ID. Returns false if there is none. */
-  find(stream: Stream, id: StreamId): boolean {
-    return this.seek(stream, id) && this.id.compare(id) === 0;
+  /** Moves to the entry with this ID. Returns false if there is none. See `seek` for `isResumed`. */
+  find(stream: Stream, id: StreamId, isResumed: boolean = false): boolean {
+    return this.seek(stream, id, isResumed) && this.id.compare(id) === 0;
   }
 
   next(): boolean {
@@ -67,3 +75,5 @@ export class EntryWalk {
     return !block.isDeleted || this.back();
   }
 }
+
+const resumedBlockId: StreamId = new StreamId();

@@ -82,12 +82,13 @@ export function trimByReferences(
   const last = new StreamId().fill(-1);
   if (isAcked) for (const { lastId } of groups) if (lastId.compare(last) < 0) last.assign(lastId);
   trimBlocksBefore(stream, trim, firstPending(stream, groups, last));
+  const lengthBeforeSingles = facts.length;
   const deletedId = new StreamId().assign(facts.deletedId);
   const blockId = new StreamId().fill(-1);
   const id = new StreamId();
   const lookups = Math.max(1, groups.length);
   counter.work += groups.length * stepsPerChange;
-  for (let left = lookupsMax; left > 0 && walk.seek(stream, id); left -= lookups) {
+  for (let left = lookupsMax; left > 0 && walk.seek(stream, id, left < lookupsMax); left -= lookups) {
     id.assign(walk.id);
     const isFarEnough = trim.by === "length" ? facts.length <= trim.length : id.compare(trim.id) >= 0;
     if (isFarEnough || id.compare(last) > 0) break;
@@ -97,7 +98,7 @@ export function trimByReferences(
     blockId.assign(walk.block.firstId);
     counter.work += (1 + lookups) * stepsPerChange;
     if (!isAcked || !isNeeded(stream, id, groups)) {
-      deleteEntry(stream, id);
+      deleteEntry(stream, id, facts.length < lengthBeforeSingles);
       if (!isAcked)
         for (const { number } of groups) if (pending.find(stream, number, id)) pending.remove(stream);
     }
