@@ -267,7 +267,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "DUMP returns every value that RESTORE accepted, for Redis 5 and later",
   },
   {
-    title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements, or more bytes than fit into a reply`,
+    title: `\`DUMP\` or \`RESTORE\` of a value with more than ${count(limits.dumpElementsMax)} elements or 256 MiB`,
     file: "src/engine/commands/dump/dump.test.ts",
     test: "values that are too large or of an unknown type are rejected with a specific error",
   },

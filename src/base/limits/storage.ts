@@ -12,10 +12,12 @@ export const storageLimits = {
   rdbPackedBytesMax: 1_048_576, // 1 MiB
 
   /**
-   * Maximum number of elements in one DUMP or RESTORE (a few seconds of work). This and `restoredRowsMax` are
+   * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes a few
+   * seconds, and its payload fits into one bulk string of a reply. These and `restoredRowsMax` are
    * enforced while applying log entries, so a change needs a new engine version.
    */
   dumpElementsMax: 20_000_000,
+  dumpBytesMax: 268_435_456, // 256 MiB
   /**
    * Maximum number of pending entries and consumers in a stream that RESTORE decodes. Each takes about 300
    * bytes of JavaScript heap until the stream is stored.

@@ -105,14 +105,16 @@ async function* prefetchedGroups(
 ): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly DumpedKey[]], void, undefined> {
   const ahead: { readonly keys: readonly Buffer[]; readonly found: Promise<readonly DumpedKey[]> }[] = [];
   for await (const page of pagesOf(ask))
-    for (const { keys } of await groupsOf(ask, page)) {
+    for (const { keys, isLarge } of await groupsOf(ask, page)) {
       const found = findKeys(ask, { keys, isLarge: false });
       // Avoid an unhandled rejection. The error is thrown when `found` is awaited below.
       found.catch(() => {});
       ahead.push({ keys, found });
-      if (ahead.length < groupsAhead) continue;
-      const first = ahead.shift()!;
-      yield [first.keys, await first.found];
+      // Hold only one large payload at a time.
+      while (ahead.length >= (isLarge ? 1 : groupsAhead)) {
+        const first = ahead.shift()!;
+        yield [first.keys, await first.found];
+      }
     }
   for (const { keys, found } of ahead) yield [keys, await found];
 }

@@ -3,7 +3,7 @@ import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { stepsPerChange, stepsPerPendingEntry } from "../../costs.ts";
-import { isBatchFull } from "../../executor/command-work.ts";
+import { isBatchFull, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
@@ -63,7 +63,7 @@ function xclaim(x: Execution): void {
     if (!id.parse(args.bytes, args.start[at]!, args.end[at]!, 0)) break;
     ids.push(id);
   }
-  if (!readOptions(x, at)) return;
+  if (!readOptions(x, at) || refusesWork(x, ids.length * (stepsPerChange + stepsPerPendingEntry))) return;
   beginClaim(x);
   if (lastId.compare(group.lastId) > 0) {
     group.lastId.assign(lastId);
