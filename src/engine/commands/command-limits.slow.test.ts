@@ -105,7 +105,8 @@ test("DUMP runs in slices, and returns the value as it was at the start", () => 
     const args = encodeArguments([Buffer.from("DUMP"), Buffer.from(key)]);
     const slice = client.engine.executor.execute(commandOf(["DUMP", key]), args, 0, out)!;
     assert.equal(slice(), false);
-    client.run("DUMP", "text");
+    const restore = ["RESTORE", "copy", 0, client.reply("DUMP", key) as Buffer, "REPLACE"];
+    assert.ok(client.transaction(restore, ["DUMP", "copy"])[1] === atOnce, `${key} in a transaction`);
     client.run("SET", key, "replaced");
     while (!slice()) client.run("RPUSH", "other", ...Array<string>(100).fill("element"));
     assert.ok(show(decode(out)[0]!) === atOnce, key);

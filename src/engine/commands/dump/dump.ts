@@ -4,12 +4,12 @@ import { decodeDump, dumpFooterBytes, finishDump, isStreamDump, wrongFooter } fr
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { ValueWriter } from "../../../rdb/write-value.ts";
-import { stepsPerChange, stepsPerHashedByte } from "../../costs.ts";
-import { refusesWork } from "../../executor/command-work.ts";
+import { stepsPerChange, stepsPerDumpedElement, stepsPerHashedByte } from "../../costs.ts";
+import { hasProductionSizes, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
-import { runJob, runsInSlices } from "../../executor/long/runner.ts";
+import { isLarge, runJob, runsInSlices } from "../../executor/long/runner.ts";
 import { abortIfOutOfWork } from "../../executor/work.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
@@ -187,7 +187,10 @@ function putChecked(x: Execution, old: number, deadline: number): void {
   const { args } = x;
   if (deadline === 0 || !hasPassed(x, deadline)) {
     const { elements, bytes, hasDeadlines } = check;
-    if (runsInSlices(x, elements, bytes) && !hasDeadlines) {
+    // Building a tree is faster than inserting each element, so transactions do that too.
+    const isBuilt = hasProductionSizes(x) ? isLarge(elements, bytes) : runsInSlices(x, elements, bytes);
+    if (isBuilt && !hasDeadlines) {
+      x.work += elements * stepsPerDumpedElement + bytes * stepsPerHashedByte;
       const given = { ...options };
       runJob(x, {
         isolation: "write",

@@ -146,7 +146,10 @@ export function takeStream(x: Execution, input: RdbInput, type: number, size: Du
     throw new KvorumError("TOO_LARGE", `a stream payload may have ${most}: copy this one in parts`);
   };
   const entry = (each: StreamEntry): void => {
-    if (hasProductionSizes(x)) size.addFields(each.texts.length / 2 - 1);
+    if (hasProductionSizes(x)) {
+      size.addFields(each.texts.length / 2 - 1);
+      x.work += stepsPerChange;
+    }
     entries.add(each);
   };
   const end = (state: StreamState): void => {
