@@ -86,7 +86,10 @@ describe(`commands on ${count} elements have the replies of Redis 8.6`, redis8, 
   before(async () => {
     [reference, subject] = await Promise.all([startRedisFrom(program), LiveServer.start()]);
     // Scripts receive replies in RESP2.
-    [theirs, ours] = [reference, subject].map(({ port }) => new Redis({ port, protocol: 2 })) as [Redis, Redis];
+    [theirs, ours] = [reference, subject].map(({ port }) => new Redis({ port, protocol: 2 })) as [
+      Redis,
+      Redis,
+    ];
     await Promise.all([fill(theirs), fill(ours)]);
   });
   after(async () => {

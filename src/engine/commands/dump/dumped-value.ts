@@ -98,10 +98,7 @@ export function hasFieldDeadlines(x: Execution, handle: number): boolean {
 
 /** The largest uncompressed value that DUMP and RESTORE accept, in bytes. Any string fits. */
 export function dumpBytesMaxOf(x: Execution): number {
-  return Math.max(
-    hasProductionSizes(x) ? limits.dumpBytesMax : earlierDumpBytesMax,
-    x.state.valueBytesMax,
-  );
+  return Math.max(hasProductionSizes(x) ? limits.dumpBytesMax : earlierDumpBytesMax, x.state.valueBytesMax);
 }
 
 const earlierDumpBytesMax = 33_554_432;
