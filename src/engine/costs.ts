@@ -99,8 +99,10 @@ export const stepsPerGeoNumber = 2_000;
 
 // Streams
 
-/** Steps to create a pending entry or to move it to another consumer, in addition to `stepsPerChange`. */
+/** Steps to create a pending entry, in addition to `stepsPerChange`. */
 export const stepsPerPendingEntry = 2_000;
+/** Steps to move a pending entry to another consumer, in addition to `stepsPerChange`. */
+export const stepsPerClaim = 4_000;
 /** Steps to find one pending entry and its consumer for a reply. */
 export const stepsPerListedPending = 1_000;
 

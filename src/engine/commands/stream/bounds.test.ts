@@ -24,7 +24,7 @@ test("new entries and claims are returned in limited batches, and pending entrie
     assert.match(run("XPENDING s g - + 1"), /, 1\]\]$/);
     run("XDEL s 7");
     assert.equal(countIds(run("XREADGROUP GROUP g ann COUNT 100 STREAMS s 0")), 100);
-    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["104-0".*\["7-0"\]\]$/);
+    assert.match(run("XAUTOCLAIM s g bob 0 0 COUNT 1000 JUSTID"), /^\["64-0".*\["7-0"\]\]$/);
   });
 });
 

@@ -2,7 +2,7 @@ import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange, stepsPerPendingEntry } from "../../costs.ts";
+import { stepsPerChange, stepsPerClaim } from "../../costs.ts";
 import { isBatchFull, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -63,7 +63,7 @@ function xclaim(x: Execution): void {
     if (!id.parse(args.bytes, args.start[at]!, args.end[at]!, 0)) break;
     ids.push(id);
   }
-  if (!readOptions(x, at) || refusesWork(x, ids.length * (stepsPerChange + stepsPerPendingEntry))) return;
+  if (!readOptions(x, at) || refusesWork(x, ids.length * (stepsPerChange + stepsPerClaim))) return;
   beginClaim(x);
   if (lastId.compare(group.lastId) > 0) {
     group.lastId.assign(lastId);
@@ -182,7 +182,7 @@ function claimEntry(x: Execution, id: StreamId, out: ReplyWriter): number {
   if (claim.deliveries >= 0) pending.deliveries = claim.deliveries;
   else if (!claim.isIdOnly) pending.deliveries = addInt64(pending.deliveries, 1) ?? pending.deliveries;
   pending.write(stream, before);
-  addWork(x, stepsPerPendingEntry);
+  addWork(x, stepsPerClaim);
   consumer.activeAt = now;
   if (claim.isIdOnly) {
     replyId(out, id);
