@@ -10,7 +10,7 @@ import { LiveServer } from "../support/server/live-server.ts";
 const program = process.env.KVORUM_TESTS_REDIS_8 ?? "";
 const redis8 = requireRight(
   existsSync(program),
-  "compare with Redis 8.6 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
+  "compare with Redis 8.8 unless KVORUM_TESTS_REDIS_8 is the path of its redis-server",
   "src/engine has tests of large commands",
 );
 
@@ -78,7 +78,7 @@ const forms: Readonly<Record<string, (client: Redis, commands: string[][]) => Pr
   },
 };
 
-describe(`commands on ${count} elements have the replies of Redis 8.6`, redis8, () => {
+describe(`commands on ${count} elements have the replies of Redis 8`, redis8, () => {
   let reference: RedisServer;
   let subject: LiveServer;
   let theirs: Redis;
@@ -120,11 +120,11 @@ describe(`commands on ${count} elements have the replies of Redis 8.6`, redis8, 
     ["zset", "ZRANGE to 0 -1 WITHSCORES", exact],
     ["stream", `XRANGE to ${most} +`, exact],
   ] as const)
-    test(`a ${key} survives DUMP and RESTORE, and Redis accepts its payload`, async () => {
+    test(`a ${key} from Redis survives RESTORE and DUMP`, async () => {
       const [name, ...args] = read.split(" ");
       await theirs.copy(key, "to", "REPLACE");
       const expected = view(await theirs.call(name!, args));
-      await ours.restore("to", 0, await ours.dumpBuffer(key), "REPLACE");
+      await ours.restore("to", 0, await theirs.dumpBuffer(key), "REPLACE");
       await theirs.restore("to", 0, await ours.dumpBuffer("to"), "REPLACE");
       assert.ok(isDeepStrictEqual(view(await theirs.call(name!, args)), expected));
     });

@@ -7,10 +7,11 @@ import { readStream } from "../../../rdb/read-stream.ts";
 import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
 import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
 import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
-import { stepsPerChange, stepsPerOrderedDelivery } from "../../costs.ts";
-import { hasProductionSizes } from "../../executor/command-work.ts";
+import { stepsPerChange, stepsPerDumpedElement, stepsPerOrderedDelivery } from "../../costs.ts";
+import { workMaxOf } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { addWork } from "../../structures/added-work.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import {
   ranksInOrder,
@@ -146,10 +147,9 @@ export function takeStream(x: Execution, input: RdbInput, type: number, size: Du
     throw new KvorumError("TOO_LARGE", `a stream payload may have ${most}: copy this one in parts`);
   };
   const entry = (each: StreamEntry): void => {
-    if (hasProductionSizes(x)) {
-      size.addFields(each.texts.length / 2 - 1);
-      x.work += stepsPerChange;
-    }
+    addWork(x, stepsPerChange + (each.texts.length / 2) * stepsPerDumpedElement);
+    if (x.work > workMaxOf(x))
+      throw new KvorumError("TOO_LARGE", "the stream takes too long to decode: copy it in parts");
     entries.add(each);
   };
   const end = (state: StreamState): void => {

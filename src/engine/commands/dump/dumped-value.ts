@@ -131,13 +131,6 @@ export class DumpSize {
     this.addBytes(bytes);
   }
 
-  /** Counts `count` further fields of a stream entry as elements. Throws KvorumError if that exceeds a limit. */
-  addFields(count: number): void {
-    this.#elements += count;
-    this.#x.work += count * stepsPerDumpedElement;
-    this.addBytes(0);
-  }
-
   /**
    * Adds `bytes` to the size without counting another element. Throws KvorumError if that exceeds a limit.
    */
