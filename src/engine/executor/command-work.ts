@@ -36,10 +36,14 @@ export function refusesWork(
   x.work += steps;
   if (abortIfOutOfWork(x, start)) return true;
   x.out.truncate(start);
-  x.out.error(
-    `TOO_LARGE ${x.command.fullName.replace("|", " ").toUpperCase()} would take longer than ${workMax / 1e9} s: split its work into several commands`,
-  );
+  x.out.error(`TOO_LARGE ${wouldTakeLonger(x, workMax)}`);
   return true;
+}
+
+/** The text of the error for a command that needs more than `workMax` steps. */
+export function wouldTakeLonger({ command }: Execution, workMax: number): string {
+  const name = command.fullName.replace("|", " ").toUpperCase();
+  return `${name} would take longer than ${workMax / 1e9} s: split its work into several commands`;
 }
 
 /**

@@ -8,7 +8,7 @@ import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/val
 import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
 import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
 import { stepsPerChange, stepsPerDumpedElement, stepsPerOrderedDelivery } from "../../costs.ts";
-import { workMaxOf } from "../../executor/command-work.ts";
+import { workMaxOf, wouldTakeLonger } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
@@ -148,8 +148,7 @@ export function takeStream(x: Execution, input: RdbInput, type: number, size: Du
   };
   const entry = (each: StreamEntry): void => {
     addWork(x, stepsPerChange + (each.texts.length / 2) * stepsPerDumpedElement);
-    if (x.work > workMaxOf(x))
-      throw new KvorumError("TOO_LARGE", "the stream takes too long to decode: copy it in parts");
+    if (x.work > workMaxOf(x)) throw new KvorumError("TOO_LARGE", wouldTakeLonger(x, workMaxOf(x)));
     entries.add(each);
   };
   const end = (state: StreamState): void => {
