@@ -130,7 +130,7 @@ export function* eachMerged(
 const member: Span = new Span();
 
 /** How many members a merge visits in the time of one lookup in a large set. */
-export const mergedPerLookup = 8;
+const mergedPerLookup = 8;
 /**
  * Maximum total number of members for which lookups are always used, since sorting small sets by hash for a
  * merge would cost more.
