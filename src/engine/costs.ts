@@ -74,7 +74,7 @@ export const stepsPerChange = 1_000;
 export const stepsPerDigest = 3_000;
 export const stepsPerDigestedByte = 2;
 /** Moving a pending entry in the delivery order of its consumer group, for XNACK and XREADGROUP CLAIM. */
-export const stepsPerOrderedDelivery = 3_000;
+export const stepsPerOrderedDelivery = 8_000;
 /** Steps per element that LREM removes, including the seek back to its position. */
 export const stepsPerListRemoval = 250;
 /** Steps to pick one element at random, including the seek to it. */
