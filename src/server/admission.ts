@@ -55,7 +55,10 @@ export class Admission {
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
     const { evictor } = this.#server;
     const transaction = client?.state.transaction;
-    if (evictor.isBehind && mayAllocateMemory(command, transaction)) {
+    // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
+    const awaitsInvalidation =
+      evictor.isEvictingAfterGrowth && command.route === "read" && client?.state.tracker?.isOn === true;
+    if (awaitsInvalidation || (evictor.isBehind && mayAllocateMemory(command, transaction))) {
       evictor.hold(waiter);
       return HOLD;
     }

@@ -350,6 +350,7 @@ export class Server implements ServerContext {
 
   #flushAll(): void {
     this.#memoryLimit.forget();
+    this.evictor.beforeReplies();
     this.messages.flush();
     this.tracking.flush();
     const connections = this.#toFlush.splice(0);

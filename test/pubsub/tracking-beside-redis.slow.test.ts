@@ -99,3 +99,16 @@ test("with more keys than tracking-table-max-keys, clients are told to drop some
   await other.call("mget", "d", "d");
   assert.match(String(await other.call("info", "stats")), /^tracking_total_items:3\r$/m);
 });
+
+test("a key that is evicted for a write is invalidated before the next reply", async () => {
+  await using node = await LiveServer.start();
+  using client = await RawClient.connect(node.port);
+  await client.call("hello", 3);
+  await client.call("client", "tracking", "on");
+  await client.call("setex", "cached", 10_000, "x");
+  await client.call("get", "cached");
+  const limit = node.server.usedBytes() + 2 ** 22;
+  await client.call("config", "set", "maxmemory", limit, "maxmemory-policy", "volatile-random");
+  assert.equal(await client.call("setrange", "large", 2 ** 23, "x"), 2 ** 23 + 1);
+  assert.deepEqual(await client.call("ping"), ["invalidate", ["cached"]]);
+});

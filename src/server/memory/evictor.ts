@@ -55,6 +55,9 @@ export class Evictor {
   #isExhausted = false;
   /** Monotonic time at which this member first knew a leader. */
   #leaderKnownMs: number | undefined;
+  /** Whether a write of unpredictable size was admitted since the last tick. */
+  #mayHaveGrown = false;
+  #isAfterGrowth = false;
   #isStepScheduled = false;
   #isOpen = true;
 
@@ -115,6 +118,7 @@ export class Evictor {
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
     const queue = this.#queue;
+    if (!isBounded) this.#mayHaveGrown = true;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
       this.#evictForWrites();
       if (this.isFull) {
@@ -129,6 +133,21 @@ export class Evictor {
     return true;
   }
 
+  /**
+   * Called before replies are sent. Starts to evict if a write such as SETBIT has exceeded the limit by
+   * storing more than its request size, rather than at the next write or tick.
+   */
+  beforeReplies(): void {
+    if (!this.#mayHaveGrown || this.#isExhausted || this.#queue.isWaiting || this.#overBytes <= 0) return;
+    this.#step();
+    this.#isAfterGrowth = true;
+  }
+
+  /** Whether an eviction that `beforeReplies` started is still in flight. */
+  get isEvictingAfterGrowth(): boolean {
+    return this.#isAfterGrowth && this.#queue.goingBytes > 0;
+  }
+
   /** Makes a client wait until eviction has caught up, then calls its `drain`. */
   hold(client: Waiter): void {
     this.#held.add(client);
@@ -139,6 +158,8 @@ export class Evictor {
    * to the other members for their LRU/LFU data.
    */
   tick(): void {
+    this.#mayHaveGrown = false;
+    this.#isAfterGrowth = this.isEvictingAfterGrowth;
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
     if (this.#replica.trouble?.everything !== undefined) return;
