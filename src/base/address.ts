@@ -1,6 +1,9 @@
 /** An address at which a node listens or to which a client connects. */
 export interface Address {
-  /** A host name, an IPv4 address, or an IPv6 address without brackets. */
+  /**
+   * A host name, an IPv4 address, or an IPv6 address without brackets. For a client it may also be the absolute
+   * path of a Unix domain socket, with port 0.
+   */
   readonly host: string;
   readonly port: number;
 }
@@ -22,7 +25,17 @@ export function parseAddress(text: string): Address | undefined {
   return port <= 65_535 ? { host, port } : undefined;
 }
 
+/** Like `parseAddress`, but also accepts the absolute path of a Unix domain socket. */
+export function parseAddressOrPath(text: string): Address | undefined {
+  return isSocketPath(text) ? { host: text, port: 0 } : parseAddress(text);
+}
+
+export function isSocketPath(host: string): boolean {
+  return host.startsWith("/");
+}
+
 export function formatAddress({ host, port }: Address): string {
+  if (isSocketPath(host)) return host;
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 

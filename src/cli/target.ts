@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { type Address, parseAddress } from "../base/address.ts";
+import { type Address, parseAddress, parseAddressOrPath } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { TlsOptions } from "../platform/net/net-connect.ts";
@@ -118,11 +118,11 @@ function portOfVariable(): string {
   throw new UsageError(`KVORUM_PORT: expected a port, such as ${defaultPort}, got "${port}"`);
 }
 
-/** Parses HOST:PORT, HOST or PORT. A bare port refers to localhost. */
+/** Parses HOST:PORT, HOST, PORT or the path of a Unix domain socket. A bare port refers to localhost. */
 function readAddress(name: string, port: string): Address {
   const address = isPort(name)
     ? parseAddress(`${defaultHost}:${name}`)
-    : (parseAddress(name) ?? parseAddress(`${name}:${port}`));
+    : (parseAddressOrPath(name) ?? parseAddress(`${name}:${port}`));
   if (address !== undefined) return address;
   throw new UsageError(
     `--connect: expected HOST:PORT, such as ${defaultAddress}, got ${JSON.stringify(name)}`,

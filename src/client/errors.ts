@@ -105,6 +105,7 @@ export function socketFailure(
 
 const reasons: Readonly<Record<string, string>> = {
   ECONNREFUSED: "nothing listens on WHERE",
+  ENOENT: "there is no socket at WHERE",
   ENOTFOUND: "the host of WHERE is not known",
   EAI_AGAIN: "the host of WHERE cannot be looked up at present",
   EHOSTUNREACH: "there is no way to the host of WHERE",

@@ -52,3 +52,21 @@ export function decodeEngineVersion(payload: Buffer): number {
   if (payload.length === payloadBytes) return readU32(payload, 0);
   throw new KvorumError("ERR", `an entry with an engine version of ${payload.length} bytes`);
 }
+
+/** The Redis version that release 0.1.0 reports. Its log entries must replay with it. */
+export const legacyRedisVersion = "7.0.15";
+
+/**
+ * The latest Redis release whose data commands are all served. Clients use it to decide which commands to
+ * send. Scripts can store it, so changing it needs a new engine version.
+ */
+export const redisVersion = "8.4.0";
+
+/**
+ * Returns the Redis version to report at an engine version. The new commands are unavailable until a rolling
+ * upgrade from 0.1.0 is complete. Lower engine versions run no scripts, and a new cluster passes through them
+ * while its first clients may already be connecting, so they report the current version.
+ */
+export function redisVersionAt(engineVersion: number): string {
+  return engineVersion === introducedIn.applications ? legacyRedisVersion : redisVersion;
+}

@@ -26,6 +26,10 @@ export function refusalsOf(config: NodeConfig): string[] {
   }
   if (config.backups !== undefined && isS3(config.backups.directory) && config.backups.access === undefined)
     refusals.push(`backup-dir (${sources["backup-dir"]}): ${s3KeysMissing}`);
+  if (server.redisMode === "standalone" && server.redirect === "moved")
+    refusals.push(
+      `redirect (${sources.redirect}): a standalone master never replies MOVED; leave out redirect or redis-mode (${sources["redis-mode"]})`,
+    );
   if (!memory) refusals.push(...clusterRefusalsOf(config));
   refusals.push(...tlsRefusalsOf(config));
   refusals.push(...quorumRefusalsOf(config));

@@ -166,6 +166,7 @@ export class NodeTls {
 
 function withTls(net: Net, tls: TlsPortOptions): Net {
   return {
+    listenUnix: net.listenUnix?.bind(net),
     listen: (options) =>
       net.listen({
         ...options,

@@ -306,6 +306,8 @@ export interface Store {
   readonly events: Changes;
   /** Reads past changes of keys by revision, for watches. */
   readonly history: ChangeReader;
+  /** The engine version in effect; see engine/version.ts. */
+  readonly version: number;
   /** The ACL users of the cluster. */
   readonly users: Users;
   /** Whether memory is exhausted. Commands that may need more are then rejected with OOM. */

@@ -71,6 +71,10 @@ export class EngineStore implements Store {
     return this.#engine.residentBytes;
   }
 
+  get version(): number {
+    return this.#engine.version;
+  }
+
   get revision(): number {
     return this.#engine.revision;
   }

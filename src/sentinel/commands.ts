@@ -1,11 +1,12 @@
 import { version } from "../base/version.ts";
+import { redisVersion } from "../engine/version.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commandNamed } from "../protocol/commands/table.ts";
 import { noAuth } from "../server/admission.ts";
 import { clientHandlers } from "../server/commands/client/client.ts";
 import { connectionHandlers, promptConnectionHandlers } from "../server/commands/client/connection.ts";
-import { loginHandlers, redisVersion, unsupportedProtocol } from "../server/commands/client/hello.ts";
+import { loginHandlers, unsupportedProtocol } from "../server/commands/client/hello.ts";
 import { pubsubHandlers, subscribing } from "../server/commands/pubsub.ts";
 import type { Connection } from "../server/connection/connection.ts";
 import {

@@ -28,11 +28,16 @@ export class Monitors {
   show(
     { flags, secret }: Command,
     args: Arguments,
-    { db, remoteAddress }: Pick<ClientState, "db" | "remoteAddress">,
+    {
+      db,
+      remoteAddress,
+      socketPath,
+    }: Pick<ClientState, "db" | "remoteAddress"> & { readonly socketPath?: string | undefined },
     wallMs: number,
   ): void {
     if (flags.includes("admin")) return;
-    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${remoteAddress}] ${formatArguments(args, secret)}`;
+    const source = socketPath === undefined ? remoteAddress : `unix:${socketPath}`;
+    const line = `${(wallMs / 1000).toFixed(6)} [${db} ${source}] ${formatArguments(args, secret)}`;
     for (const client of this.#clients) client.sendMonitorLine(line);
   }
 }

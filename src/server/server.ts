@@ -1,4 +1,5 @@
 import { formatAddress } from "../base/address.ts";
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { isQuick } from "../engine/commands/index.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
@@ -94,6 +95,7 @@ export class Server implements ServerContext {
   readonly #ticks: Timer;
   #hasSkippedTimeouts = false;
   #listener: Listener | undefined;
+  #unixListener: Pick<Listener, "close"> | undefined;
   #nextId = 1;
   #isOpen = true;
 
@@ -181,8 +183,22 @@ export class Server implements ServerContext {
     this.host = host;
     this.port = this.#listener.port;
     this.address = formatAddress(this);
+    await this.#listenOnUnixSocket();
     // No client was waiting during startup, so its event loop delays do not count.
     this.loop.reset();
+  }
+
+  async #listenOnUnixSocket(): Promise<void> {
+    const { unixSocket: path, unixSocketMode: mode } = this.settings;
+    const { net } = this.parts;
+    if (path === "") return;
+    if (net.listenUnix === undefined)
+      throw new KvorumError("ERR", "this platform has no Unix domain sockets");
+    this.#unixListener = await net.listenUnix({
+      path,
+      mode,
+      accept: (stream) => this.#acceptFromAnywhere(stream),
+    });
   }
 
   /**
@@ -193,6 +209,7 @@ export class Server implements ServerContext {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     await this.#listener?.close();
+    await this.#unixListener?.close();
     this.watches.close();
     this.pause.end();
     this.throttle.end();

@@ -151,6 +151,18 @@ export function text(pattern: RegExp, expected: string): SettingType<string> {
 export const directory: SettingType<string> = textual("a directory", "DIR", parsePath);
 export const file: SettingType<string> = textual("a file", "FILE", parsePath);
 
+/** The permission bits of a file, in octal. */
+export const fileMode: SettingType<number> = {
+  expected: "permissions in octal, such as 770",
+  placeholder: "OCTAL",
+  isText: true,
+  parse: (value) =>
+    /^0*[0-7]{1,3}$/.test(value)
+      ? Number.parseInt(value, 8)
+      : new Invalid("argument couldn't be parsed as an octal number"),
+  format: (mode) => mode.toString(8),
+};
+
 export const directoryOrBucket: SettingType<string> = textual(
   "a directory, or s3://BUCKET/FOLDER",
   "DIR",

@@ -187,7 +187,7 @@ for (const protocol of [3, 2] as const) {
     });
 
     test("server information", async () => {
-      assert.match(await redis.info(), /redis_version:7\.\d+\.\d+/);
+      assert.match(await redis.info(), /redis_version:8\.\d+\.\d+/);
       assert.deepEqual(await redis.config("GET", "maxmemory"), ["maxmemory", "0"]);
       assert.equal((await redis.time()).length, 2);
       assert.equal(await redis.wait(0, 10), 0);

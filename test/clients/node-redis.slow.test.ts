@@ -180,7 +180,7 @@ for (const RESP of [3, 2] as const) {
     });
 
     test("server information", async () => {
-      assert.match(await client.info("server"), /redis_version:7\.\d+\.\d+/);
+      assert.match(await client.info("server"), /redis_version:8\.\d+\.\d+/);
       assert.deepEqual({ ...(await client.configGet("maxmemory")) }, { maxmemory: "0" });
       assert.equal(await client.objectEncoding("scan:1"), "int");
       assert.ok((await client.memoryUsage("scan:1"))! > 0);

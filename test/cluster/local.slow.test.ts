@@ -142,11 +142,12 @@ test("an existing directory resumes its cluster, and rejects a different node co
 
 test("a node that dies is reported in one line, and the others keep running", async () => {
   await using local = await Local.make();
-  const running = local.start("--base-port", String(local.base));
+  const running = local.start("--redis-mode", "standalone", "--base-port", String(local.base));
   await running.sees(serving);
+  assert.match(String(await local.call(2, "INFO", "server")), /redis_mode:standalone/);
   process.kill(local.pidOf("n2"), "SIGKILL");
   await running.sees(
-    /^kvorum: n2 exited \(SIGKILL\): the others keep running; start it again with: .*start --id n2/m,
+    /^kvorum: n2 exited \(SIGKILL\): the others keep running; start it again with: .*start --id n2 .* --redis-mode standalone$/m,
     "stderr",
   );
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");

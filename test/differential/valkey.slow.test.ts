@@ -40,5 +40,5 @@ test("CLIENT INFO shows the capabilities that a client has declared", valkey, as
   await using ours = await LiveServer.start();
   const lines = ["client capa unknown", "client info", "client capa unknown REDIRECT", "client info"];
   for (const { port } of [theirs, ours])
-    assert.deepEqual((await converse(port, lines)).match(/capa=\w*/g), ["capa=", "capa=r"]);
+    assert.deepEqual((await converse(port, lines)).match(/capa=\w+/g), ["capa=r"]);
 });

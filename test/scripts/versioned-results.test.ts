@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient } from "../support/engine/harness.ts";
 
+const notAllowed = '"ERR This Redis command is not allowed from script"';
 const inherits = "setmetatable({7}, {__index = {1, 2, 3}})";
 
 /** Scripts, each with its result before engine version 8 and its result in Redis. */
@@ -20,6 +21,17 @@ const scripts: readonly (readonly [script: string, before: string, inRedis: stri
   [`local n = 0 for _ in ipairs(${inherits}) do n = n + 1 end return n`, "3", "1"],
   [`local n = 0 table.foreachi(${inherits}, function() n = n + 1 end) return n`, "3", "1"],
   ["local n = 0 table.foreachi({1, nil, 3}, function() n = n + 1 end) return n", "1", "3"],
+  ["return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}", '["7.0.15", 458767]', '["8.4.0", 525312]'],
+  [
+    "return redis.pcall('client', 'capa', 'redirect').err",
+    '"ERR Unknown Redis command called from script"',
+    notAllowed,
+  ],
+  [
+    "local info = redis.pcall('info', 'server') return info.err or string.match(info, 'redis_version:(%S+)')",
+    notAllowed,
+    '"8.4.0"',
+  ],
 ];
 
 for (const [script, before, inRedis] of scripts)
@@ -30,3 +42,21 @@ for (const [script, before, inRedis] of scripts)
     client.engine.raiseVersion(introducedIn.containment);
     assert.equal(client.run("EVAL", script, 0), inRedis);
   });
+
+test("a function that was loaded before an upgrade sees the Redis version of the running entry", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.applications);
+  const code =
+    "local v = redis.REDIS_VERSION redis.register_function('f', function() return {v, redis.REDIS_VERSION} end)";
+  client.run("FUNCTION", "LOAD", `#!lua name=lib\n${code}`);
+  assert.equal(client.run("FCALL", "f", 0), '["7.0.15", "7.0.15"]');
+  client.engine.raiseVersion(introducedIn.productionSizes);
+  assert.equal(client.run("FCALL", "f", 0), '["8.4.0", "8.4.0"]');
+});
+
+test("a script gets an error for the sections of INFO that differ between members", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.productionSizes);
+  assert.match(client.run("EVAL", "return redis.call('info', 'memory')", 0), /only the server section/);
+  assert.match(client.run("EVAL", "return redis.call('info')", 0), /redis_version:8\.4\.0/);
+});

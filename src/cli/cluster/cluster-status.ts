@@ -1,7 +1,8 @@
-import { formatAddress, parseAddress } from "../../base/address.ts";
+import { formatAddress, parseAddressOrPath } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
 import { type Alarm, refusalAlarm } from "../../base/health.ts";
 import type { KvClient } from "../../client/api/client.ts";
+import { nameOf } from "../../client/options/options.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { dial, type ServerConnection } from "../shell/server-connection.ts";
 import type { Target } from "../target.ts";
@@ -178,7 +179,8 @@ class StatusCollector {
   }
 
   async #ask(node: string): Promise<StatusReply | string> {
-    if (parseAddress(node) === undefined) return "its address is not known";
+    const address = parseAddressOrPath(node);
+    if (address === undefined) return "its address is not known";
     try {
       using lease = await this.#client.acquire({ node, timeout: memberMs });
       const answer = answerTo(await lease.send(status, { as: "bytes", timeout: memberMs }), node);
@@ -186,7 +188,7 @@ class StatusCollector {
       this.#addresses.set(answer.id, node);
       return answer;
     } catch (error) {
-      const { message } = this.#failures.get(node.toLowerCase()) ?? (error as Error);
+      const { message } = this.#failures.get(nameOf(address)) ?? (error as Error);
       return message.replace(/;.*$/, "");
     }
   }

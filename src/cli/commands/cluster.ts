@@ -61,6 +61,12 @@ export function addClusterCommand(program: Command): void {
         "dashboard and metrics port of the first node; the others use the next ports; 0 disables it (default: 8379 if the base port is 6379)",
       ),
     )
+    .addOption(
+      new Option(
+        "--redis-mode <MODE>",
+        "how the nodes appear to Redis clients: as a Redis Cluster, or each as a single master (default: cluster)",
+      ).choices(["cluster", "standalone"]),
+    )
     .option(
       "--reset-default-user",
       "reset the default user to all permissions and the password in KVORUM_REQUIREPASS",
@@ -83,6 +89,7 @@ interface ClusterOptions {
   readonly etcdPort?: string;
   readonly sentinelPort?: string;
   readonly httpPort?: string;
+  readonly redisMode?: string;
   readonly resetDefaultUser?: true;
 }
 
@@ -119,12 +126,10 @@ async function runCluster(options: ClusterOptions): Promise<void> {
   };
   await systemDisk.makeDirectory(dir);
   ignoreOutputErrors();
-  const running = new RunningCluster(
-    dir,
-    plan,
-    ports,
-    options.resetDefaultUser ? ["--reset-default-user"] : [],
-  );
+  const running = new RunningCluster(dir, plan, ports, [
+    ...(options.redisMode === undefined ? [] : ["--redis-mode", options.redisMode]),
+    ...(options.resetDefaultUser ? ["--reset-default-user"] : []),
+  ]);
   await running.untilEnd();
 }
 
@@ -310,7 +315,17 @@ class RunningCluster {
       this.#print(`${id} did not stop cleanly (${problem})`);
       return;
     }
-    const command = `${ownCommand()} start --id ${id} --listen ${formatAddress(client)} --data ${data}`;
+    const flags = this.#flags.filter((flag) => flag !== "--reset-default-user");
+    const command = [
+      ownCommand(),
+      "start --id",
+      id,
+      "--listen",
+      formatAddress(client),
+      "--data",
+      data,
+      ...flags,
+    ].join(" ");
     this.#print(
       `${id} exited (${problem ?? "exit code 0"}): the others keep running; start it again with: ${command}`,
     );

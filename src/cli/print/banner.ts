@@ -22,10 +22,11 @@ export function banner({ config, address, pid, program }: BannerFacts, colors: C
     reachable === "127.0.0.1" ? "" : ` -h ${reachable}`,
     port === 6379 ? "" : ` -p ${port}`,
   ].join("");
+  const socket = config.server.unixSocket ? ` and ${config.server.unixSocket}` : "";
   const greeting = password === "" ? "" : "AUTH <password>\\n";
   const connect = server === "" ? "" : ` -c ${address.replace(host, reachable)}`;
   return `
-${colors.bold(`kvorum ${version}`)} serves on ${colors.bold(address)} (node ${config.id}, pid ${pid})
+${colors.bold(`kvorum ${version}`)} serves on ${colors.bold(address)}${socket} (node ${config.id}, pid ${pid})
 ${whereKept(config)}
 
 Try next:

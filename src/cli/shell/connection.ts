@@ -1,6 +1,7 @@
-import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
+import { type Address, parseAddressOrPath } from "../../base/address.ts";
 import { isRead } from "../../client/api/call.ts";
 import { KvClientError } from "../../client/errors.ts";
+import { nameOf } from "../../client/options/options.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
@@ -96,9 +97,9 @@ export class ShellConnection {
   /** Addresses to try: those that the user gave, in their order, then other known members. */
   get #addresses(): readonly Address[] {
     const { addresses } = this.#target;
-    const named = new Set(addresses.map((address) => formatAddress(address).toLowerCase()));
+    const named = new Set(addresses.map((address) => nameOf(address)));
     const others = this.#members.filter((name) => !named.has(name));
-    return [...addresses, ...others.map((name) => parseAddress(name)!)];
+    return [...addresses, ...others.map((name) => parseAddressOrPath(name)!)];
   }
 
   async #send(words: readonly Buffer[]): Promise<Reply> {

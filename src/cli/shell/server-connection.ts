@@ -1,7 +1,7 @@
-import { formatAddress } from "../../base/address.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import type { Lease } from "../../client/api/lease.ts";
 import { ConnectionError, KvClientError } from "../../client/errors.ts";
+import { nameOf } from "../../client/options/options.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { clusterClient, failuresOf, toErrorReply } from "../cluster/cluster-client.ts";
@@ -92,14 +92,14 @@ async function firstOf(
   const failures = failuresOf(client, target);
   const met: ConnectionError[] = [];
   for (const address of target.addresses) {
-    const node = formatAddress(address);
+    const node = nameOf(address);
     try {
       const lease = await client.acquire({ node, ...(signal !== undefined && { signal }) });
       return new ServerConnection(client, lease, failures, onLost);
     } catch (error) {
       if (signal?.aborted) throw new KvClientError("ABORTED", "interrupted", "no", { cause: error });
       if (!(error instanceof KvClientError)) throw error;
-      met.push(failures.get(node.toLowerCase()) ?? new ConnectionError("UNREACHABLE", error.message));
+      met.push(failures.get(node) ?? new ConnectionError("UNREACHABLE", error.message));
     }
   }
   throw noServer(met);

@@ -1,4 +1,4 @@
-import { type Address, parseAddress } from "../../base/address.ts";
+import { type Address, parseAddressOrPath } from "../../base/address.ts";
 import { pause, type Timer } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
 import type { Events } from "../api/events.ts";
@@ -139,7 +139,7 @@ export class ClientCluster {
   node(name: string): ClientNode {
     let node = this.#nodes.get(name);
     if (node === undefined) {
-      node = new ClientNode(parseAddress(name)!, this.#nodeParts);
+      node = new ClientNode(parseAddressOrPath(name)!, this.#nodeParts);
       this.#nodes.set(name, node);
       this.#healthy = undefined;
     }

@@ -121,7 +121,9 @@ function meterRecord(database: number): Record | undefined {
         "db.namespace": String(database),
         "db.operation.name": command,
         ...(address !== undefined && { "server.address": address.host }),
-        ...(address !== undefined && address.port !== defaultPort && { "server.port": address.port }),
+        ...(address !== undefined &&
+          address.port !== defaultPort &&
+          address.port !== 0 && { "server.port": address.port }),
         ...(error !== undefined && { "error.type": error.code }),
         ...(isServerError(error) && { "db.response.status_code": error.code }),
       };

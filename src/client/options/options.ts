@@ -1,4 +1,10 @@
-import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
+import {
+  type Address,
+  formatAddress,
+  isSocketPath,
+  parseAddress,
+  parseAddressOrPath,
+} from "../../base/address.ts";
 import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { type PoolOptions, poolDefaults } from "../connection/pool.ts";
 import type { ConsistencyOptions } from "./consistency.ts";
@@ -185,7 +191,7 @@ function translatorOf({ translateAddress = (address) => address }: OwnOptions): 
 /** Parses the address in an option. Throws `KvClientError` ERR if it is invalid. */
 export function addressIn(option: string, text: string): Address {
   const trimmed = String(text).trim();
-  const address = parseAddress(trimmed) ?? parseAddress(`${trimmed}:6379`);
+  const address = parseAddressOrPath(trimmed) ?? parseAddress(`${trimmed}:6379`);
   if (address === undefined) throw wrongOption(option, `HOST:PORT, such as ${defaultAddress}`, text);
   return address;
 }
@@ -241,7 +247,7 @@ function flag<N extends string>(
   return Boolean(value);
 }
 
-/** The name of a node: its address in lower case, so that "a:1" and "A:1" are the same node. */
+/** The name of a node: its address in lower case, so that "a:1" and "A:1" are the same node, or its socket path. */
 export function nameOf(address: Address): string {
-  return formatAddress(address).toLowerCase();
+  return isSocketPath(address.host) ? address.host : formatAddress(address).toLowerCase();
 }

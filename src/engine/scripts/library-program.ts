@@ -8,17 +8,19 @@ import { run } from "../../lua/run/current.ts";
 import { isStateless } from "../../lua/syntax/stateless.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
 import type { CompiledLibrary, Functions, Library } from "../state/scripts/functions.ts";
-import { functionApi, loadApi } from "./redis-library.ts";
+import { byRedisVersion, functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
 /**
  * The two sets of Lua globals of a library. The first applies while it loads, when it can only register
  * functions. The second applies while a function runs, and matches that of scripts except for KEYS and ARGV.
  */
-const globals: Globals = [
-  makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi, register_function: registerFunction }) }),
-  makeGlobals({ redis: library(functionApi) }),
-];
+const globalsFor = byRedisVersion(
+  (version): Globals => [
+    makeOnlyGlobals({ redis: makeOnlyGlobals({ ...loadApi(version), register_function: registerFunction }) }),
+    makeGlobals({ redis: library(functionApi(version)) }),
+  ],
+);
 const source = "@user_function";
 
 /** Returns the compiled library, compiling it first if it is not cached for these `rules`. */
@@ -40,7 +42,7 @@ export class LibraryProgram implements CompiledLibrary {
     this.rules = rules;
     // Strip the shebang line but keep its newline, so that line numbers stay correct.
     const text = code.slice(code.indexOf("\n"));
-    this.#load = outsideBudget(() => compile({ text, source, globals, rules }));
+    this.#load = outsideBudget(() => compile({ text, source, globals: globalsFor(rules), rules }));
     this.#isStateless = outsideBudget(() => isStateless(text, source, rules));
   }
 

@@ -5,6 +5,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { keySlot } from "../../protocol/key-slot.ts";
 import { stepsPerMessage } from "../costs.ts";
 import { requestWork } from "../executor/work.ts";
+import { introducedIn, redisVersion } from "../version.ts";
 import type { ScriptClient } from "./script-client.ts";
 
 /**
@@ -16,10 +17,12 @@ const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["echo", ({ out, args }) => out.bulk(args.bytes, args.start[1]!, args.end[1]!)],
   ["select", select],
   ["time", time],
+  ["info", info],
   ["cluster|keyslot", ({ out, args }) => out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!))],
 ]);
 
-export function isOwn({ fullName, publishes }: Command): boolean {
+export function isOwn({ fullName, publishes }: Command, engineVersion: number): boolean {
+  if (fullName === "info") return engineVersion >= introducedIn.productionSizes;
   return publishes !== undefined || handlers.has(fullName);
 }
 
@@ -64,3 +67,14 @@ function time({ state, out }: ScriptClient): void {
   out.bulkText(String(Math.floor(now / 1_000_000)));
   out.bulkText(String(now % 1_000_000));
 }
+
+/** Implements INFO with the fields of the Server section that are the same on every member. */
+function info({ out, args }: ScriptClient): void {
+  const hasServer = (index: number): boolean => sectionsWithServer.some((name) => args.is(index, name));
+  let isWanted = args.count === 1;
+  for (let i = 1; i < args.count && !isWanted; i++) isWanted = hasServer(i);
+  if (isWanted) out.verbatim("txt", `# Server\r\nredis_version:${redisVersion}\r\narch_bits:64\r\n`);
+  else out.error("ERR scripts can read only the server section of INFO: the others differ between members");
+}
+
+const sectionsWithServer: readonly string[] = ["server", "default", "all", "everything"];

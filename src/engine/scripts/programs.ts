@@ -6,7 +6,7 @@ import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction } from "../../lua/value.ts";
 import { flagsOf, noFlags, type ScriptFlags } from "../state/scripts/flags.ts";
-import { scriptApi, sha1Of } from "./redis-library.ts";
+import { byRedisVersion, scriptApi, sha1Of } from "./redis-library.ts";
 import { TextCache } from "./text-cache.ts";
 
 /** A script that is ready to run. */
@@ -38,12 +38,12 @@ const cachedBytesMax = 67_108_864;
  * text again.
  */
 export class Programs {
-  readonly #globals: Globals;
+  readonly #globalsFor: (rules: Rules) => Globals;
   readonly #source: string;
   readonly #cache = new TextCache<Program>(cachedMax, cachedBytesMax);
 
-  constructor(globals: Globals, source: string) {
-    this.#globals = globals;
+  constructor(globalsFor: (rules: Rules) => Globals, source: string) {
+    this.#globalsFor = globalsFor;
     this.#source = source;
   }
 
@@ -62,7 +62,7 @@ export class Programs {
     const text = flags === undefined ? script : script.slice(script.indexOf("\n"));
     let keptBytes = script.length;
     const run = outsideBudget(() =>
-      compile({ text, source: this.#source, globals: this.#globals, rules }, (codeLength) => {
+      compile({ text, source: this.#source, globals: this.#globalsFor(rules), rules }, (codeLength) => {
         keptBytes += codeLength;
       }),
     );
@@ -78,10 +78,13 @@ export class Programs {
   }
 }
 
-const globals = makeGlobals({ KEYS: new Table(), ARGV: new Table(), redis: library(scriptApi) });
+const scriptGlobals = byRedisVersion((version): Globals => {
+  const globals = makeGlobals({ KEYS: new Table(), ARGV: new Table(), redis: library(scriptApi(version)) });
+  return [globals, globals];
+});
 
 /** Cache of compiled EVAL scripts. */
-export const scriptPrograms: Programs = new Programs([globals, globals], "@user_script");
+export const scriptPrograms: Programs = new Programs(scriptGlobals, "@user_script");
 
 /** SHA-1 digests of recently run EVAL scripts, keyed by script text. */
 const names = new TextCache<string>(1_000, 8_388_608);

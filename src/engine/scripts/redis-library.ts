@@ -4,10 +4,12 @@ import { allocateString, spend } from "../../lua/budget.ts";
 import { fail, LuaError } from "../../lua/error.ts";
 import { none } from "../../lua/kinds.ts";
 import { textAt } from "../../lua/library/arguments.ts";
+import type { Rules } from "../../lua/rules.ts";
 import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction, Value } from "../../lua/value.ts";
 import { stepsPerLogLine } from "../costs.ts";
+import { legacyRedisVersion, redisVersion } from "../version.ts";
 import { errorOf, ScriptClient } from "./script-client.ts";
 
 /** The client through which the running script calls commands. */
@@ -94,11 +96,25 @@ function setReplication(...args: Value[]): Value[] {
 
 const logLevels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 
-/** The Redis version reported to scripts. */
-const version = { REDIS_VERSION: "7.0.15", REDIS_VERSION_NUM: 0x07000f };
+/** Members of the Lua `redis` table. */
+type Api = Readonly<Record<string, Value>>;
+
+/**
+ * Calls `make` for the legacy rules and for the current ones, with the members of the Lua `redis` table that
+ * state their Redis version. Returns a function that selects the result.
+ */
+export function byRedisVersion<T>(make: (version: Api) => T): (rules: Rules) => T {
+  const makeFor = (version: string): T =>
+    make({
+      REDIS_VERSION: version,
+      REDIS_VERSION_NUM: version.split(".").reduce((number, part) => number * 256 + Number(part), 0),
+    });
+  const [legacy, current] = [makeFor(legacyRedisVersion), makeFor(redisVersion)];
+  return ({ isLegacy }) => (isLegacy ? legacy : current);
+}
 
 /** Members of the Lua `redis` table that both library functions and scripts can use. */
-export const functionApi: Readonly<Record<string, Value>> = {
+export const functionApi = (version: Api): Api => ({
   call,
   pcall: (...args) => client.call(args),
   log,
@@ -115,16 +131,16 @@ export const functionApi: Readonly<Record<string, Value>> = {
   ...logLevels,
   acl_check_cmd: checkCommand,
   ...version,
-};
+});
 
 /** Members of the Lua `redis` table for scripts: `functionApi` and a few more. */
-export const scriptApi: Readonly<Record<string, Value>> = {
-  ...functionApi,
+export const scriptApi = (version: Api): Api => ({
+  ...functionApi(version),
   replicate_commands: () => true,
   // No debugger is attached.
   breakpoint: () => false,
   debug: () => none,
-};
+});
 
 /** Members of the Lua `redis` table that are available while a function library loads. */
-export const loadApi: Readonly<Record<string, Value>> = { log, ...logLevels, ...version };
+export const loadApi = (version: Api): Api => ({ log, ...logLevels, ...version });

@@ -73,7 +73,7 @@ export class ScriptClient {
       return this.#counted(this.#refuse(error, values));
     }
     const { errors } = out;
-    if (isOwn(command!)) answerOwn(this, command!);
+    if (isOwn(command!, this.state.version)) answerOwn(this, command!);
     else this.#execute(command!);
     if (out.overflowed)
       throw new OutOfMemory(`${limits.outputBytesMax / 2 ** 20} MiB of memory for one reply`);
@@ -187,7 +187,7 @@ export class ScriptClient {
     if (!arityFits(command, args.count)) return "ERR Wrong number of args calling Redis command from script";
     // Blocking commands are allowed, and reply immediately instead of blocking.
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
-    if (isForbidden || !(isOwn(command) || this.#executor.has(command)))
+    if (isForbidden || !(isOwn(command, state.version) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
     const denial = this.user && denialOf(this.user, command, args, state.version);
     if (denial !== undefined) {

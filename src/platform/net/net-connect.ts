@@ -1,6 +1,6 @@
 import net from "node:net";
 import tls, { type ConnectionOptions, type SecureContextOptions } from "node:tls";
-import { formatSocketEnd } from "../../base/address.ts";
+import { formatSocketEnd, isSocketPath } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Stream, StreamHandler } from "./net.ts";
 
@@ -26,6 +26,7 @@ export type TlsOptions = SecureContextOptions &
   Pick<ConnectionOptions, "servername" | "rejectUnauthorized" | "checkServerIdentity" | "ALPNProtocols">;
 
 export interface ConnectOptions {
+  /** A host, or the absolute path of a Unix domain socket. */
   readonly host: string;
   readonly port: number;
   /**
@@ -64,8 +65,7 @@ class OutgoingStream implements DialledStream {
   constructor({ host, port, keepAliveMs, handler, tls: secure }: ConnectOptions) {
     this.#handler = handler;
     const options = {
-      host,
-      port,
+      ...(isSocketPath(host) ? { path: host } : { host, port }),
       autoSelectFamilyAttemptTimeout: Math.max(attemptMs, net.getDefaultAutoSelectFamilyAttemptTimeout()),
       noDelay: true,
       keepAlive: keepAliveMs > 0,
@@ -85,7 +85,7 @@ class OutgoingStream implements DialledStream {
     }
     this.#socket
       .on(secure === undefined ? "connect" : "secureConnect", () => {
-        if (this.remoteAddress === this.localAddress) this.#closeSelfConnection();
+        if (!isSocketPath(host) && this.remoteAddress === this.localAddress) this.#closeSelfConnection();
         else handler.connected();
       })
       .on("end", () => handler.ended())

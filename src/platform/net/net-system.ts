@@ -6,11 +6,12 @@ import { limits } from "../../base/limits.ts";
 import { systemClock } from "../clock.ts";
 import { systemProcess } from "../process.ts";
 import { AcceptedConnections, acceptedMax } from "./accepted.ts";
-import type { Listener, ListenOptions, Net, Stream, StreamHandler } from "./net.ts";
+import type { Listener, ListenOptions, Net, Stream, StreamHandler, UnixListenOptions } from "./net.ts";
 import { certifiedName, TlsPort } from "./tls-port.ts";
+import { bindUnixSocket } from "./unix-socket.ts";
 
 /** The Net that uses real operating system sockets. */
-export const systemNet: Net = { listen };
+export const systemNet: Net = { listen, listenUnix };
 
 const accepted: AcceptedConnections = new AcceptedConnections();
 
@@ -40,10 +41,7 @@ async function listen(options: ListenOptions): Promise<Listener> {
   );
   function open(socket: net.Socket, first?: Buffer): void {
     accepted.remove(socket);
-    const stream = new SocketStream(socket);
-    accepted.add(stream);
-    const handler = options.accept(stream);
-    stream.start(handler, first);
+    serve(new SocketStream(socket), options, first);
   }
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(error, options)));
@@ -61,6 +59,23 @@ async function listen(options: ListenOptions): Promise<Listener> {
       server.close();
     },
   };
+}
+
+async function listenUnix(options: UnixListenOptions): Promise<Pick<Listener, "close">> {
+  const max = acceptedMax(systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY);
+  const server = net.createServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
+    if (accepted.tryFreeSlot(max)) serve(new SocketStream(socket, options.path), options);
+    else socket.destroy();
+  });
+  await bindUnixSocket(server, options.path, options.mode);
+  // An accept error affects only one connection.
+  server.on("error", () => {});
+  return { close: async () => void server.close() };
+}
+
+function serve(stream: SocketStream, options: Pick<ListenOptions, "accept">, first?: Buffer): void {
+  accepted.add(stream);
+  stream.start(options.accept(stream), first);
 }
 
 function listenError(error: NodeJS.ErrnoException, options: ListenOptions): KvorumError {
@@ -93,15 +108,18 @@ const noHandler: StreamHandler = { received: () => true, drained() {}, ended() {
 class SocketStream implements Stream {
   readonly remoteAddress: string;
   readonly localAddress: string;
+  readonly socketPath: string | undefined;
   readonly certifiedName: string | undefined;
   readonly #socket: net.Socket;
   #handler: StreamHandler = noHandler;
   #error: Error | undefined;
   #waitsForDrain = false;
 
-  constructor(socket: net.Socket) {
-    this.remoteAddress = formatSocketEnd(socket.remoteAddress, socket.remotePort);
-    this.localAddress = formatSocketEnd(socket.localAddress, socket.localPort);
+  constructor(socket: net.Socket, socketPath?: string) {
+    this.socketPath = socketPath;
+    const unixAddress = socketPath && `${socketPath}:0`;
+    this.remoteAddress = unixAddress ?? formatSocketEnd(socket.remoteAddress, socket.remotePort);
+    this.localAddress = unixAddress ?? formatSocketEnd(socket.localAddress, socket.localPort);
     const received = (length: number): boolean => this.#handler.received(receiveBuffer, length);
     if (socket instanceof TLSSocket) {
       this.certifiedName = certifiedName(socket);

@@ -21,6 +21,8 @@ export interface StreamHandler {
 export interface Stream {
   readonly remoteAddress: string;
   readonly localAddress: string;
+  /** Set for a Unix domain socket. Both addresses are then "PATH:0", as in Redis. */
+  readonly socketPath?: string | undefined;
   /** The common name in the peer's certificate, if it presented one signed by a trusted CA. */
   readonly certifiedName?: string | undefined;
   /**
@@ -69,7 +71,18 @@ export interface ListenOptions {
   accept(stream: Stream): StreamHandler;
 }
 
+export interface UnixListenOptions extends Pick<ListenOptions, "accept"> {
+  readonly path: string;
+  /** The permission bits of the socket file; 0 leaves them to the umask. */
+  readonly mode: number;
+}
+
 export interface Net {
   /** Listens for connections. Rejects with KvorumError if the address is in use or not allowed. */
   listen(options: ListenOptions): Promise<Listener>;
+  /**
+   * Listens on a Unix domain socket, without TLS. Replaces a stale socket file, and removes the file on close.
+   * Rejects with KvorumError if the path is in use or not allowed.
+   */
+  listenUnix?: ((options: UnixListenOptions) => Promise<Pick<Listener, "close">>) | undefined;
 }

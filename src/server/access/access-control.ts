@@ -1,4 +1,3 @@
-import { isLoopback } from "../../base/address.ts";
 import { runsScript } from "../../engine/scripts/route.ts";
 import type { Denial } from "../../engine/state/users/permissions.ts";
 import { denialOf, noUser, type User, userOf } from "../../engine/state/users/user.ts";
@@ -14,7 +13,6 @@ import { describeClient } from "../commands/client/list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";
-import { hostOf } from "./host.ts";
 import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
@@ -118,7 +116,7 @@ export class AccessControl {
    */
   isUnproven(state: ClientState): boolean {
     const isOpen = this.#server.settings.requirepass === "";
-    return isOpen && this.#provisional.has(state) && !isLoopback(hostOf(state.remoteAddress));
+    return isOpen && this.#provisional.has(state) && !state.isLocal;
   }
 
   /** Whether logging in as this user requires a secret. False if any password is accepted. */

@@ -68,6 +68,17 @@ export function topologyOf(server: ServerContext): Topology | undefined {
   return replica.persistence === undefined ? aloneInMemory(server, parts.nodeId) : undefined;
 }
 
+/**
+ * The topology that INFO, HELLO, ROLE and CLUSTER show. With `redis-mode standalone`, every member is a master
+ * without replicas, even while it is loading or has no leader.
+ */
+export function redisTopologyOf(server: ServerContext): Topology | undefined {
+  const topology = topologyOf(server);
+  if (server.settings.redisMode === "cluster") return topology;
+  const { term, self } = topology ?? aloneInMemory(server, server.parts.nodeId);
+  return { isCluster: false, term, self, leader: self, members: [self] };
+}
+
 /** Whether this node is the leader. False until it has received the member list. */
 export function isLedBySelf(topology: Topology | undefined): topology is Topology {
   return topology !== undefined && topology.leader === topology.self;

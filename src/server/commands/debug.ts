@@ -1,4 +1,3 @@
-import { isLoopback, parseAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { bytes } from "../../settings/types.ts";
@@ -41,7 +40,7 @@ function guarded(handlers: Readonly<Record<string, LocalHandler>>): Record<strin
 function mayDebug({ server, state }: ClientContext): boolean {
   const { debugCommand } = server.settings;
   if (debugCommand !== "local") return debugCommand === "yes";
-  return isLoopback(parseAddress(state.remoteAddress)?.host ?? "");
+  return state.isLocal;
 }
 
 const notAllowed =

@@ -1,3 +1,4 @@
+import { isLoopback, parseAddress } from "../../base/address.ts";
 import { limits } from "../../base/limits.ts";
 import { addQueued } from "../../engine/executor/transaction.ts";
 import { defaultUser } from "../../engine/state/users/users.ts";
@@ -16,6 +17,8 @@ export class ClientState {
   readonly id: number;
   readonly remoteAddress: string;
   readonly localAddress: string;
+  /** The path of the Unix domain socket through which the client is connected, if any. */
+  readonly socketPath: string | undefined;
   readonly connectedMs: number;
   /** When the client last sent data, in monotonic ms with a resolution of 100 ms. */
   lastActiveMs: number;
@@ -59,8 +62,14 @@ export class ClientState {
     this.id = id;
     this.remoteAddress = stream.remoteAddress;
     this.localAddress = stream.localAddress;
+    this.socketPath = stream.socketPath;
     this.connectedMs = nowMs;
     this.lastActiveMs = nowMs;
+  }
+
+  /** Whether the client is connected through a loopback address or a Unix domain socket. */
+  get isLocal(): boolean {
+    return this.socketPath !== undefined || isLoopback(parseAddress(this.remoteAddress)?.host ?? "");
   }
 
   get isSubscribed(): boolean {

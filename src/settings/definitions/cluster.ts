@@ -33,6 +33,13 @@ export class ClusterSettings {
     isSecret: true,
     help: "shared secret with which members authenticate each other; prefer the environment variable",
   };
+  readonly redisMode: Definition<"cluster" | "standalone"> = {
+    name: "redis-mode",
+    type: types.oneOf(["cluster", "standalone"]),
+    default: "cluster",
+    scope: "start",
+    help: "how a member of a cluster appears to Redis clients; cluster: as a node of a Redis Cluster with one shard; standalone: as a single master",
+  };
   readonly redirect: Definition<"forward" | "moved"> = {
     name: "redirect",
     type: types.oneOf(["forward", "moved"]),

@@ -32,6 +32,12 @@ export class CompatibilitySettings {
     "127.0.0.1",
     "the host of listen",
   );
+  readonly isClusterEnabled: Definition<boolean> = readOnly(
+    "cluster-enabled",
+    types.yesOrNo,
+    "no",
+    "whether the node appears as part of a Redis Cluster; see redis-mode",
+  );
   readonly databases: Definition<number> = readOnly(
     "databases",
     count,

@@ -20,6 +20,22 @@ export class NetworkSettings {
     scope: "start",
     help: "address for clients; port 0 selects any free port",
   };
+  readonly unixSocket: Definition<string> = {
+    name: "unixsocket",
+    type: types.file,
+    default: "",
+    scope: "start",
+    isHidden: false,
+    help: "also accept clients on this Unix domain socket, without TLS; empty: disabled",
+  };
+  readonly unixSocketMode: Definition<number> = {
+    name: "unixsocketperm",
+    type: types.fileMode,
+    default: "0",
+    scope: "start",
+    isHidden: false,
+    help: "permissions of that socket in octal, such as 770; 0: determined by the umask",
+  };
   readonly peerListen: Definition<Address | ""> = {
     name: "peer-listen",
     type: types.optionalAddress,

@@ -23,7 +23,10 @@ export class LiveServer {
   ): Promise<LiveServer> {
     const replica = makeReplica(new MemoryReplica(new Engine([1, 2]), clock), clock);
     const server = makeServer({ replica, clock, net: systemNet }, changes);
-    await server.listen("127.0.0.1", port);
+    await server.listen("127.0.0.1", port).catch(async (error: unknown) => {
+      await server.close();
+      throw error;
+    });
     return new LiveServer(server);
   }
 

@@ -32,8 +32,9 @@ export class RawClient {
     });
   }
 
-  static async connect(port: number, host: string = "127.0.0.1"): Promise<RawClient> {
-    const socket = net.connect({ port, host });
+  /** Connects to a TCP port, or to the path of a Unix domain socket. */
+  static async connect(port: number | string, host: string = "127.0.0.1"): Promise<RawClient> {
+    const socket = net.connect(typeof port === "string" ? { path: port } : { port, host });
     await once(socket, "connect");
     return new RawClient(socket);
   }

@@ -166,7 +166,7 @@ test("CLIENT LIST has the Redis fields, and the information that the client set"
   assert.equal(
     [...fields.keys()].join(" "),
     "id addr laddr fd name age idle flags db sub psub ssub multi qbuf qbuf-free argv-mem multi-mem rbs rbp obl oll " +
-      "omem tot-mem events cmd user redir resp lib-name lib-ver capa",
+      "omem tot-mem events cmd user redir resp lib-name lib-ver",
   );
   assert.deepEqual(
     ["id", "laddr", "name", "age", "idle", "flags", "db", "multi", "cmd", "user", "resp"].map((name) =>

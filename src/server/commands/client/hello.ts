@@ -1,6 +1,7 @@
 import { defaultUser } from "../../../engine/state/users/users.ts";
+import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { isLedBySelf, topologyOf } from "../../cluster/topology.ts";
+import { isLedBySelf, redisTopologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { errorOf, integerAt, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
@@ -33,16 +34,13 @@ export const helloHandlers: Readonly<Record<string, LocalHandler>> = loginHandle
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
     "option can be used to authenticate the client and select the RESP protocol version at the same time",
   describe(server) {
-    const topology = topologyOf(server);
+    const topology = redisTopologyOf(server);
     return {
       mode: topology?.isCluster ? "cluster" : "standalone",
       role: isLedBySelf(topology) ? "master" : "replica",
     };
   },
 });
-
-/** The Redis version reported to clients, which use it to decide which commands are available. */
-export const redisVersion = "7.0.15";
 
 const wrongPassword = "WRONGPASS invalid username-password pair or user is disabled.";
 const noPassword =
@@ -159,10 +157,13 @@ function applyOptions(
   return "";
 }
 
-function writeHelloReply({ out, state }: ClientContext, description: Readonly<Record<string, string>>): void {
+function writeHelloReply(
+  { out, state, server }: ClientContext,
+  description: Readonly<Record<string, string>>,
+): void {
   const fields = Object.entries({
     server: "redis",
-    version: redisVersion,
+    version: redisVersionAt(server.replica.store.version),
     proto: out.protocol,
     id: state.id,
     ...description,

@@ -50,7 +50,7 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
 }
 
 /**
- * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0, two from 7.2 and one from Valkey. Fields that do
+ * Returns the CLIENT LIST line for one client, with the fields of Redis 7.0 and two from 7.2. Fields that do
  * not apply to kvorum are 0, except that `fd` is -1, since 0 is a valid file descriptor.
  */
 export function describeClient(connection: ClientContext): string {
@@ -69,7 +69,8 @@ export function describeClient(connection: ClientContext): string {
     ` omem=${sendingBufferBytes} tot-mem=${memory.heldBytes}` +
     ` events=${waitingBytes > 0 ? "rw" : "r"} cmd=${state.lastCommand} user=${state.user} redir=${state.tracker?.isOn ? state.tracker.redirect : -1}` +
     ` resp=${out.protocol} lib-name=${state.libraryName} lib-ver=${state.libraryVersion}` +
-    ` capa=${state.followsRedirects ? "r" : ""}\n`
+    // Valkey always has this field, but go-redis rejects a line with a field that Redis does not have.
+    (state.followsRedirects ? " capa=r\n" : "\n")
   );
 }
 
@@ -81,7 +82,7 @@ function seconds(ms: number): number {
 
 /**
  * Redis' client flags: O monitor, P subscribed, x in MULTI, b blocked, t tracking, R broken tracking
- * redirect, B broadcast tracking, c closing, e NO-EVICT, T NO-TOUCH; N for none.
+ * redirect, B broadcast tracking, c closing, U Unix domain socket, e NO-EVICT, T NO-TOUCH; N for none.
  */
 function flagsOf({ state, isClosing, isBlocked }: ClientContext): string {
   const flags = [
@@ -93,6 +94,7 @@ function flagsOf({ state, isClosing, isBlocked }: ClientContext): string {
     state.tracker?.isBroken ? "R" : "",
     state.tracker?.isBroadcast ? "B" : "",
     isClosing ? "c" : "",
+    state.socketPath === undefined ? "" : "U",
     state.noEvict ? "e" : "",
     state.noTouch ? "T" : "",
   ].join("");

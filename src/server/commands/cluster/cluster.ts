@@ -1,7 +1,7 @@
 import { commandNamed } from "../../../protocol/commands/table.ts";
 import { keySlot, slotCount } from "../../../protocol/key-slot.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { type MemberInfo, type Topology, topologyOf } from "../../cluster/topology.ts";
+import { type MemberInfo, redisTopologyOf, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { writeHelp } from "../help.ts";
 
@@ -39,7 +39,7 @@ type ClusterHandler = (
 /** Wraps a handler so that a standalone node replies with Redis' "cluster support disabled" error. */
 export function requiringCluster(handler: ClusterHandler): LocalHandler {
   return (connection, args, command) => {
-    const topology = topologyOf(connection.server);
+    const topology = redisTopologyOf(connection.server);
     if (topology?.isCluster) handler(connection, topology, args, command);
     else connection.out.error(noCluster);
   };
@@ -70,9 +70,9 @@ function afterElection(write: (connection: ClientContext, standing: Topology) =>
       answer(first);
       return;
     }
-    const replyNow = (): void => answer(topologyOf(server));
+    const replyNow = (): void => answer(redisTopologyOf(server));
     const poll = server.clock.every(pollMs, () => {
-      if (late.isBlocked && !hasLeader(topologyOf(server))) return;
+      if (late.isBlocked && !hasLeader(redisTopologyOf(server))) return;
       poll.cancel();
       late.unblockFrom(replyNow);
     });

@@ -1,6 +1,6 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { isLedBySelf, type MemberInfo, type Topology, topologyOf } from "../../cluster/topology.ts";
+import { isLedBySelf, type MemberInfo, redisTopologyOf, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import { integerAt, notAnInteger, timeoutProblem } from "../parsing.ts";
 
@@ -9,7 +9,7 @@ export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { rol
 
 /** ROLE: the leader lists its followers; any other member reports the leader's address. */
 function role({ out, server }: ClientContext): void {
-  const topology = topologyOf(server);
+  const topology = redisTopologyOf(server);
   if (isLedBySelf(topology)) writeLeader(out, topology);
   else writeFollower(out, topology);
 }

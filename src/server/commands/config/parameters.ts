@@ -6,6 +6,7 @@ import {
   type SettingValues,
   settings,
 } from "../../../settings/table.ts";
+import { redisTopologyOf } from "../../cluster/topology.ts";
 import type { ServerContext } from "../../context.ts";
 
 /** A CONFIG parameter: a setting under its name or one of its aliases. */
@@ -39,6 +40,7 @@ const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerConte
   {
     port: ({ port }) => port,
     bind: ({ host }) => host,
+    isClusterEnabled: (server) => redisTopologyOf(server)?.isCluster === true,
     appendonly: ({ replica }) => (replica.persistence === undefined ? "no" : "yes"),
     fsync: ({ replica, settings: current }) => replica.persistence?.fsync ?? current.fsync,
     scriptMsMax: ({ replica }) => replica.store.scripting.limitMs,

@@ -55,7 +55,7 @@ test("INFO contains the fields that clients and tools read", async () => {
   using client = await RawClient.connect(node.port);
   const fields = fieldsOf(await client.call("info"));
   const expected: Record<string, string | RegExp> = {
-    redis_version: "7.0.15",
+    redis_version: "8.4.0",
     kvorum_version: version,
     redis_mode: "standalone",
     os: /^\w+ \S+ \w+$/,

@@ -1,9 +1,9 @@
 import { limits } from "../../../base/limits.ts";
 import { version } from "../../../base/version.ts";
+import { redisVersionAt } from "../../../engine/version.ts";
 import { commands } from "../../../protocol/commands/table.ts";
-import { isLedBySelf, replicationId, type Topology, topologyOf } from "../../cluster/topology.ts";
+import { isLedBySelf, redisTopologyOf, replicationId, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
-import { redisVersion } from "../client/hello.ts";
 import { followersOf } from "../cluster/replication.ts";
 import { lastSaveMs } from "../persistence.ts";
 
@@ -40,9 +40,9 @@ function serverFields(server: ServerContext): Field[] {
   const { parts, port, clock, stats } = server;
   const upSeconds = Math.floor((clock.monotonicMs() - stats.startedMs) / 1000);
   return [
-    ["redis_version", redisVersion],
+    ["redis_version", redisVersionAt(server.replica.store.version)],
     ["kvorum_version", version],
-    ["redis_mode", topologyOf(server)?.isCluster ? "cluster" : "standalone"],
+    ["redis_mode", redisTopologyOf(server)?.isCluster ? "cluster" : "standalone"],
     ["os", parts.process.system],
     ["arch_bits", 64],
     ["process_id", parts.process.id],
@@ -198,7 +198,7 @@ function statsFields(server: ServerContext): Field[] {
 
 /** Returns the Replication section. Offsets are log indexes, not byte offsets as in Redis. */
 function replicationFields(server: ServerContext): Field[] {
-  const topology = topologyOf(server);
+  const topology = redisTopologyOf(server);
   return [
     ...(isLedBySelf(topology) ? leaderFields(topology) : followerFields(topology, server)),
     ["master_failover_state", "no-failover"],
@@ -250,7 +250,7 @@ function followerFields(standing: Topology | undefined, { replica, settings }: S
 
 /** `cluster_enabled` is 1 if the CLUSTER commands work on this node. */
 function clusterFields(server: ServerContext): Field[] {
-  return [["cluster_enabled", topologyOf(server)?.isCluster ? 1 : 0]];
+  return [["cluster_enabled", redisTopologyOf(server)?.isCluster ? 1 : 0]];
 }
 
 function cpuFields({ parts }: ServerContext): Field[] {

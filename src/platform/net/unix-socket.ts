@@ -1,0 +1,43 @@
+import { once } from "node:events";
+import { chmodSync, lstatSync, unlinkSync } from "node:fs";
+import net from "node:net";
+import { dirname } from "node:path";
+import { KvorumError } from "../../base/errors.ts";
+
+/** The longest path that fits in a socket address. Node.js 20 would silently truncate a longer one. */
+const pathBytesMax: number = process.platform === "linux" ? 107 : 103;
+
+/**
+ * Makes `server` listen on a Unix domain socket with the permission bits `mode`, or those of the umask if it
+ * is 0. Closing the server removes the file. Rejects with KvorumError.
+ */
+export async function bindUnixSocket(server: net.Server, path: string, mode: number): Promise<void> {
+  try {
+    if (Buffer.byteLength(path) > pathBytesMax) throw new Error(`a path may have ${pathBytesMax} bytes`);
+    // Node.js reports a missing directory as EACCES.
+    if (lstatSync(dirname(path), { throwIfNoEntry: false }) === undefined)
+      throw new Error("its directory does not exist");
+    await removeStaleSocket(path);
+    await once(server.listen({ path, backlog: 1024 }), "listening");
+    if (mode !== 0) chmodSync(path, mode);
+  } catch (error) {
+    server.close();
+    const reason = (error as Error).message;
+    throw new KvorumError("ERR", `cannot listen on ${path}: ${reason}; check --unixsocket`, { cause: error });
+  }
+}
+
+/** Removes the socket file of a process that was killed. Throws if anything else is at the path. */
+async function removeStaleSocket(path: string): Promise<void> {
+  const file = lstatSync(path, { throwIfNoEntry: false });
+  if (file === undefined) return;
+  if (!file.isSocket()) throw new Error("the file exists and is not a socket");
+  const probe = net.connect({ path });
+  const failure = await once(probe, "connect").then(
+    () => new Error("another process is listening there"),
+    (error: NodeJS.ErrnoException) => (error.code === "ECONNREFUSED" ? undefined : error),
+  );
+  probe.destroy();
+  if (failure !== undefined) throw failure;
+  unlinkSync(path);
+}
