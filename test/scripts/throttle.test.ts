@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeArguments } from "../../src/engine/executor/transaction.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { commandOf, decode, newestClient } from "../support/engine/harness.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
@@ -83,4 +87,26 @@ test("a delayed call is executed afterward", async () => {
   }
   await setLimit(client, 25);
   assert.equal(await client.call("EVAL", script, 0, 10), 1);
+});
+
+test("a trial run, which only one member makes, affects neither its state nor later results", () => {
+  const [tried, other] = [newestClient(), newestClient()];
+  const draw =
+    "redis.log(redis.LOG_WARNING, 'x') redis.call('set', 'k', math.random()) return redis.call('get', 'k')";
+  const words = ["EVAL", draw, "0"];
+  const args = encodeArguments(words.map((word) => Buffer.from(word)));
+  const lines: string[] = [];
+  tried.engine.onScriptLog = (_level, line) => void lines.push(line);
+  // Both calls are in one log entry, with the trial run in between.
+  const replies = [tried, other].map(({ engine }) => {
+    const out = new ReplyWriter();
+    engine.advance(tried.now, 0);
+    engine.executor.execute(commandOf(words), args, 0, out);
+    if (engine === tried.engine) assert.ok(engine.executor.finishesWithin(100, commandOf(words), args, 0));
+    engine.executor.execute(commandOf(words), args, 0, out);
+    return decode(out);
+  });
+  assert.deepEqual(replies[0], replies[1]);
+  assert.equal(stateHash(tried.engine), stateHash(other.engine));
+  assert.equal(lines.length, 2);
 });

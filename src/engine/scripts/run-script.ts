@@ -1,4 +1,4 @@
-import { budget, Exhausted, OutOfMemory, outsideBudget } from "../../lua/budget.ts";
+import { allocate, budget, Exhausted, OutOfMemory, outsideBudget } from "../../lua/budget.ts";
 import { LuaError } from "../../lua/error.ts";
 import { one } from "../../lua/kinds.ts";
 import { textOf } from "../../lua/library/base.ts";
@@ -12,6 +12,9 @@ import { client } from "./redis-library.ts";
 import { writeValue } from "./reply.ts";
 import { rulesOf } from "./rules.ts";
 import { overMaxmemory } from "./script-client.ts";
+
+/** Estimated memory of one argument as a Lua value, excluding its text. */
+const bytesPerArgument = 48;
 
 /** The parameters of one script execution. */
 export interface Run {
@@ -49,6 +52,8 @@ export function runScript(x: Execution, { name, keys, argv, mayWrite, allowsFull
   client.begin(x, mayWrite);
   client.callerOut = out;
   try {
+    // KEYS and ARGV count too, since a request can be larger than the memory of a script.
+    allocate(x.args.to - x.args.from + bytesPerArgument * x.args.count);
     writeValue(out, one(body()), client.out.protocol);
     x.work += steps - budget.steps;
   } catch (error) {
