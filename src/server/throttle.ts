@@ -1,5 +1,7 @@
 import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
+import { Arguments } from "../protocol/arguments.ts";
+import { commandOf, execCommand } from "../protocol/commands/table.ts";
 import type { Request, Store } from "../replica/contract.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { Waiter } from "./pause.ts";
@@ -144,13 +146,11 @@ function includes({ connections }: Offender, { state }: Client): boolean {
   return connections.size >= reconnectingFrom && state.id > Math.max(...connections);
 }
 
-/** Whether a request is a script or a transaction, or may wrap one. */
-function hasBudget({ command }: Request): boolean {
-  const { script, scriptAt, route, wrappedCommandAt } = command;
-  return (
-    script !== undefined ||
-    scriptAt !== undefined ||
-    route === "transaction" ||
-    wrappedCommandAt !== undefined
-  );
+/** Whether a request is a script or a transaction, possibly with a SESSION ID prefix. */
+function hasBudget({ command, args }: Pick<Request, "command" | "args">): boolean {
+  if (command.wrappedCommandAt === undefined)
+    return command.script !== undefined || command.scriptAt !== undefined || command === execCommand;
+  const inner = new Arguments();
+  inner.takeRest(args, command.wrappedCommandAt);
+  return hasBudget({ command: commandOf(inner), args: inner });
 }
