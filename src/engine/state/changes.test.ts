@@ -59,6 +59,7 @@ test("every key change is reported with its revision, and nothing else is", () =
 
 test("a rolled-back transaction reports nothing, and neither does a write without listeners", () => {
   const { client, heard, end } = member();
+  client.run("KVORUM", "SCRIPTTIME", 20);
   client.run("SET", "long", "ab".repeat(1_000));
   heard.length = 0;
   const lengthy: Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);

@@ -4,6 +4,7 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { carryOut, itemOf, type Words } from "../../../../test/support/engine/costly-transactions.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../../test/support/engine/random-writes.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { ProtobufWriter } from "../../../base/protobuf.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
@@ -101,7 +102,8 @@ for (const seed of [1, 2, 3]) {
       } else if (chance.percent(5)) {
         const writes = Array.from({ length: 3 }, () => anyWrite(chance) as Words);
         const before = stateHash(engine);
-        const reply = carryOut(engine, itemOf([...writes, ["SET", "long", "ab".repeat(1_000)], ...tooMuch]));
+        const item = itemOf([...writes, ["SET", "long", "ab".repeat(1_000)], ...tooMuch]);
+        const reply = withLimits({ transactionWorkMax: 20_000_000 }, () => carryOut(engine, item));
         assert.match(reply, /^-EXECABORT/);
         assert.equal(stateHash(engine), before);
       } else write(client, chance);
