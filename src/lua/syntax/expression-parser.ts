@@ -1,6 +1,6 @@
 import type { Rules } from "../rules.ts";
 import type { Lexer } from "./lexer.ts";
-import { Scope } from "./scope.ts";
+import { LexicalScope } from "./scope.ts";
 import type { Call, Expression, FunctionTree, TableTree } from "./tree.ts";
 
 type Priority = readonly [left: number, right: number];
@@ -35,7 +35,7 @@ const levelsMax = 200;
 /** Parses Lua expressions. The subclass Parser adds statements. */
 export abstract class ExpressionParser {
   protected readonly lexer: Lexer;
-  protected readonly scope: Scope;
+  protected readonly scope: LexicalScope;
   readonly #isLegacy: boolean;
   protected mostLevels = 0;
   #levels = 0;
@@ -43,7 +43,7 @@ export abstract class ExpressionParser {
   constructor(lexer: Lexer, { isLegacy }: Rules) {
     this.#isLegacy = isLegacy;
     this.lexer = lexer;
-    this.scope = new Scope(lexer);
+    this.scope = new LexicalScope(lexer);
   }
 
   /** Parses the parameters and body of a function that starts at `line`. */

@@ -6,7 +6,7 @@ const localsMax = 200;
 const upvaluesMax = 60;
 
 /** Resolves names to variables at the parser's current position. */
-export class Scope {
+export class LexicalScope {
   readonly #lexer: Lexer;
   /** The enclosing functions, outermost first, each with its locals that are in scope. */
   readonly #functions: { readonly tree: FunctionTree; readonly locals: Variable[] }[] = [];
