@@ -35,3 +35,9 @@ export function textOf(info: string, field: string): string | undefined {
   const line = info.split(/\r?\n/).find((each) => each.startsWith(`${field}:`));
   return line?.slice(field.length + 1);
 }
+
+/** Returns the Raft term of a kvorum node. */
+export async function termAt(port: number): Promise<number> {
+  const status = (await ask(port, "KVORUM", "STATUS")) as Map<unknown, unknown>;
+  return Number(status.get("term"));
+}

@@ -1,5 +1,6 @@
 import type { Row } from "../row.ts";
 import { asynchronous } from "./async.ts";
+import { bulk, bulkQuorum } from "./bulk.ts";
 import { cache } from "./cache.ts";
 import { client } from "./client.ts";
 import { collectionsP1, collectionsP16 } from "./collections.ts";
@@ -43,6 +44,7 @@ export const rows: readonly Row[] = [
   publish,
   queues,
   rateLimiter,
+  bulk,
   memoryPerKey,
   memoryPerElement,
   cache,
@@ -56,6 +58,7 @@ export const rows: readonly Row[] = [
   quorum,
   quorumP16,
   jobs,
+  bulkQuorum,
   asynchronous,
   readLinearizable,
   readStale,

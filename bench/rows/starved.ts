@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Protocol } from "../load/write-lane.ts";
 import { WriteLoad } from "../load/write-load.ts";
-import { ask } from "../peers/ask.ts";
+import { termAt } from "../peers/ask.ts";
 import type { Cluster } from "../peers/cluster.ts";
 import { etcdCall } from "../peers/etcd-cluster.ts";
 import { sharedCores, spawnPinned } from "../programs.ts";
@@ -45,7 +45,7 @@ async function measure(bench: Bench): Promise<Findings> {
   // A member of kvorum and the member of etcd with the same number are stopped together.
   const groups = ours.pids.map((pid, i) => [pid, ...(peer?.pids.slice(i, i + 1) ?? [])]);
   const terms = (): Promise<[number, number]> =>
-    Promise.all([termOf(ours, kvorumTerm), peer === undefined ? 0 : termOf(peer, etcdTerm)]);
+    Promise.all([termOf(ours, termAt), peer === undefined ? 0 : termOf(peer, etcdTerm)]);
   const figures: Figure[] = [];
   const remarks: string[] = [];
   for (const [name, starve] of Object.entries(loads)) {
@@ -86,14 +86,9 @@ async function throttle(pids: readonly number[], untilMs: number, phase: number)
 }
 
 /** Returns the highest term among the members. Each election raises it by one. */
-async function termOf(cluster: Cluster, termAt: (port: number) => Promise<number>): Promise<number> {
+async function termOf(cluster: Cluster, termOfPort: (port: number) => Promise<number>): Promise<number> {
   for (const seat of cluster.seats) await cluster.serves(seat);
-  return Math.max(...(await Promise.all(cluster.seats.map(({ port }) => termAt(port)))));
-}
-
-async function kvorumTerm(port: number): Promise<number> {
-  const status = (await ask(port, "KVORUM", "STATUS")) as Map<unknown, unknown>;
-  return Number(status.get("term"));
+  return Math.max(...(await Promise.all(cluster.seats.map(({ port }) => termOfPort(port)))));
 }
 
 async function etcdTerm(port: number): Promise<number> {
