@@ -5,6 +5,8 @@ import { FlowProducer, Queue, Worker } from "bullmq";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 
+const backlog = 200_000;
+
 let node: LiveServer;
 let queue: Queue;
 const options = () => ({ connection: { host: "127.0.0.1", port: node.port } });
@@ -22,15 +24,14 @@ async function fill(state: "wait" | "completed", jobs: number): Promise<void> {
   using client = await RawClient.connect(node.port);
   await client.call("FLUSHALL");
   const place = state === "wait" ? "'lpush', KEYS[1], id" : "'zadd', KEYS[1], i, id";
-  const script = `for i = ARGV[1] + 1, ARGV[1] + 1000 do local id = 'job' .. i
+  const script = `for i = 1, ARGV[1] do local id = 'job' .. i
     redis.call('hset', 'bull:mails:' .. id, 'name', 'mail', 'data', '{}', 'opts', '{"attempts":0}', 'timestamp', 1700000000000 + i, 'delay', 0, 'priority', 0)
     redis.call(${place}) end return 1`;
-  for (let from = 0; from < jobs; from += 1_000)
-    assert.equal(await client.call("EVAL", script, 1, `bull:mails:${state}`, from), 1);
+  assert.equal(await client.call("EVAL", script, 1, `bull:mails:${state}`, jobs), 1);
 }
 
-test("a worker that keeps 100 completed jobs finishes one after 5,000 others", async () => {
-  await fill("completed", 5_000);
+test("a worker that keeps 100 completed jobs finishes one after 200,000 others", async () => {
+  await fill("completed", backlog);
   const worker = new Worker("mails", async () => {}, { ...options(), removeOnComplete: { count: 100 } });
   try {
     await Promise.all([once(worker, "completed"), queue.add("mail", {})]);
@@ -40,8 +41,6 @@ test("a worker that keeps 100 completed jobs finishes one after 5,000 others", a
   }
 });
 
-const backlog = 200_000;
-
 test("200,000 jobs are listed and drained at once", async () => {
   await fill("wait", backlog);
   assert.equal((await queue.getJobs(["waiting"])).length, backlog);
@@ -49,18 +48,18 @@ test("200,000 jobs are listed and drained at once", async () => {
   assert.equal(await queue.getWaitingCount(), 0);
 });
 
-test("3,000 jobs are cleaned at once", async () => {
-  await fill("wait", 3_000);
-  assert.equal((await queue.clean(0, 0, "wait")).length, 3_000);
+test("200,000 completed jobs are cleaned at once", async () => {
+  await fill("completed", backlog);
+  assert.equal((await queue.clean(0, 0, "completed")).length, backlog);
 });
 
-test("a flow has 1,000 children", async () => {
+test("a flow has 20,000 children", async () => {
   const flows = new FlowProducer(options());
   try {
-    const children = Array.from({ length: 1_000 }, () => ({ name: "child", queueName: "mails" }));
+    const children = Array.from({ length: 20_000 }, () => ({ name: "child", queueName: "mails" }));
     const waiting = await queue.getWaitingCount();
     await flows.add({ name: "parent", queueName: "parents", children });
-    assert.equal(await queue.getWaitingCount(), waiting + 1_000);
+    assert.equal(await queue.getWaitingCount(), waiting + 20_000);
   } finally {
     await flows.close();
   }

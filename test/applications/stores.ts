@@ -29,7 +29,26 @@ interface Lender {
   lend(program: Application): Promise<void>;
 }
 
-/** A real Redis, and three durable members that lose their leader. */
+/** Three durable members that lose their leader. */
+export const threeMembers: Lender = {
+  where: "on three members",
+  options: { timeout },
+  async lend(program) {
+    await using cluster = await Cluster.start(...ids);
+    // The program starts only when the store is up, that is, when each member has connected to the leader.
+    for (const id of ids) await cluster.call(id, "DEL", "absent");
+    const leader = await cluster.leader("n1");
+    const survivors = ids.filter((id) => id !== leader);
+    const addresses = survivors.map((id) => cluster.addressOf(id));
+    await program({
+      address: addresses[0]!,
+      addresses,
+      loseLeader: () => killAsLeader(cluster, leader),
+    });
+  },
+};
+
+/** A real Redis, and kvorum. */
 export const stores: readonly Lender[] = [
   {
     where: "on Redis",
@@ -40,21 +59,5 @@ export const stores: readonly Lender[] = [
       await program({ address, addresses: [address, address], loseLeader: async () => {} });
     },
   },
-  {
-    where: "on three members",
-    options: { timeout },
-    async lend(program) {
-      await using cluster = await Cluster.start(...ids);
-      // The program starts only when the store is up, that is, when each member has connected to the leader.
-      for (const id of ids) await cluster.call(id, "DEL", "absent");
-      const leader = await cluster.leader("n1");
-      const survivors = ids.filter((id) => id !== leader);
-      const addresses = survivors.map((id) => cluster.addressOf(id));
-      await program({
-        address: addresses[0]!,
-        addresses,
-        loseLeader: () => killAsLeader(cluster, leader),
-      });
-    },
-  },
+  threeMembers,
 ];

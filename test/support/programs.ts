@@ -19,6 +19,8 @@ const debianPackages = {
   patroni: "patroni",
   "prometheus-redis-exporter": "prometheus-redis-exporter",
   pg_ctl: "postgresql",
+  ruby: "ruby",
+  sidekiq: "ruby-sidekiq",
 } as const;
 
 export type ProgramName = keyof typeof debianPackages;
@@ -58,10 +60,10 @@ export function requireRight(isThere: boolean, what: string, instead: string): {
 }
 
 /** Like `requireProgram`, for a module of Debian's Python. The result's `path` is the Python interpreter. */
-export function requirePythonModule(module: "redis" | "etcd3"): Program {
+export function requirePythonModule(module: "redis" | "etcd3" | "celery" | "rq" | "django_redis"): Program {
   const path = "/usr/bin/python3";
   if (spawnSync(path, ["-c", `import ${module}`]).status === 0) return { path, skip: false };
-  const reason = `needs Python's module ${module}: apt-get install python3-${module}`;
+  const reason = `needs Python's module ${module}: apt-get install python3-${module.replace("_", "-")}`;
   if (process.env.KVORUM_TESTS_REQUIRE_ALL === "1") throw new Error(reason);
   return { path, skip: reason };
 }

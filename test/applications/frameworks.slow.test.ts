@@ -1,0 +1,97 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { type Program, requireProgram, requirePythonModule } from "../support/programs.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
+import { type Store, threeMembers } from "./stores.ts";
+
+const backlog = 200_000;
+/** The number of jobs that are processed before the leader is killed, and again after it. */
+const jobsPerPhase = 200;
+const timeout = 290_000;
+const folder = join(import.meta.dirname, "../../../test/applications/frameworks");
+
+/** Starts a program of the `frameworks` folder. `output` resolves when it exits, and rejects if it fails. */
+function start(interpreter: Program, file: string, { address }: Store, args: readonly unknown[]) {
+  const child = spawn(interpreter.path, [join(folder, file), ...args.map(String)], {
+    cwd: folder,
+    env: {
+      ...process.env,
+      REDIS_URL: `redis://${address.host}:${address.port}/0`,
+      PYTHONDONTWRITEBYTECODE: "1",
+    },
+  });
+  const output = Promise.all([once(child, "exit"), text(child.stdout), text(child.stderr)]).then(
+    ([[code], stdout, stderr]) => {
+      assert.equal(code, 0, `${file} ${args[0]}: ${stdout.slice(0, 2_000)}${stderr.slice(0, 2_000)}`);
+      return stdout.trim();
+    },
+  );
+  return { child, output };
+}
+
+const ruby = requireProgram("ruby");
+const queues = [
+  { name: "Celery", file: "celery_app.py", interpreter: requirePythonModule("celery") },
+  { name: "RQ", file: "rq_app.py", interpreter: requirePythonModule("rq") },
+  {
+    name: "Sidekiq",
+    file: "sidekiq_app.rb",
+    interpreter: { path: ruby.path, skip: requireProgram("sidekiq").skip },
+  },
+];
+
+for (const { name, file, interpreter } of queues)
+  test(`${name} works on a backlog through a leader kill, and clears it`, { ...interpreter, timeout }, () =>
+    threeMembers.lend(async (store) => {
+      const run = (...args: unknown[]) => start(interpreter, file, store, args).output;
+      using client = await RawClient.connect(store.address.port, store.address.host);
+      const done = async () => (await client.call("HLEN", "done")) as number;
+      await run("fill", backlog);
+
+      const worker = start(interpreter, file, store, ["work"]);
+      const exited = worker.output.then((output) => assert.fail(`the worker exited: ${output}`));
+      const processes = async () => {
+        const goal = (await done()) + jobsPerPhase;
+        await Promise.race([exited, until(async () => (await done()) >= goal, 50)]);
+      };
+      try {
+        await processes();
+        await store.loseLeader();
+        await processes();
+      } finally {
+        worker.child.kill("SIGTERM");
+      }
+      await worker.output;
+
+      assert.equal(await client.call("HGET", "done", 0), "7000000");
+      const waiting = backlog - (await done());
+      assert.equal(Number(await run("count")), waiting);
+      assert.equal(Number(await run("clear")), waiting);
+      // Only the records of finished jobs remain, of which RQ keeps two per job.
+      const keys = (await client.call("DBSIZE")) as number;
+      assert.ok(keys < 2 * (backlog - waiting) + 20, `${keys} keys remain`);
+    }),
+  );
+
+const django = requirePythonModule("django_redis");
+
+test(
+  "django-redis fills a large cache, keeps it through a leader kill, and deletes it by pattern",
+  {
+    ...django,
+    timeout,
+  },
+  () =>
+    threeMembers.lend(async (store) => {
+      const run = (...args: unknown[]) => start(django, "django_cache.py", store, args).output;
+      await run("fill", backlog);
+      await store.loseLeader();
+      assert.equal(await run("read", backlog), "True");
+      assert.equal(await run("clear"), `${backlog} ['other']`);
+    }),
+);

@@ -1,0 +1,26 @@
+"""A Django cache. Usage: django_cache.py fill COUNT | read COUNT | clear"""
+
+import os
+import sys
+
+from django.conf import settings
+
+settings.configure(
+    CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": os.environ["REDIS_URL"]}}
+)
+
+from django.core.cache import cache
+
+
+def entries(count):
+    return {f"view:{id}": id for id in range(int(count))}
+
+
+match sys.argv[1:]:
+    case ["fill", count]:
+        cache.set("other", "kept", timeout=None)
+        cache.set_many(entries(count), timeout=3600)
+    case ["read", count]:
+        print(cache.get_many(entries(count)) == entries(count))
+    case ["clear"]:
+        print(cache.delete_pattern("view:*", itersize=100_000), cache.keys("*"))
