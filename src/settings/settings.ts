@@ -40,16 +40,8 @@ export type SettingChanges = Readonly<Partial<SettingValues>>;
  */
 const quickMicros = 1000;
 
-/** A base class with a plain property for each setting, so that reading one on a hot path is a single load. */
-const Values: new (initial: ServerSettings) => SettingValues = class {
-  constructor(initial: ServerSettings) {
-    // Unlike assignments with computed keys, defineProperty keeps an object with this many properties in V8's fast mode.
-    for (const [key, fallback] of Object.entries(defaults)) {
-      const value = initial[key as keyof SettingValues] ?? fallback;
-      Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
-    }
-  }
-} as never;
+/** Declares a plain property for each setting, so that reading one on a hot path is a single load. */
+const Values: new () => SettingValues = class {} as never;
 
 /** The current settings of a running node. Read them as properties, and change them with `update`. */
 export class Settings extends Values {
@@ -62,7 +54,13 @@ export class Settings extends Values {
 
   /** `memoryBytes` is the machine's total memory, and `openFilesMax` is the process' open file limit. */
   constructor(initial: ServerSettings, memoryBytes: number, openFilesMax: number = Number.POSITIVE_INFINITY) {
-    super(initial);
+    super();
+    // V8 turns an object with this many properties into a slow dictionary if one is added by a computed key or as a
+    // private field. The settings are therefore added last, and with defineProperty.
+    for (const [key, fallback] of Object.entries(defaults)) {
+      const value = initial[key as keyof SettingValues] ?? fallback;
+      Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
+    }
     this.initial = initial;
     this.#memoryBytes = memoryBytes;
     this.maxclientsMax = clientsMax(openFilesMax);

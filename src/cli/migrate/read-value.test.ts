@@ -22,7 +22,7 @@ test("a value whose payload is too large or too new is read by commands", async 
     const key = Buffer.from(name);
     const dump = (await ask(["DUMP", key])) as Buffer;
     const newer = Buffer.from(dump);
-    newer.writeUInt16LE(80, newer.length - dumpFooterBytes);
+    newer.writeUInt16LE(99, newer.length - dumpFooterBytes);
     const found = [];
     for (const payload of [dump, newer, tooLarge]) {
       const value = new Fingerprint();

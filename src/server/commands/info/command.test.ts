@@ -93,6 +93,7 @@ const laterCommands = [
 /** Commands whose syntax differs from Redis on purpose, with the reason. */
 const otherSyntax = [
   ...["xadd", "xtrim"], // KEEPREF, DELREF and ACKED, as in Redis 8.2
+  "xreadgroup", // CLAIM, as in Redis 8.4
   "set", // IFEQ, as in Valkey 8.1, and IFREV
   "incrbyfloat", // float-increment: a name has one type everywhere
   "client|pause", // timeout: the same
