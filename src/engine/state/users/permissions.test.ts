@@ -18,3 +18,16 @@ test("a script of a write-only user may SET from engine version 8 on, and old en
     ["1", true],
   ]);
 });
+
+test("XREADGROUP CLAIM on a forbidden key is a syntax error in old entries, and denied in new ones", () => {
+  const [old, current] = [introducedIn.applications, introducedIn.productionSizes].map((version) => {
+    const client = new EngineClient();
+    client.engine.version = version;
+    client.run("KVORUM", "USER", "worker", "on", "+@all", "~own");
+    const words = ["xreadgroup", "group", "g", "c", "claim", 1, "streams", "other", ">"];
+    const script = "return {redis.acl_check_cmd(unpack(ARGV)), redis.pcall(unpack(ARGV)).err}";
+    return client.run("KVORUM", "AS", "worker", "EVAL", script, 0, ...words);
+  });
+  assert.equal(old, '[1, "ERR syntax error"]');
+  assert.match(current!, /^\[nil, "ERR The user executing the script can't access/);
+});

@@ -2,7 +2,7 @@ import { Glob } from "../../../base/glob.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { categories, categoriesOf } from "../../../protocol/commands/categories.ts";
 import type { Command, KeyUse } from "../../../protocol/commands/definition.ts";
-import { keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
+import { hasClaimOption, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { commandNamed, commands } from "../../../protocol/commands/table.ts";
 import { introducedIn } from "../../version.ts";
 import { KeyPatterns } from "./key-patterns.ts";
@@ -92,6 +92,9 @@ export class Permissions {
 
   #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
+    // Release 0.1.0 finds no keys after CLAIM, and then rejects the command with a syntax error.
+    if (version < introducedIn.productionSizes && command.keysAfter !== undefined && hasClaimOption(args))
+      return undefined;
     const useByOptions = version >= introducedIn.containment ? command.keyUseByOptions?.(args, 0) : undefined;
     for (const spec of keySpecsOf(command)) {
       const access = accessFor(useByOptions ?? spec.use);
