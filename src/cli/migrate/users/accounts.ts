@@ -1,3 +1,4 @@
+import { splitRules } from "../../../engine/state/users/user-rules.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { factsOf } from "../pages.ts";
 
@@ -18,8 +19,8 @@ export const noAccounts: Accounts = { users: new Map(), roles: new Map(), hasPas
 export function usersIn(list: Reply): RulesByName {
   return new Map(
     (list as readonly Buffer[]).map((line) => {
-      const [, name, ...rules] = line.toString("latin1").match(/\(.*?\)(?= |$)|[^ ]+/gs)!;
-      return [name!, rules];
+      const [, name, ...words] = line.toString("latin1").split(" ");
+      return [name!, splitRules(words.join(" "))];
     }),
   );
 }

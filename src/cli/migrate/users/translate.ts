@@ -36,8 +36,7 @@ export function translate(listed: readonly string[]): Translation {
   const user = new UserRules();
   let unsupported = rules.filter((rule) => user.apply(rule) !== "")[0] ?? "";
   // The cluster stores users as text, so reject rules that do not survive a round trip through it.
-  if (unsupported === "" && UserRules.from(user.text).text !== user.text)
-    unsupported = rules.find((rule) => /^\(.*\).*\)$/.test(rule)) ?? user.text;
+  if (unsupported === "" && UserRules.from(user.text).text !== user.text) unsupported = user.text;
   return { user, rules, dropped, unsupported };
 }
 

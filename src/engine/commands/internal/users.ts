@@ -20,7 +20,7 @@ function user(x: Execution): void {
   const { users } = state;
   const name = args.text(2);
   const before = users.find(name);
-  const rules = UserRules.from(before ?? (name === defaultUser ? defaultRules : ""));
+  const rules = UserRules.from(before ?? (name === defaultUser ? defaultRules : ""), state.version);
   for (let i = 3; i < args.count; i++) {
     const problem = rules.apply(args.text(i));
     if (problem === "") continue;

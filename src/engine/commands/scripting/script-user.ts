@@ -28,7 +28,7 @@ function runAs(x: Execution): void {
     out.error("ERR KVORUM AS runs scripts and functions only");
     return;
   }
-  client.user = state.users.permissionsOf(args.text(2));
+  client.user = state.users.permissionsOf(args.text(2), state.version);
   client.isMemoryFull = args.is(1, "full");
   try {
     x.work += x.executor.executeInside(command, inner, db, out);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { introducedIn } from "../../version.ts";
+import { UserRules } from "./user-rules.ts";
 
 test("a script of a write-only user may SET from engine version 8 on, and old entries keep their result", () => {
   const results = [introducedIn.applications, introducedIn.containment].map((version) => {
@@ -30,4 +31,23 @@ test("XREADGROUP CLAIM on a forbidden key is a syntax error in old entries, and 
   });
   assert.equal(old, '[1, "ERR syntax error"]');
   assert.match(current!, /^\[nil, "ERR The user executing the script can't access/);
+});
+
+test("rules with parentheses in their patterns are parsed as they were written", () => {
+  const user = new UserRules();
+  for (const rule of ["~(root)", "(~a)b +get)", "(~f(x) &c) +select|0))", "(+set)", "role:r)"])
+    assert.equal(user.apply(rule), "");
+  assert.equal(UserRules.from(user.text).text, user.text);
+});
+
+test("a selector with a parenthesis grants nothing to the root selector from engine version 8 on", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.applications);
+  client.run("KVORUM", "USER", "joe", "on", "~root", "(~f(x) +get +set)");
+  const script = "return {redis.acl_check_cmd('get', 'root'), redis.acl_check_cmd('get', 'f(x)')}";
+  assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[1, nil]");
+  client.engine.raiseVersion(introducedIn.productionSizes);
+  assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
+  client.run("KVORUM", "USER", "joe", "on");
+  assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
 });

@@ -1,3 +1,4 @@
+import { engineVersionMax, introducedIn } from "../../version.ts";
 import { SelectorRules, wrongSyntax } from "./selector-rules.ts";
 
 /**
@@ -20,10 +21,14 @@ export class UserRules {
   /** The ACL selectors. The first is the root selector: the rules that are not in parentheses. */
   selectors: SelectorRules[] = [new SelectorRules()];
 
-  /** Parses a user from rules in the format of ACL LIST, as the `text` getter returns them. */
-  static from(text: string): UserRules {
+  /**
+   * Parses a user from rules in the format of ACL LIST, as the `text` getter returns them. Code that runs while
+   * a log entry is applied must pass the state's current engine `version`.
+   */
+  static from(text: string, version: number = engineVersionMax): UserRules {
     const user = new UserRules();
-    for (const rule of splitRules(text)) user.apply(rule);
+    const rules = version >= introducedIn.productionSizes ? splitRules(text) : splitLegacyRules(text);
+    for (const rule of rules) user.apply(rule);
     return user;
   }
 
@@ -104,8 +109,16 @@ export class UserRules {
   }
 }
 
-/** Splits rules at spaces, but not within parentheses. */
-function splitRules(text: string): string[] {
+/**
+ * Splits rules at spaces, but not within a selector. Patterns may contain parentheses, so a selector ends at
+ * the last ")" before the next selector or etcd grant.
+ */
+export function splitRules(text: string): string[] {
+  return text.match(/\((?:(?! (?:\(|role:|range:)).)*\)|[^ ]+/gs) ?? [];
+}
+
+/** Splits rules as release 0.1.0 does, which ends a selector at its first ")". Old log entries need it. */
+function splitLegacyRules(text: string): string[] {
   return text.match(/\([^)]*\)|[^ ]+/g) ?? [];
 }
 

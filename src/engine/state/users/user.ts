@@ -14,8 +14,13 @@ export interface User {
   readonly isAll: boolean;
 }
 
-export function userOf(name: string, text: string, leased: LeasedKeys): User {
-  const rules = UserRules.from(text);
+export function userOf(
+  name: string,
+  text: string,
+  leased: LeasedKeys,
+  version: number = engineVersionMax,
+): User {
+  const rules = UserRules.from(text, version);
   const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
   return { name, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
 }

@@ -32,10 +32,11 @@ export class Users {
   onDenied: (denied: DeniedToScript) => void = () => {};
   /**
    * Caches, by user name, the compiled permissions of users who have run scripts. It is valid while `changes`
-   * equals `#compiledAt`.
+   * equals `#compiledAt` and the engine version equals `#compiledVersion`.
    */
   readonly #compiled: Map<string, User> = new Map();
   #compiledAt = 0;
+  #compiledVersion = 0;
   readonly #tables: Tables;
   readonly #rows: Rows;
   readonly leasedKeys: LeasedKeys;
@@ -56,14 +57,15 @@ export class Users {
     return textOf(this.#rows.readValue(found));
   }
 
-  /** The compiled permissions of a user. A deleted user has none. */
-  permissionsOf(name: string): User {
-    if (this.#compiledAt !== this.changes) this.#compiled.clear();
+  /** The compiled permissions of a user under an engine version. A deleted user has none. */
+  permissionsOf(name: string, version: number): User {
+    if (this.#compiledAt !== this.changes || this.#compiledVersion !== version) this.#compiled.clear();
     this.#compiledAt = this.changes;
+    this.#compiledVersion = version;
     const ready = this.#compiled.get(name);
     if (ready !== undefined) return ready;
     const rules = this.find(name) ?? (name === defaultUser ? defaultRules : undefined);
-    const user = userOf(name, rules ?? "", this.leasedKeys);
+    const user = userOf(name, rules ?? "", this.leasedKeys, version);
     if (rules !== undefined) this.#compiled.set(name, user);
     return user;
   }
