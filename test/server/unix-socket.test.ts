@@ -9,10 +9,12 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { KvClient } from "../../src/client/index.ts";
+import { bindUnixSocket } from "../../src/platform/net/unix-socket.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -46,6 +48,17 @@ test("clients of the Unix socket share the data, count as local, and are shown a
   await other.call("monitor");
   await local.call("ping");
   assert.ok(String(await other.reply()).endsWith(` [0 unix:${path}] "ping"`));
+});
+
+test("other users cannot connect before the permissions of the socket are set", async (t) => {
+  const path = join(folder, "private.sock");
+  const umask = process.umask(0);
+  const modes: number[] = [];
+  const server = createServer().on("listening", () => modes.push(statSync(path).mode & 0o777));
+  t.after(() => server.close());
+  await bindUnixSocket(server, path, 0o660);
+  assert.equal(process.umask(umask), 0);
+  assert.deepEqual([...modes, statSync(path).mode & 0o777], [0o700, 0o660]);
 });
 
 test("the Unix socket requires the password", async () => {

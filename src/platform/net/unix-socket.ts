@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { chmodSync, lstatSync, unlinkSync } from "node:fs";
 import net from "node:net";
 import { dirname } from "node:path";
+import { isMainThread } from "node:worker_threads";
 import { KvorumError } from "../../base/errors.ts";
 
 /** The longest path that fits in a socket address. Node.js 20 would silently truncate a longer one. */
@@ -18,7 +19,14 @@ export async function bindUnixSocket(server: net.Server, path: string, mode: num
     if (lstatSync(dirname(path), { throwIfNoEntry: false }) === undefined)
       throw new Error("its directory does not exist");
     await removeStaleSocket(path);
-    await once(server.listen({ path, backlog: 1024 }), "listening");
+    // A client that connected before the chmod would stay connected. Only the main thread may set the umask.
+    const umask = mode !== 0 && isMainThread ? process.umask(0o077) : undefined;
+    try {
+      server.listen({ path, backlog: 1024 });
+    } finally {
+      if (umask !== undefined) process.umask(umask);
+    }
+    await once(server, "listening");
     if (mode !== 0) chmodSync(path, mode);
   } catch (error) {
     server.close();
