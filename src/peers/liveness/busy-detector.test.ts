@@ -19,3 +19,14 @@ test("a command is reported until its limit, which begins again for each command
   assert.equal(verdicts([1, 1, 1, 1, 1], [5, 5, 5, 5, 5]), "-BB--");
   assert.equal(verdicts([1, 1, 1, 1, 1, 1, 1], [5, 5, 6, 6, 7, 7, 7]), "-BBBBBB");
 });
+
+test("an endless loop of commands is reported for four times the limit, and again after a tick", () => {
+  const ticks = [...new Array<number>(12).fill(1), 2, 2];
+  assert.equal(
+    verdicts(
+      ticks,
+      ticks.map((_, i) => i + 1),
+    ),
+    "-BBBBBBBBB---B",
+  );
+});

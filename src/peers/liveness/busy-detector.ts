@@ -8,17 +8,24 @@ export interface Sample {
   readonly commandMsMax: number;
 }
 
+/** A thread that has not ticked for this many of the longest commands is hung, even if it keeps starting new ones. */
+const consecutiveCommandsMax = 4;
+
 /** Decides from periodic samples whether the main thread is busy, as opposed to responsive or hung. */
 export class BusyDetector {
   #last: Sample | undefined;
   /** When the current command was first seen. */
   #sinceMs = 0;
+  /** When a new tick was last seen. */
+  #tickedMs = 0;
 
   /** Returns true if the main thread has not ticked since the last sample, and a command within its limit is the reason. */
   isBusy(sample: Sample, nowMs: number): boolean {
     const last = this.#last;
     this.#last = sample;
     const isBlocked = sample.ticks === last?.ticks;
+    if (!isBlocked) this.#tickedMs = nowMs;
+    if (nowMs - this.#tickedMs >= consecutiveCommandsMax * sample.commandMsMax) return false;
     if (!isBlocked || sample.command !== last.command) this.#sinceMs = nowMs;
     return isBlocked && sample.command !== 0 && nowMs - this.#sinceMs < sample.commandMsMax;
   }
