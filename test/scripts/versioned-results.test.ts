@@ -4,6 +4,7 @@ import { introducedIn } from "../../src/engine/version.ts";
 import { EngineClient } from "../support/engine/harness.ts";
 
 const notAllowed = '"ERR This Redis command is not allowed from script"';
+const wrongArity = '"ERR Wrong number of args calling Redis command from script"';
 const inherits = "setmetatable({7}, {__index = {1, 2, 3}})";
 
 /** Scripts, each with its result before engine version 8 and its result in Redis. */
@@ -27,6 +28,8 @@ const scripts: readonly (readonly [script: string, before: string, inRedis: stri
     '"ERR Unknown Redis command called from script"',
     notAllowed,
   ],
+  ["return redis.pcall('backup', 'begin', 'stale').err", wrongArity, notAllowed],
+  ["return redis.pcall('kvorum', 'join', 'a').err", wrongArity, notAllowed],
   [
     "local info = redis.pcall('info', 'server') return info.err or string.match(info, 'redis_version:(%S+)')",
     notAllowed,

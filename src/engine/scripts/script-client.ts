@@ -14,6 +14,7 @@ import { requestWork } from "../executor/work.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
 import { denialOf, type User } from "../state/users/user.ts";
+import { introducedIn } from "../version.ts";
 import { answerOwn, isOwn } from "./own-commands.ts";
 import { ReplyReader } from "./reply-reader.ts";
 
@@ -184,7 +185,10 @@ export class ScriptClient {
   #refusalOf(command: Command | undefined): string {
     const { args, state } = this;
     if (command === undefined) return "ERR Unknown Redis command called from script";
-    if (!arityFits(command, args.count)) return "ERR Wrong number of args calling Redis command from script";
+    const legacy =
+      state.version < introducedIn.productionSizes ? legacyArities.get(command.fullName) : undefined;
+    if (!arityFits(legacy ?? command, args.count))
+      return "ERR Wrong number of args calling Redis command from script";
     // Blocking commands are allowed, and reply immediately instead of blocking.
     const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
     if (isForbidden || !(isOwn(command, state.version) || this.#executor.has(command)))
@@ -231,6 +235,12 @@ function stepsOfArguments(values: readonly Value[]): number {
 function lastKeyOf({ lastKey }: Command, { count }: Arguments): number {
   return lastKey < 0 ? count + lastKey : lastKey;
 }
+
+/** The arities of release 0.1.0 that have changed since. They decide which error a script gets, and it can store that. */
+const legacyArities: ReadonlyMap<string, Pick<Command, "arity">> = new Map([
+  ["backup|begin", { arity: 2 }],
+  ["kvorum|join", { arity: -5 }],
+]);
 
 /** Redis' error messages for a denied command. */
 const denied: Readonly<Record<Denial["reason"], string>> = {

@@ -103,7 +103,7 @@ export function commandNamed(fullName: string): Command | undefined {
 }
 
 /** Whether a command accepts `count` arguments, including its name. */
-export function arityFits(command: Command, count: number): boolean {
+export function arityFits(command: Pick<Command, "arity">, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
 }
 
