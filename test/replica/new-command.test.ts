@@ -56,8 +56,10 @@ test("while a member does not know a command, no form of it enters the log, and 
 test("a new command waits, up to the write timeout, for a member that has not reported its release", async () => {
   const cluster = new ClusterRun(ids, { writeTimeoutMs: 1_000 });
   cluster.engineVersions.set("n3", undefined);
-  for (const id of ids) await cluster.startNode(id);
+  // n3 starts after the election, because as the leader it would know its own release.
+  for (const id of ["n1", "n2"]) await cluster.startNode(id);
   await cluster.leader();
+  await cluster.startNode("n3");
   const node = cluster.nodes.get("n1")!;
   let isAnswered = false;
   const first = node.client().call("SHOUT", "k");
