@@ -3,7 +3,7 @@ import { copyBytes, copyRange, viewOf } from "../base/words.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Command } from "./commands/definition.ts";
 import type { PushMessage } from "./push-message.ts";
-import { writeBulks, writeNumber, writeText } from "./text-bytes.ts";
+import { singleLine, writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 
 const CR = 13;
 const LF = 10;
@@ -174,7 +174,7 @@ export class ReplyWriter {
   /** Writes an error that the statistics already include, because a script's command returned it. */
   countedError(text: string): void {
     this.errors++;
-    this.#line("-", /[\r\n]/.test(text) ? text.replace(/[\r\n]/g, " ") : text);
+    this.#line("-", singleLine(text));
   }
 
   /** Number of errors written so far. Callers compare it before and after a command to detect failure. */

@@ -11,6 +11,15 @@ export function writeText(buffer: Buffer, at: number, text: string): number {
   return text.length;
 }
 
+/** Replaces each CR and LF in a latin1 string with a space, so that it fits on one line of a reply. */
+export function singleLine(text: string): string {
+  if (!/[\r\n]/.test(text)) return text;
+  // `String.replace` needs about 70 bytes of heap per match, which is too much for a string from a script.
+  const bytes = Buffer.from(text, "latin1");
+  for (let i = 0; i < bytes.length; i++) if (bytes[i] === CR || bytes[i] === LF) bytes[i] = SPACE;
+  return bytes.toString("latin1");
+}
+
 /**
  * Writes an integer in decimal at offset `at`, where 20 bytes must be available. Returns the offset after it.
  */
@@ -92,6 +101,9 @@ export function writeBulks(
   return target;
 }
 
+const LF = 10;
+const CR = 13;
+const SPACE = 32;
 const DOLLAR = 36;
 const ZERO = 48;
 /** CRLF as a big-endian 16-bit integer. */

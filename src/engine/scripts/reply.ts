@@ -4,6 +4,7 @@ import { fieldOf } from "../../lua/run/access.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
+import { singleLine } from "../../protocol/text-bytes.ts";
 import { client } from "./redis-library.ts";
 
 /** The maximum nesting depth of a reply. Deeper parts become errors. */
@@ -49,7 +50,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   }
   const status = textOf(table, "ok");
   if (typeof status === "string") {
-    out.simple(status.replace(/[\r\n]/g, " "));
+    out.simple(singleLine(status));
     return;
   }
   const double = fieldOf(table, "double");
@@ -69,7 +70,7 @@ function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: num
   }
   const big = textOf(table, "big_number");
   if (typeof big === "string") {
-    out.bigNumber(big.replace(/[\r\n]/g, " "));
+    out.bigNumber(singleLine(big));
     return;
   }
   const verbatim = fieldOf(table, "verbatim_string");

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+
+test("a reply line full of line breaks needs little heap", () => {
+  const url = (path: string): string => JSON.stringify(new URL(path, import.meta.url));
+  const program = `
+    import assert from "node:assert/strict";
+    import { encodeArguments } from ${url("../../src/engine/executor/transaction.js")};
+    import { ReplyWriter } from ${url("../../src/protocol/reply-writer.js")};
+    import { commandOf, newestClient } from ${url("../support/engine/harness.js")};
+    for (const field of ["err", "ok", "big_number"]) {
+      const words = ["EVAL", "return {[ARGV[1]] = ARGV[2]:rep(2^21)}", "0", field, "\\r\\n1"];
+      const args = encodeArguments(words.map((word) => Buffer.from(word)));
+      const out = new ReplyWriter();
+      newestClient().engine.executor.execute(commandOf(words), args, 0, out);
+      assert.ok(out.buffer.includes("1  1  1"));
+    }`;
+  execFileSync(process.execPath, ["--max-old-space-size=96", "--input-type=module", "--eval", program]);
+});
