@@ -1,8 +1,6 @@
 import type { Engine } from "../engine/engine.ts";
 import type { Logger } from "../platform/logger.ts";
 
-/** Maximum length of a logged script message in bytes, as in Redis. */
-const lineBytesMax = 1_024;
 /** LOG_NOTICE, the lowest level of `redis.log` that is logged at the level info. */
 const noticeLevel = 2;
 
@@ -14,7 +12,7 @@ const noticeLevel = 2;
 export function logScripts(engine: Engine, logger: Logger): void {
   engine.onScriptLog = (level, message) => {
     // Lua strings have one character per byte.
-    const text = `script: ${Buffer.from(message.slice(0, lineBytesMax), "latin1").toString()}`;
+    const text = `script: ${Buffer.from(message, "latin1").toString()}`;
     if (level >= noticeLevel) logger.info(text);
     else logger.debug(text);
   };

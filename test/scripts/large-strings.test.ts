@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
+import { newestClient } from "../support/engine/harness.ts";
 
 test("a reply line full of line breaks needs little heap", () => {
   const url = (path: string): string => JSON.stringify(new URL(path, import.meta.url));
@@ -17,4 +18,16 @@ test("a reply line full of line breaks needs little heap", () => {
       assert.ok(out.buffer.includes("1  1  1"));
     }`;
   execFileSync(process.execPath, ["--max-old-space-size=96", "--input-type=module", "--eval", program]);
+});
+
+/** Lua code that fills the table `t` with `count` references to one string of 64 MiB. */
+const copies = (count: number): string =>
+  `local s, t = string.rep('x', 2^26), {} for i = 1, ${count} do t[i] = s end`;
+
+test("redis.log truncates words that would not fit into one string", () => {
+  const client = newestClient();
+  const lines: string[] = [];
+  client.engine.onScriptLog = (_level, line) => lines.push(line);
+  assert.equal(client.run("EVAL", `${copies(9)} redis.log(2, 7, unpack(t)) return 1`, 0), "1");
+  assert.deepEqual(lines, ["7 ".padEnd(1_024, "x")]);
 });

@@ -48,6 +48,8 @@ function reply(name: "ok" | "err"): LuaFunction {
   };
 }
 
+/** Maximum length of a logged script message in bytes, as in Redis. */
+const lineBytesMax = 1_024;
 const tooManyLines = `the rest is left out: one run may log ${limits.scriptLogLinesMax} lines`;
 
 function log(...args: Value[]): Value[] {
@@ -60,8 +62,14 @@ function log(...args: Value[]): Value[] {
   const { state } = client;
   const line = ++client.logged;
   if (state.changes.isRepeated || line > limits.scriptLogLinesMax + 1) return none;
-  state.onScriptLog(level, line > limits.scriptLogLinesMax ? tooManyLines : words.join(" "));
+  state.onScriptLog(level, line > limits.scriptLogLinesMax ? tooManyLines : lineOf(words));
   return none;
+}
+
+/** Joins the words of a log line, up to its maximum length. All of them might not fit into one string. */
+function lineOf(words: readonly (string | number)[]): string {
+  const line = words.map((word) => String(word).slice(0, lineBytesMax)).join(" ");
+  return line.slice(0, lineBytesMax);
 }
 
 function checkCommand(...args: Value[]): boolean {
