@@ -149,6 +149,8 @@ export class ScriptClient {
       if (typeof word === "string") text = word;
       else if (typeof word === "number") text = exactTextOfNumber(word);
       else return "ERR Lua redis lib command arguments must be strings or integers";
+      if (text.length > limits.valueBytesMax && !budget.rules.isLegacy) return valueTooLong;
+      if (at + text.length > limits.commandBytesMax) return commandTooLong;
       if (at + text.length > this.#bytes.length) this.#grow(at, text.length);
       args.start[i] = at;
       at += writeText(this.#bytes, at, text);
@@ -166,7 +168,7 @@ export class ScriptClient {
     // cannot afford that, abort it before allocating.
     if (used + more > budget.steps) throw new Exhausted();
     spend(more);
-    const grown = Buffer.allocUnsafeSlow(2 * (used + more));
+    const grown = Buffer.allocUnsafeSlow(Math.min(2 * (used + more), limits.commandBytesMax));
     this.#bytes.copy(grown, 0, 0, used);
     this.#bytes = grown;
   }
@@ -214,8 +216,6 @@ export class ScriptClient {
     const { args } = this;
     if (args.to <= limits.keyBytesMax && args.count <= limits.quickArgumentsMax) return "";
     const { argumentsMax, commandWorkMax } = this.state.limits;
-    if (args.to > limits.commandBytesMax)
-      return `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
     if (args.count > argumentsMax || requestWork(command, args) > commandWorkMax)
       return `TOO_LARGE '${command.fullName}' with ${args.count} arguments would take too long: split it`;
     for (let i = command.firstKey; i > 0 && i <= lastKeyOf(command, args); i += command.keyStep)
@@ -224,6 +224,10 @@ export class ScriptClient {
     return "";
   }
 }
+
+/** Only a reply, such as that of DUMP, can give a script so long a string. */
+const valueTooLong = `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
+const commandTooLong = `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
 
 /** Returns the steps to charge for a command that is encoded but not executed. */
 function stepsOfArguments(values: readonly Value[]): number {
