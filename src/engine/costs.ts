@@ -127,6 +127,8 @@ export const stepsSavedByScript = 550;
 export const stepsPerConvertedElement = 60;
 /** Steps to compile one byte of a script. */
 export const stepsPerCompiledByte = 100;
+/** Steps to generate one byte of JavaScript for a script. */
+export const stepsPerGeneratedByte = 10;
 /** Steps to compress or decompress one byte of a function library. */
 export const stepsPerPackedByte = 4;
 /** Steps to copy a message that a script publishes and to find its subscribers. */

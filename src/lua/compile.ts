@@ -32,20 +32,22 @@ const codeLengthMax = 48 * 2 ** 20;
 
 /**
  * Compiles Lua 5.1 to one JavaScript function. Throws a LuaError for a syntax error. `pay` is called with the
- * length of the generated code before V8 compiles it, so that the caller can charge for it.
+ * length of the generated code before V8 compiles it or it is refused, so that the caller can charge for it.
  *
  * Script text only enters the generated code as JSON-encoded string literals.
  */
 export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => {}): LuaFunction {
   const { text, source, globals, rules } = chunk;
   const { main, levels, mentionsCoroutine } = parse(text, source, rules);
-  const writer = new NativeWriter(
-    globals,
-    rules,
-    rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine,
-  );
+  const checkLength = (length: number): void => {
+    if (length <= codeLengthMax || rules.isLegacy) return;
+    pay(codeLengthMax);
+    fail(`${chunkName(source)}:1: script is too complex`, 0);
+  };
+  const hasCoroutines = rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine;
+  const writer = new NativeWriter(globals, rules, hasCoroutines, checkLength);
   const code = writer.writeFunction(main, noScope);
-  if (code.length > codeLengthMax) fail(`${chunkName(source)}:1: script is too complex`, 0);
+  checkLength(code.length);
   pay(code.length);
   const heapCode = new LazyHeapCode(chunk, writer, Math.max(levels - freeLevels, 0) * wordsPerLevel);
   // Always run the heap versions of the functions (generators; see LazyHeapCode) if the script uses

@@ -134,3 +134,12 @@ test("the functions of math give the same bits as on Node.js 20, 22 and 24", () 
     bits[#bits + 1] = struct.pack('d', f(x)) end end return redis.sha1hex(table.concat(bits))`;
   assert.equal(newestClient().run("EVAL", script, 0), '"15d91c333fa295d2885e4a7e22dd11d0a05801ff"');
 });
+
+test("a script whose generated code is too long is refused, and that counts as work", () => {
+  const names = Array.from({ length: 190 }, (_, i) => `a${i}`).join();
+  // Each loop lists all variables and temporaries, and the first function makes their names long.
+  const complex = `local function g() ${"do local a,a,a,a,a,a,a,a,a,a end ".repeat(10_000)} end
+    local function f(${names}) ${names} = 1 g(${"g(),".repeat(64)}1) ${"repeat until''".repeat(275_000)} end`;
+  assert.match(newestClient().run("EVAL", complex, 0), /script is too complex/);
+  assert.match(clientWithTimeLimit(500).run("EVAL", complex, 0), /^-TOO_LARGE the script takes longer/);
+});

@@ -37,12 +37,12 @@ export class LibraryProgram implements CompiledLibrary {
   readonly #isStateless: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
 
-  /** Compiles a library. Throws a LuaError if the code is invalid. */
-  constructor(code: string, rules: Rules) {
+  /** Compiles a library. Throws a LuaError if the code is invalid. `onCode` gets the generated code's length. */
+  constructor(code: string, rules: Rules, onCode?: (length: number) => void) {
     this.rules = rules;
     // Strip the shebang line but keep its newline, so that line numbers stay correct.
     const text = code.slice(code.indexOf("\n"));
-    this.#load = outsideBudget(() => compile({ text, source, globals: globalsFor(rules), rules }));
+    this.#load = outsideBudget(() => compile({ text, source, globals: globalsFor(rules), rules }, onCode));
     this.#isStateless = outsideBudget(() => isStateless(text, source, rules));
   }
 

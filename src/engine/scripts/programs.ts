@@ -56,14 +56,18 @@ export class Programs {
     return program?.rules === rules ? program : undefined;
   }
 
-  /** Compiles and caches a script. Throws a LuaError if it is invalid. */
-  make(name: string, script: string, rules: Rules): Program {
+  /**
+   * Compiles and caches a script. Throws a LuaError if it is invalid. `onCode` gets the length of the generated
+   * code, even if that is too long.
+   */
+  make(name: string, script: string, rules: Rules, onCode?: (length: number) => void): Program {
     const flags = flagsOf(script);
     const text = flags === undefined ? script : script.slice(script.indexOf("\n"));
     let keptBytes = script.length;
     const run = outsideBudget(() =>
       compile({ text, source: this.#source, globals: this.#globalsFor(rules), rules }, (codeLength) => {
         keptBytes += codeLength;
+        onCode?.(codeLength);
       }),
     );
     const program = {

@@ -41,6 +41,8 @@ export interface ScriptWriter {
   nextId(): number;
   /** Registers a constant and returns its identifier in the generated code. */
   nameOf(constant: Value): string;
+  /** Counts and returns code that lists variables. It can be hundreds of times as long as its source. */
+  countList(code: string): string;
   /** The generated name of the `Scope` that holds each captured variable. */
   readonly scopes: Map<Variable, string>;
   /** Generates a function expression. `scope` is the code for the innermost `Scope` around it. */

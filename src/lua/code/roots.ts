@@ -69,7 +69,7 @@ export class Roots {
   writeRelease({ variables }: BlockStart): string {
     return variables === this.#variables.length
       ? ""
-      : `${this.#variables.slice(variables).join("=")}=undefined;`;
+      : this.#script.countList(`${this.#variables.slice(variables).join("=")}=undefined;`);
   }
 
   /** Ends a block, and generates the code that clears its variables. */
@@ -85,7 +85,9 @@ export class Roots {
     if (!this.#isOn) return "";
     this.#hasLoop = true;
     const cleared = Array.from({ length: temporaries }, (_, i) => `t${i + 1}=`).join("");
-    return `if(budget.bytes>n){${cleared}c=undefined;n=refundGarbage(m,[A,${[this.scope, ...this.#variables]}])}`;
+    return this.#script.countList(
+      `if(budget.bytes>n){${cleared}c=undefined;n=refundGarbage(m,[A,${[this.scope, ...this.#variables]}])}`,
+    );
   }
 
   /** Generates the part of the prologue that a function with a loop needs. */

@@ -46,6 +46,10 @@ abstract class BaseWriter implements ScriptWriter {
     return `k${known < 0 ? this.constants.push(constant) - 1 : known}`;
   }
 
+  countList(code: string): string {
+    return code;
+  }
+
   abstract writeFunction(tree: FunctionTree, scope: string): string;
 }
 
@@ -59,6 +63,20 @@ export class NativeWriter extends BaseWriter {
    * The frame size that each function charges to `budget.depth` per call, indexed by `FunctionTree.index`.
    */
   readonly depthWords: number[] = [];
+  readonly #checkLength: (length: number) => void;
+  #listedLength = 0;
+
+  /** `checkLength` is called with a growing lower bound of the code's length, and throws if that is too long. */
+  constructor(globals: Globals, rules: Rules, hasCoroutines: boolean, checkLength: (length: number) => void) {
+    super(globals, rules, hasCoroutines);
+    this.#checkLength = checkLength;
+  }
+
+  override countList(code: string): string {
+    this.#listedLength += code.length;
+    this.#checkLength(this.#listedLength);
+    return code;
+  }
 
   writeFunction(tree: FunctionTree, scope: string): string {
     const writer = new FunctionWriter(this, tree, scope);
@@ -68,7 +86,7 @@ export class NativeWriter extends BaseWriter {
     const upvalues = writeScope(scope) + writeUpvalues(tree, (variable) => writeAccessors(this, variable));
     return (
       `function f(${writeParameters(tree, "...va")}){const s=budget.stack,b=s-${writer.stackWords};` +
-      `if(s<budget.heapBelow)return ${writeOnHeap(tree, "b", upvalues)};` +
+      `if(s<budget.heapBelow)return ${writeOnHeap(tree, "b", this.countList(upvalues))};` +
       `budget.stack=b;${writeBody(writer, block, words)}}`
     );
   }

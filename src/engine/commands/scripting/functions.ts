@@ -8,6 +8,7 @@ import { wrongFooter } from "../../../rdb/dump.ts";
 import { decodeFunctions, encodeFunctions } from "../../../rdb/functions.ts";
 import {
   stepsPerCompiledByte,
+  stepsPerGeneratedByte,
   stepsPerLookup,
   stepsPerMs,
   stepsPerPackedByte,
@@ -135,7 +136,9 @@ function prepare(x: Execution, code: string): Loaded | string {
   const rules = rulesOf(x.state);
   let program: LibraryProgram;
   try {
-    program = new LibraryProgram(code, rules);
+    program = new LibraryProgram(code, rules, (length) => {
+      if (!rules.isLegacy) x.work += stepsPerGeneratedByte * length;
+    });
   } catch (error) {
     if (error instanceof LuaError) return `ERR Error compiling function: ${String(error.value)}`;
     throw error;

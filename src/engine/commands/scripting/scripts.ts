@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { LuaError } from "../../../lua/error.ts";
-import { stepsPerCompiledByte } from "../../costs.ts";
+import { stepsPerCompiledByte, stepsPerGeneratedByte } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
@@ -96,14 +96,20 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
     return undefined;
   }
   const rules = rulesOf(x.state);
+  let codeLength = 0;
   try {
-    const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, text, rules);
+    const program =
+      scriptPrograms.find(name, rules) ??
+      scriptPrograms.make(name, text, rules, (length) => {
+        codeLength = length;
+      });
     chargeCompilation(x, name, program.bytes);
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
     // An invalid script is not cached, so each attempt costs work.
-    if (!rules.isLegacy) x.work += (stepsPerCompiledByte / 2) * text.length;
+    if (!rules.isLegacy)
+      x.work += (stepsPerCompiledByte / 2) * text.length + stepsPerGeneratedByte * codeLength;
     const isShebang = !String(error.value).startsWith("user_script:");
     x.out.error(`ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
     return undefined;
