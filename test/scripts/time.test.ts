@@ -171,3 +171,23 @@ test("long texts in the reply of a script count as its work", () => {
   const script = "local s, t = string.rep('a', 100000), {} for i = 1, 100 do t[i] = s end return t";
   assert.match(clientWithTimeLimit(5).run("EVAL", script, 0).slice(0, 20), /^-TOO_LARGE/);
 });
+
+test("a transaction pays again for scripts that cannot all be cached, and for each tiny one", () => {
+  const { budget } = newestClient().engine;
+  const stepsOfRound = (scripts: number, bytes: number): number => {
+    let steps = 0;
+    for (let i = 0; i < scripts; i++) steps += budget.stepsToCompile(`script ${i}`, bytes);
+    return steps;
+  };
+  for (const [scripts, bytes, isPaid] of [
+    [2, 2_000_000, false],
+    [2, 4_000_000, true],
+    [500, 10, false],
+    [3_000, 10, true],
+  ] as const) {
+    budget.begin(0, false);
+    stepsOfRound(scripts, bytes);
+    const steps = stepsOfRound(scripts, bytes);
+    assert.ok(isPaid ? steps >= scripts * 100_000 : steps === 0, `${scripts} of ${bytes} bytes: ${steps}`);
+  }
+});

@@ -8,6 +8,12 @@ import type { ScriptTime } from "./script-time.ts";
 /** Total size of the scripts that one transaction may compile free of charge. Applications stay below it. */
 const freeCompiledBytes = 1_048_576;
 
+/** The fixed cost of compiling a script, as a number of source bytes. */
+const bytesPerCompilation = 1_000;
+/** Number and size of the scripts that are sure to fit into a member's cache together (scripts/programs.ts). */
+const cachedScriptsMax = 1_000;
+const cachedBytesMax = 6_291_456;
+
 const undone = "it was stopped and has changed nothing";
 
 /**
@@ -27,8 +33,10 @@ export class TransactionBudget {
   #writeStepsLeft = 0;
   /** The name and the budget of the script that was aborted. */
   #aborted: readonly [name: string, steps: number] | undefined;
-  /** The scripts and libraries that the transaction has used, and their total size. */
+  /** The scripts and libraries that the transaction has used recently, and their size. */
   readonly #compiled = new Set<string>();
+  #cachedBytes = 0;
+  /** Total size of all that it may have had to compile. */
   #compiledBytes = 0;
 
   constructor(time: ScriptTime) {
@@ -50,7 +58,7 @@ export class TransactionBudget {
     this.#stepsLeft = isBounded ? this.#transactionSteps : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
     if (this.#compiledBytes === 0) return;
-    this.#compiled.clear();
+    this.#forgetCompiled();
     this.#compiledBytes = 0;
   }
 
@@ -90,14 +98,23 @@ export class TransactionBudget {
   }
 
   /**
-   * Returns the steps to charge for compiling a script or library. Each is charged once per transaction,
-   * whether or not this member has it cached.
+   * Returns the steps to charge for compiling a script or library. Whether or not this member has it cached,
+   * each is charged once per transaction, and again if other scripts may have evicted it from the cache.
    */
   stepsToCompile(name: string, bytes: number): number {
     if (this.#compiled.has(name)) return 0;
+    if (this.#compiled.size === cachedScriptsMax || this.#cachedBytes + bytes > cachedBytesMax)
+      this.#forgetCompiled();
     this.#compiled.add(name);
-    this.#compiledBytes += bytes + 1;
-    return this.#compiledBytes > freeCompiledBytes ? stepsPerCompiledByte * bytes : 0;
+    this.#cachedBytes += bytes;
+    const charged = bytes + bytesPerCompilation;
+    this.#compiledBytes += charged;
+    return this.#compiledBytes > freeCompiledBytes ? stepsPerCompiledByte * charged : 0;
+  }
+
+  #forgetCompiled(): void {
+    this.#compiled.clear();
+    this.#cachedBytes = 0;
   }
 
   /** Records that a script with a budget of `steps` was aborted. `memory` describes an exceeded memory limit. */
