@@ -157,7 +157,7 @@ export class Server implements ServerContext {
       nodeId: parts.nodeId,
     });
     this.pause = new Pause(parts.clock);
-    this.throttle = new Throttle(parts.clock, () => this.replica.store);
+    this.throttle = new Throttle(parts.clock, () => this.replica);
     this.admission = new Admission(this, this.#memoryLimit);
     this.#connectionLimits = new ConnectionLimits(this.settings, this.stats);
     this.commandLogs = createCommandLogs(parts.clock, this.settings);

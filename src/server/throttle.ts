@@ -2,13 +2,18 @@ import { limits } from "../base/limits.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import { Arguments } from "../protocol/arguments.ts";
 import { commandOf, execCommand } from "../protocol/commands/table.ts";
-import type { Request, Store } from "../replica/contract.ts";
+import type { Replica, Request, Store } from "../replica/contract.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { Waiter } from "./pause.ts";
 
 /** The parts of a connection that the throttle needs. */
 interface Client extends Waiter {
   readonly state: Pick<ClientState, "id" | "user" | "remoteAddress">;
+}
+
+/** The parts of the replication layer that the throttle needs. */
+interface Target extends Pick<Replica, "trouble"> {
+  readonly store: Pick<Store, "scripting" | "finishesWithin">;
 }
 
 /** The recent aborts of the connections that one user has opened from one host. Times are monotonic. */
@@ -38,21 +43,21 @@ const poolFrom = 4;
  */
 export class Throttle {
   readonly #clock: Clock;
-  readonly #store: () => Pick<Store, "scripting" | "finishesWithin">;
+  readonly #replica: () => Target;
   readonly #offenders = new Map<string, Offender>();
   readonly #held = new Map<Waiter, Timer>();
   /** When the last delay ends; 0 if none is running. */
   #untilMs = 0;
 
-  constructor(clock: Clock, store: () => Pick<Store, "scripting" | "finishesWithin">) {
+  constructor(clock: Clock, replica: () => Target) {
     this.#clock = clock;
-    this.#store = store;
+    this.#replica = replica;
   }
 
   /** Records that a script or transaction of this client exceeded its budget. */
   recordAbort({ state }: Client): void {
     const nowMs = this.#clock.monotonicMs();
-    const { limitMs } = this.#store().scripting;
+    const { limitMs } = this.#replica().store.scripting;
     const delayMsMax = limits.throttleFactorMax * limitMs;
     for (const [key, { untilMs }] of this.#offenders)
       if (untilMs + delayMsMax < nowMs) this.#offenders.delete(key);
@@ -107,7 +112,9 @@ export class Throttle {
     if (offender === undefined || nowMs >= offender.untilMs || !includes(offender, client)) return false;
     if (nowMs < offender.nextTrialMs)
       return this.#hold(client, Math.min(offender.nextTrialMs, offender.untilMs) - nowMs);
-    const store = this.#store();
+    const { store, trouble } = this.#replica();
+    // EXEC is admitted while a snapshot is being loaded. A trial run and its rollback would damage that state.
+    if (trouble?.everything !== undefined) return false;
     const trialMs = Math.max(Math.floor(store.scripting.limitMs / trialsPerLimit), limits.reducedScriptMsMin);
     const isShort = store.finishesWithin(trialMs, request);
     if (isShort === undefined) return this.#hold(client, trialMs);
