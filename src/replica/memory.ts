@@ -81,8 +81,11 @@ export class MemoryReplica implements Replica {
     if (command.route === "read" || command.route === "write") {
       const slice = this.#engine.executor.execute(command, args, db, origin.out);
       if (slice === undefined) return DONE;
-      if (command.isLogged) this.#longWrite.begin(origin, slice);
-      else this.#longReads.add(origin, slice);
+      if (command.isLogged) {
+        // The first slice runs in the next event loop iteration, but the write already holds its keys open.
+        this.#engine.isWritingInSlices = true;
+        this.#longWrite.begin(origin, slice);
+      } else this.#longReads.add(origin, slice);
       return LATER;
     }
     if (command.isLogged)
