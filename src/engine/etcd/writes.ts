@@ -138,10 +138,7 @@ function tooManyDeletes(count: number): EtcdFault {
   );
 }
 
-/**
- * Maximum number of keys that one request may delete. That takes about 0.2 s, half the shortest election
- * timeout.
- */
+/** Maximum number of keys that one request may delete. That blocks every member for about 0.2 s. */
 const deletedMax = 100_000;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();

@@ -12,8 +12,8 @@ export function isContained({ state }: Pick<CommandContext, "state">): boolean {
 
 /**
  * Charges `steps` (deterministic units of CPU cost) for work that engine versions before 8 did not count. One
- * call charges at most a quarter of a transaction's limit, so a transaction can still contain such a command
- * at any data size, but cannot repeat it without bound.
+ * call charges at most a quarter of a transaction's default limit, so a transaction can still contain such a
+ * command at any data size, but cannot repeat it without bound.
  */
 export function addWork(x: Pick<CommandContext, "state" | "work">, steps: number): void {
   if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);
