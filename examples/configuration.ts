@@ -22,4 +22,4 @@ await using config = await client.config("shop/", {
 // The rest of the program reads `config.current` whenever it needs a value.
 console.log(`${config.current.title} begins with a burst of ${config.current.limits.burst}`);
 for await (const { title, limits } of config.changes())
-  console.log(`${title} goes on with a burst of ${limits.burst}`);
+  console.log(`${title} continues with a burst of ${limits.burst}`);

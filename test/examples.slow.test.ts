@@ -74,11 +74,11 @@ const lives: Readonly<Record<string, () => Promise<void>>> = {
     const shop = start("configuration");
     await shop.sees(/Shop begins with a burst of 10/);
     await cluster.call("n1", "SET", "shop/limits/burst", "50");
-    await shop.sees(/Shop goes on with a burst of 50/);
+    await shop.sees(/Shop continues with a burst of 50/);
     await cluster.call("n1", "SET", "shop/limits/burst", "many");
     await shop.sees(/the configuration below shop\/ is refused: limits\/burst/);
     await cluster.call("n1", "MSET", "shop/title", "Lamps", "shop/limits/burst", "7");
-    await shop.sees(/Lamps goes on with a burst of 7/);
+    await shop.sees(/Lamps continues with a burst of 7/);
   },
   "feature-flags": async () => {
     const flags = start("feature-flags");

@@ -51,7 +51,7 @@ test("tests that pass end with their number as the last line", () => {
   assert.equal(status, 0);
 });
 
-test("a failure is told with file, name and error, and once", () => {
+test("a failure is reported once, with file, name and error", () => {
   const { status, lines } = runOn({
     fails:
       "describe('suite', () => { test('adds', () => { throw new Error('not five'); }); test('fine', () => {}); });",
@@ -72,7 +72,7 @@ test("a stack trace shows the locations in the TypeScript sources", () => {
   assert.match(readFileSync(path, "utf8").split("\n")[Number(line) - 1]!, /throw new Error/);
 });
 
-test("a skipped test is told with its reason, and fails the run where all tests are asked for", () => {
+test("a skipped test is reported with its reason, and fails a run that requires all tests", () => {
   const files = {
     some: "test('needs it', { skip: 'needs x: apt-get install x' }, () => {}); test('fine', () => {});",
   };
@@ -85,7 +85,7 @@ test("a skipped test is told with its reason, and fails the run where all tests 
   assert.equal(strict.status, 1);
 });
 
-test("a test for which a right is missing is skipped in every run, and told", () => {
+test("a test that lacks a permission is skipped in every run, and reported", () => {
   const some =
     "test('needs it', { skip: 'nobody may mount; x shows it' }, () => {}); test('fine', () => {});";
   const { lines, status } = runOn({ some }, { requireAll: true });
@@ -144,7 +144,7 @@ test("slow files run when they are asked for, by an option or by a word", () => 
   assert.deepEqual(ranWith("--slow", "ring"), [slow]);
 });
 
-test("files of a pure room share a process, and are told as if each had run alone", () => {
+test("test files of a pure module share a process, and are reported as if each had run alone", () => {
   const { lines, status } = runOn({
     "src/base/a-first":
       "globalThis.seen = 0; beforeEach(() => seen++); test('one', () => {}); describe('s', () => { test('two', () => {}); });",

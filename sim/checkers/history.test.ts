@@ -118,7 +118,7 @@ test("reads: a write is seen that has not begun", () => {
   );
 });
 
-test("reads: the revision that a read was told is the one that it saw", () => {
+test("reads: the revision reported to a read is the one that it saw", () => {
   const writes = "a 0 1 set x 1 = OK revision=1\n a 2 9 set x 2 = OK revision=2\n";
   isRight(`${writes} b 3 4 get x = 1 revision=1`);
   finds(`${writes} b 3 4 get x = 2 revision=1`, /^reads: b get x → "2"/);

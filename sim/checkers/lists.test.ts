@@ -42,8 +42,8 @@ test("what was pushed is there once, in the order of time", () => {
   assert.deepEqual(wrong(pushes, "a b a"), ["a is there twice, and was pushed once"]);
   assert.deepEqual(wrong(pushes, "a b d"), ["d is there, and was not pushed"]);
   assert.deepEqual(wrong(pushes, "c b a"), [
-    "b stands behind one that was pushed later",
-    "a stands behind one that was pushed later",
+    "b follows an element that was pushed later",
+    "a follows an element that was pushed later",
   ]);
 });
 

@@ -101,7 +101,7 @@ class ListJudge {
       if (found.has(entry)) this.#add(`${entry} is there twice, and was pushed once`);
       if (push === undefined || push.isRefused) this.#add(`${entry} is there, and was not pushed`);
       if (push !== undefined && push.end < begun)
-        this.#add(`${entry} stands behind one that was pushed later`);
+        this.#add(`${entry} follows an element that was pushed later`);
       begun = Math.max(begun, push?.start ?? 0);
       found.add(entry);
     }

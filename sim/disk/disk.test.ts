@@ -408,7 +408,7 @@ test("what a failed sync should have written is not made durable by the next one
   assert.equal(sectorsOf(disk.afterCrash("all-lost")), ".b");
 });
 
-test("a call takes the time it is told to, and others overtake it", async () => {
+test("a call takes the configured time, and others overtake it", async () => {
   const turns = new HandTurns();
   const disk = SimDisk.fromFiles(new Map([["/d/file", fill(".", 3)]]), { turns });
   const events: string[] = [];

@@ -83,7 +83,7 @@ test("jumps: wall time goes where it is set, forward and back, and monotonic tim
   assert.deepEqual([clock.wallMs(), clock.monotonicMs(), rings], [86_400_540, 40, 4]);
 });
 
-test("freeze: wall time stands still while monotonic time goes on, then it is where it would be", async () => {
+test("freeze: wall time stops while monotonic time continues, then it catches up", async () => {
   const { scheduler, time, clock } = setting();
   await scheduler.run(5);
   time.freezeWall();
@@ -93,7 +93,7 @@ test("freeze: wall time stands still while monotonic time goes on, then it is wh
   assert.equal(clock.wallMs(), 1_105);
 });
 
-test("pause: timers wait, clocks go on, and what was missed is not made up for", async () => {
+test("pause: timers wait, clocks keep running, and missed ticks are not repeated", async () => {
   const { scheduler, process, clock } = setting();
   const rings: number[] = [];
   clock.every(10, () => rings.push(scheduler.nowMs));
@@ -138,7 +138,7 @@ test("sleep: the process finds out how long it was", async () => {
   assert.equal(clock.movedMs, 5_020);
 });
 
-test("timers end with their process, and the next one's monotonic clock begins anew", async () => {
+test("timers end with their process, and the next process gets a new monotonic clock", async () => {
   const { scheduler, time, process, clock } = setting();
   clock.every(10, () => assert.ok(process.isAlive));
   clock.after(35, () => assert.fail("a dead process has no timers"));
@@ -177,7 +177,7 @@ test("timers are late by up to so much, never early, and no shorter than Node.js
   );
 });
 
-test("a turn comes behind what is there already, and takes time", async () => {
+test("a turn runs after the events that are already queued, and takes time", async () => {
   const { scheduler, clock } = setting({ options: { turnMs: 0.5, latenessMs: 0 } });
   const seen: string[] = [];
   clock.nextTurn(() => {

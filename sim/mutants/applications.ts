@@ -7,8 +7,8 @@ import type { Mutant } from "./mutant.ts";
 export const applications: readonly Mutant[] = [
   {
     name: "last-waiter-served-first",
-    bug: "Of those who wait for a key, the one that came last gets the next element.",
-    rule: "Waiters are served in the order in which they began (src/engine/state/waiters/README.md).",
+    bug: "The client that started waiting for a key last gets the next element.",
+    rule: "Waiters are served in arrival order (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/executor/serving.js",
@@ -20,7 +20,7 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "element-for-all-who-wait",
-    bug: "An element that is given to a client which has waited stays in its list.",
+    bug: "An element that is delivered to a blocked client stays in its list.",
     rule: "An element goes to one client (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
@@ -30,8 +30,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "waited-reply-forgotten",
-    bug: "A session does not keep the reply to a command that has waited. Its retry waits for another element.",
-    rule: "A retry is answered from memory (docs/guides/sessions.md).",
+    bug: "A session does not store the reply to a command that blocked, so its retry waits for another element.",
+    rule: "A retry gets the stored reply (docs/guides/sessions.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/state/waiters/replies.js",
@@ -40,8 +40,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "timeout-not-found",
-    bug: "A row is not found where it is the first one of its leaf, so some commands wait for ever.",
-    rule: "A timeout ends by the time of entries (src/engine/state/waiters/README.md).",
+    bug: "A row is not found if it is the first in its leaf, so some commands block forever.",
+    rule: "Timeouts expire according to the timestamps of log entries (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/state/tables/tables.js",
@@ -51,7 +51,7 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "new-for-two-consumers",
-    bug: "An entry that a consumer was given after it had waited is new to the next one as well.",
+    bug: "An entry that was delivered to a blocked consumer is also delivered to the next consumer as new.",
     rule: "A new entry goes to one consumer of its group (src/engine/state/waiters/README.md).",
     foundBy: ["simulator"],
     run: { applications: 8 },
@@ -61,8 +61,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "claimed-too-early",
-    bug: "XAUTOCLAIM takes entries on which their consumer still works.",
-    rule: "A consumer keeps its entries for as long as others have agreed to wait (XAUTOCLAIM, min-idle-time).",
+    bug: "XAUTOCLAIM claims entries that their consumer is still processing.",
+    rule: "A consumer keeps its entries until they have been idle for the minimum time (XAUTOCLAIM, min-idle-time).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/commands/stream/claims.js",
@@ -71,8 +71,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "acknowledged-comes-again",
-    bug: "XACK counts an entry, and leaves it with its consumer.",
-    rule: "Nobody gets an entry that is done with (XACK).",
+    bug: "XACK counts an entry but leaves it pending.",
+    rule: "An acknowledged entry is never delivered again (XACK).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/commands/stream/deliveries.js",
@@ -84,8 +84,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "scripts-draw-for-themselves",
-    bug: "What a script draws depends on how many scripts have only read on this member.",
-    rule: "A script that writes draws the same on all members (src/engine/state/state.ts).",
+    bug: "A script's random numbers depend on how many read-only scripts this member has run.",
+    rule: "A script that writes gets the same random numbers on all members (src/engine/state/state.ts).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/state/state.js",
@@ -95,7 +95,7 @@ export const applications: readonly Mutant[] = [
   {
     name: "scripts-not-in-snapshot",
     bug: "A member that has loaded a snapshot knows none of the scripts that were loaded before.",
-    rule: "Scripts are state: no member forgets one that was loaded (src/engine/state/scripts/scripts.ts).",
+    rule: "Scripts are replicated state, so no member forgets a loaded script (src/engine/state/scripts/scripts.ts).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/state/state.js",
@@ -104,8 +104,8 @@ export const applications: readonly Mutant[] = [
   },
   {
     name: "restored-in-part",
-    bug: "RESTORE ends a sorted set after a thousand members.",
-    rule: "What was dumped is restored whole (DUMP, RESTORE).",
+    bug: "RESTORE truncates a sorted set after a thousand members.",
+    rule: "A dumped value is restored completely (DUMP, RESTORE).",
     foundBy: ["simulator"],
     run: { applications: 8 },
     file: "engine/commands/dump/restored-value.js",

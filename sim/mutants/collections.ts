@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const collections: readonly Mutant[] = [
   {
     name: "members-draw-for-themselves",
-    bug: "Which members SPOP takes depends on what a node has drawn for its readers.",
+    bug: "The members that SPOP removes depend on the random numbers that the node has used for reads.",
     rule: "Random choices of writes are the same on every member (src/engine/commands/shared/random.ts).",
     foundBy: ["simulator"],
     file: "engine/commands/shared/random.js",
@@ -14,7 +14,7 @@ export const collections: readonly Mutant[] = [
   {
     name: "fields-expire-by-own-clock",
     bug: "A node removes fields as soon as they have expired by its own clock.",
-    rule: "Fields expire by the time of entries (src/engine/README.md).",
+    rule: "Fields expire according to the timestamps of log entries (src/engine/README.md).",
     foundBy: ["simulator"],
     file: "replica/pipeline.js",
     right: "this.#engine.maintain();",
@@ -27,8 +27,8 @@ export const collections: readonly Mutant[] = [
   },
   {
     name: "undone-deletion-half-freed",
-    bug: "A transaction deletes a large collection and is undone. The collection comes back, and its nodes are freed.",
-    rule: "What a transaction drops stays until it is committed (src/engine/storage/trees/nodes.ts).",
+    bug: "A transaction deletes a large collection and is rolled back. The collection is restored, but its nodes are freed.",
+    rule: "Data that a transaction deletes is kept until the transaction commits (src/engine/storage/trees/nodes.ts).",
     foundBy: ["simulator"],
     file: "engine/storage/trees/nodes.js",
     right: "this.#readers.context.isUndoable ? this.#dropped : this.#garbage",
@@ -36,8 +36,8 @@ export const collections: readonly Mutant[] = [
   },
   {
     name: "order-of-its-own",
-    bug: "A new member keeps a hash key of its own, and so has large sets and hashes in another order.",
-    rule: "The hash key is the cluster's (src/engine/storage/keys/keyspace.ts).",
+    bug: "A new member keeps its own hash key, so its large sets and hashes have a different order.",
+    rule: "All members use the same hash key (src/engine/storage/keys/keyspace.ts).",
     foundBy: ["simulator"],
     file: "log/directory/identity.js",
     right: "{ isUnbound: true } : cluster)",
@@ -45,8 +45,8 @@ export const collections: readonly Mutant[] = [
   },
   {
     name: "members-evict-by-own-choice",
-    bug: "The log says how many keys make room, and each member draws which ones.",
-    rule: "One member chooses which keys go, and all members remove them (src/engine/state/eviction/eviction.ts).",
+    bug: "The log says how many keys to evict, and each member picks them at random.",
+    rule: "One member chooses the keys to evict, and all members remove them (src/engine/state/eviction/eviction.ts).",
     foundBy: ["simulator"],
     file: "engine/commands/keys/eviction.js",
     right: "const handle = peekKey(x, i);",
@@ -57,8 +57,8 @@ export const collections: readonly Mutant[] = [
   },
   {
     name: "popped-again-after-retry",
-    bug: "A session forgets the reply of the lowest write that may be repeated. Its retry pops a second element.",
-    rule: "A retry is answered from memory (thesis 6.3).",
+    bug: "A session forgets the reply to the oldest write that may be retried, so the retry pops a second element.",
+    rule: "A retry gets the stored reply (thesis 6.3).",
     point: 19,
     foundBy: ["simulator"],
     file: "engine/state/sessions/session.js",

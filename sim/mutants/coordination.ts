@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const coordination: readonly Mutant[] = [
   {
     name: "watch-resumes-late",
-    bug: "A watch whose client was slow goes on one revision too late.",
+    bug: "A watch whose client was slow resumes one revision too late.",
     rule: "A watch misses nothing (src/watches/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
@@ -16,7 +16,7 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "watch-resumes-early",
-    bug: "A watch whose client was slow goes on with the revision that it was told last.",
+    bug: "A watch whose client was slow resumes at the revision that it delivered last.",
     rule: "A watch repeats nothing (src/watches/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
@@ -28,8 +28,8 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "client-resumes-late",
-    bug: "The client asks the next member for changes behind one that it was not told of.",
-    rule: "A watch goes on at another member without a gap (docs/guides/client.md).",
+    bug: "The client asks the next member for the changes after one that it has not received.",
+    rule: "A watch resumes on another member without a gap (docs/guides/client.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "client/coordination/watch.js",
@@ -38,8 +38,8 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "half-a-revision-told",
-    bug: "A long transaction is told in part: the watch goes on behind it.",
-    rule: "A watch tells whole revisions (src/watches/README.md).",
+    bug: "A watch delivers part of a long transaction and then continues after it.",
+    rule: "A watch delivers complete revisions (src/watches/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/history/change-reader.js",
@@ -51,7 +51,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "history-lost-with-snapshot",
     bug: "A member that has loaded a snapshot knows no changes from before it.",
-    rule: "The history is state (src/engine/state/README.md).",
+    rule: "The history is replicated state (src/engine/state/README.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/history/history.js",
@@ -60,8 +60,8 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "renewal-adds-nothing",
-    bug: "A renewal is answered, and gives a lease what is left of its life.",
-    rule: "A renewal gives a lease its whole life again (src/engine/state/leases.ts).",
+    bug: "A renewal succeeds but leaves the lease with only its remaining TTL.",
+    rule: "A renewal restores the full TTL of a lease (src/engine/state/leases.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/commands/coordination/leases.js",
@@ -70,8 +70,8 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "leases-anew-after-failover",
-    bug: "Each new leader gives all leases their whole life again, as etcd does.",
-    rule: "A lease ends by cluster time, whoever leads (docs/guides/etcd.md).",
+    bug: "Each new leader restores the full TTL of all leases, as etcd does.",
+    rule: "A lease expires by cluster time, regardless of which member leads (docs/guides/etcd.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
@@ -86,8 +86,8 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "keys-survive-lease",
-    bug: "Only the first key of a lease goes with it.",
-    rule: "A lease takes all its keys along (src/engine/state/leases.ts).",
+    bug: "Only the first key of a lease is deleted with it.",
+    rule: "All keys of a lease are deleted with it (src/engine/state/leases.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/state/leases.js",
@@ -107,7 +107,7 @@ export const coordination: readonly Mutant[] = [
   },
   {
     name: "lock-taken-out-of-turn",
-    bug: "Who waits for a lock takes it as soon as anybody before it has gone.",
+    bug: "A client that waits for a lock acquires it as soon as any earlier client leaves the queue.",
     rule: "The oldest key of the queue holds the lock (src/client/coordination/queue.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
@@ -119,7 +119,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "lock-given-at-timeout",
     bug: "A client whose LOCK ACQUIRE times out gets the token of the holder.",
-    rule: "Only the first lease of the queue is told a token (src/engine/commands/coordination/locks.ts).",
+    rule: "Only the first lease in the queue receives a token (src/engine/commands/coordination/locks.ts).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "engine/commands/coordination/locks.js",

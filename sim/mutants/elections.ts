@@ -4,8 +4,8 @@ import type { Mutant } from "./mutant.ts";
 export const elections: readonly Mutant[] = [
   {
     name: "vote-twice",
-    bug: "A voter gives its vote to everybody who asks.",
-    rule: "One vote a term (paper 5.2).",
+    bug: "A voter grants its vote to every candidate.",
+    rule: "A voter grants one vote per term (paper 5.2).",
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/raft.js",
@@ -15,7 +15,7 @@ export const elections: readonly Mutant[] = [
   {
     name: "vote-forgotten-by-loser",
     bug: "A candidate that has lost forgets that it has voted for itself: voted_for = None.",
-    rule: "A vote is kept as long as its term (paper fig. 2).",
+    rule: "A vote is kept for its entire term (paper fig. 2).",
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/raft.js",
@@ -35,8 +35,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "vote-before-durable",
-    bug: "A vote leaves while it is being written.",
-    rule: "Persist before the answer (paper fig. 2).",
+    bug: "A vote is sent before it is durable.",
+    rule: "State is persisted before the reply is sent (paper fig. 2).",
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/raft.js",
@@ -46,7 +46,7 @@ export const elections: readonly Mutant[] = [
   {
     name: "candidate-before-durable",
     bug: "A candidate asks for votes before its new term and its own vote are durable.",
-    rule: "RequestVote is a vote for its sender: persist before it leaves (paper fig. 2).",
+    rule: "RequestVote implies a vote for its sender, which must be persisted first (paper fig. 2).",
     point: 6,
     foundBy: ["simulator"],
     file: "raft/candidate.js",
@@ -55,7 +55,7 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "term-not-durable",
-    bug: "A term that is entered without a vote is not written.",
+    bug: "A new term is not persisted unless the node votes in it.",
     rule: "Term and vote survive a crash (paper fig. 2); no log is ahead of the term on its disk.",
     point: 14,
     foundBy: ["simulator", "storm", "paper"],
@@ -65,8 +65,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "vote-for-any-log",
-    bug: "A voter does not look at the candidate's log.",
-    rule: "Who leads has all that is committed (paper 5.4.1).",
+    bug: "A voter does not check the candidate's log.",
+    rule: "A leader has all committed entries (paper 5.4.1).",
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/log.js",
     right: "return last.term > term || (last.term === term && last.index >= this.lastIndex);",
@@ -83,8 +83,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "no-pre-vote",
-    bug: "Who hears no leader raises its term at once.",
-    rule: "A term begins only where a majority would vote (thesis 9.6).",
+    bug: "A member that does not hear from a leader increments its term immediately.",
+    rule: "A new term starts only if a majority would grant its vote (thesis 9.6).",
     point: 3,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
@@ -93,8 +93,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "not-sticky",
-    bug: "A voter helps to depose a leader that it has just heard.",
-    rule: "While a confirmed leader is heard, no votes are given (thesis 4.2.3).",
+    bug: "A voter helps to depose a leader that it has just heard from.",
+    rule: "No votes are granted while a confirmed leader is in contact (thesis 4.2.3).",
     point: 3,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
@@ -103,8 +103,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "pre-vote-unanswered",
-    bug: "A pre-vote of an old term gets no answer, so that its sender stays behind for ever (etcd#8243).",
-    rule: "A refusal carries the own term.",
+    bug: "A pre-vote from an old term gets no reply, so its sender never learns the current term (etcd#8243).",
+    rule: "A rejection includes the voter's term.",
     point: 4,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
@@ -113,8 +113,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "sticky-while-campaigning",
-    bug: "Who asks for pre-votes itself still refuses them to others, for the leader that it has given up (etcd#9586).",
-    rule: "Stickiness ends where the wait for the leader ends.",
+    bug: "A pre-candidate still rejects other pre-votes in favor of the leader that it has given up on (etcd#9586).",
+    rule: "Leader stickiness ends when the election timeout expires.",
     point: 4,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
@@ -123,8 +123,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "sticky-to-unconfirmed",
-    bug: "A leader that nobody else hears binds its last follower (openraft#2080).",
-    rule: "Only a leader that a majority has just confirmed is worth refusing others.",
+    bug: "A leader that only one follower can hear keeps that follower from voting (openraft#2080).",
+    rule: "Only a leader that a majority has recently confirmed justifies rejecting candidates.",
     point: 5,
     foundBy: ["simulator", "paper"],
     file: "raft/follower.js",
@@ -133,8 +133,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "no-check-quorum",
-    bug: "A leader that hears no majority leads on.",
-    rule: "It steps down before others may elect another one (thesis 6.2).",
+    bug: "A leader that does not hear from a majority remains leader.",
+    rule: "A leader without a quorum steps down before others can elect a new one (thesis 6.2).",
     point: 5,
     foundBy: ["simulator", "paper"],
     file: "raft/leader.js",
@@ -143,8 +143,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "leader-unheard",
-    bug: "The leader's word does not restart the election timer.",
-    rule: "It does, as do a granted vote and an own attempt, and nothing else (paper 5.2).",
+    bug: "A message from the leader does not restart the election timer.",
+    rule: "Only a message from the leader, a granted vote or a new campaign restarts the election timer (paper 5.2).",
     point: 23,
     foundBy: ["simulator"],
     file: "raft/raft.js",
@@ -163,7 +163,7 @@ export const elections: readonly Mutant[] = [
   {
     name: "same-election-timeouts",
     bug: "All members have the same election timeout, so votes are split again and again.",
-    rule: "Election timeouts are drawn at random (paper 5.2).",
+    rule: "Election timeouts are randomized (paper 5.2).",
     foundBy: ["paper"],
     file: "raft/election-timer.js",
     right: "this.#config.random(max)",
@@ -171,8 +171,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "pause-blamed-on-leader",
-    bug: "A member whose process was paused takes the whole pause for silence of its leader.",
-    rule: "A late tick counts for one heartbeat at most: the leader may have spoken meanwhile.",
+    bug: "A member whose process was paused counts the whole pause as silence from its leader.",
+    rule: "A late tick counts as at most one heartbeat interval, because the leader may have sent messages meanwhile.",
     foundBy: ["paper"],
     file: "raft/election-timer.js",
     right: "Math.min(elapsed, this.#config.heartbeatTicks)",
@@ -189,8 +189,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "hurry-never-ends",
-    bug: "After one hurried attempt a member goes on to campaign at short intervals.",
-    rule: "Only the first attempt after a refused connection is hurried.",
+    bug: "After one early campaign, a member keeps campaigning at short intervals.",
+    rule: "Only the first campaign after a refused connection starts early.",
     foundBy: ["paper"],
     file: "raft/election-timer.js",
     right: ": 0;",
@@ -225,8 +225,8 @@ export const elections: readonly Mutant[] = [
   },
   {
     name: "learners-confirm-leader",
-    bug: "Answers of learners keep a leader in office.",
-    rule: "A leader stays while a majority of the voters answers (thesis 6.2).",
+    bug: "Replies from learners count toward the leader's quorum check.",
+    rule: "A leader remains leader only while a majority of the voters replies (thesis 6.2).",
     foundBy: ["paper"],
     file: "raft/leader.js",
     right: "peer.heardAt = this.#raft.now;",

@@ -4,8 +4,8 @@ import type { Mutant } from "./mutant.ts";
 export const membership: readonly Mutant[] = [
   {
     name: "two-changes-at-once",
-    bug: "A change of members begins while another one is under way.",
-    rule: "One change at a time: only neighbours have majorities that meet (thesis 4.1).",
+    bug: "A membership change starts while another one is in progress.",
+    rule: "Changes happen one at a time, because only consecutive configurations have overlapping majorities (thesis 4.1).",
     point: 2,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/leader.js",
@@ -24,8 +24,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "truncated-configuration-kept",
-    bug: "A configuration stays in force when its entry is truncated.",
-    rule: "The last one in the log is in force (thesis 4.1).",
+    bug: "A configuration stays in effect after its entry is truncated.",
+    rule: "The last configuration in the log is in effect (thesis 4.1).",
     point: 2,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/membership.js",
@@ -34,8 +34,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "configuration-at-commit",
-    bug: "A configuration comes into force when it is committed.",
-    rule: "From the moment it is appended (thesis 4.1).",
+    bug: "A configuration takes effect only when it is committed.",
+    rule: "A configuration takes effect as soon as it is appended (thesis 4.1).",
     point: 2,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/membership.js",
@@ -45,7 +45,7 @@ export const membership: readonly Mutant[] = [
   {
     name: "learners-count",
     bug: "Learners count for quorums and votes.",
-    rule: "A learner receives everything and counts for nothing (thesis 4.2.1).",
+    rule: "A learner receives all entries but never counts toward a quorum (thesis 4.2.1).",
     point: 21,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/membership.js",
@@ -55,7 +55,7 @@ export const membership: readonly Mutant[] = [
   {
     name: "majority-of-others",
     bug: "A majority is counted without the leader: of two, one is enough.",
-    rule: "More than half of all voters (paper 5.2).",
+    rule: "A majority is more than half of all voters (paper 5.2).",
     point: 21,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/quorum.js",
@@ -65,7 +65,7 @@ export const membership: readonly Mutant[] = [
   {
     name: "votes-of-old-members",
     bug: "Votes are counted by the members of the last snapshot.",
-    rule: "By the last configuration in the candidate's log, committed or not (thesis 4.1).",
+    rule: "Votes are counted by the last configuration in the candidate's log, committed or not (thesis 4.1).",
     point: 22,
     foundBy: ["simulator"],
     file: "raft/candidate.js",
@@ -75,8 +75,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "members-of-first-start",
-    bug: "Behind a snapshot, the members are those of the cluster's beginning.",
-    rule: "Members are in the log and in the snapshot, and nowhere else (src/raft/README.md, Members).",
+    bug: "After a snapshot, the membership reverts to the cluster's initial one.",
+    rule: "The membership is stored only in the log and in snapshots (src/raft/README.md, Members).",
     point: 25,
     foundBy: ["simulator"],
     file: "replica/consensus/log-view.js",
@@ -85,8 +85,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "proposals-during-transfer",
-    bug: "A leader takes proposals while it hands over.",
-    rule: "Nothing new is taken until the successor leads or time is over (thesis 3.10).",
+    bug: "A leader accepts proposals during a leadership transfer.",
+    rule: "No proposals are accepted until the successor leads or the transfer times out (thesis 3.10).",
     point: 13,
     foundBy: ["simulator"],
     file: "raft/leader.js",
@@ -95,8 +95,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "transfer-before-caught-up",
-    bug: "The successor is told to campaign before it has everything.",
-    rule: "It is brought level first (thesis 3.10).",
+    bug: "The successor is asked to campaign before it has all entries.",
+    rule: "The successor catches up first (thesis 3.10).",
     point: 13,
     foundBy: ["simulator", "paper"],
     file: "raft/leader.js",
@@ -105,7 +105,7 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "transfer-never-given-up",
-    bug: "A leader whose successor does not campaign waits for it for ever.",
+    bug: "A leader waits forever for a successor that does not campaign.",
     rule: "A transfer ends after an election timeout (thesis 3.10).",
     point: 13,
     foundBy: ["simulator", "paper"],
@@ -115,8 +115,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "removed-leader-stays",
-    bug: "A leader that has removed itself leads on.",
-    rule: "It steps down when that is committed (thesis 4.2.2).",
+    bug: "A leader that has removed itself remains leader.",
+    rule: "A leader steps down when its removal is committed (thesis 4.2.2).",
     point: 21,
     foundBy: ["simulator"],
     file: "raft/leader.js",
@@ -125,8 +125,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "new-incarnation-keeps-acknowledgements",
-    bug: "A member that begins again with an empty disk keeps what it has acknowledged before.",
-    rule: "A new incarnation has nothing yet (src/node/README.md, Joining).",
+    bug: "A member that restarts with an empty disk is still credited with the entries that it acknowledged before.",
+    rule: "A new incarnation has no entries (src/node/README.md, Joining).",
     point: 17,
     foundBy: ["simulator", "paper"],
     file: "raft/peers.js",
@@ -145,7 +145,7 @@ export const membership: readonly Mutant[] = [
   {
     name: "silent-learner-promoted",
     bug: "A learner that does not answer becomes a voter.",
-    rule: "A learner is promoted while it is heard (thesis 4.2.1).",
+    rule: "A learner is promoted only while it is responding (thesis 4.2.1).",
     foundBy: ["paper"],
     file: "raft/peers.js",
     right: "now - peer.heardAt >= config.checkQuorumTicks",
@@ -153,8 +153,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "fewer-voters-commit-nothing",
-    bug: "Entries that a removal of a voter makes committed wait for the next answer.",
-    rule: "A new configuration is counted at once.",
+    bug: "Entries that reach a quorum through the removal of a voter are not committed until the next reply.",
+    rule: "The commit index is recomputed as soon as the configuration changes.",
     foundBy: ["paper"],
     file: "raft/leader.js",
     right: "this.#advanceCommit();\n        this.#confirmReads();",
@@ -162,8 +162,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "removed-leader-does-not-hand-over",
-    bug: "A leader that has removed itself does not hand over.",
-    rule: "It makes the best follower campaign, and steps down (thesis 4.2.2).",
+    bug: "A leader that has removed itself does not transfer leadership.",
+    rule: "A removed leader asks the most up-to-date follower to campaign, and steps down (thesis 4.2.2).",
     foundBy: ["paper"],
     file: "raft/leader.js",
     right: "this.#handOver();\n    }",
@@ -171,8 +171,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "transfer-respects-stickiness",
-    bug: "Voters refuse the successor that their leader has chosen, since they still hear that leader.",
-    rule: "A candidate that its leader has told to campaign is no disturbance (thesis 4.2.3).",
+    bug: "Voters reject the successor that their leader has chosen, because they still hear from that leader.",
+    rule: "A candidate that campaigns at its leader's request is not disruptive (thesis 4.2.3).",
     foundBy: ["paper"],
     file: "raft/raft.js",
     right: "this.#isSticky && !message.isTransfer",
@@ -180,8 +180,8 @@ export const membership: readonly Mutant[] = [
   },
   {
     name: "only-voter-pushes-leader-aside",
-    bug: "The only voter campaigns while the leader that hands over to it still leads.",
-    rule: "A member that knows a leader waits until that one hands over.",
+    bug: "The only voter campaigns while the leader that is transferring leadership to it still leads.",
+    rule: "A member that knows a leader waits for that leader to transfer leadership.",
     foundBy: ["paper"],
     file: "raft/follower.js",
     right: "this.#raft.leaderId === undefined && this.#raft.log",

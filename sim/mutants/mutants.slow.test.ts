@@ -56,7 +56,7 @@ for (const [name, small] of Object.entries(smallRuns)) {
   });
 }
 
-test("what is no bug escapes, and a patch without a place is told", async () => {
+test("a harmless change escapes, and a patch that matches nothing is reported", async () => {
   const harmless = {
     ...{ name: "harmless", bug: "", rule: "", foundBy: [], file: "raft/quorum.js" },
     right: "Math.floor(voters / 2) + 1",

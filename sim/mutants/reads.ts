@@ -5,7 +5,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "read-before-first-entry",
     bug: "A new leader answers reads before an entry of its own term is committed.",
-    rule: "Until then others know of commits that it does not (thesis 6.4).",
+    rule: "Until it commits an entry of its own term, a leader may not know the latest commit index (thesis 6.4).",
     point: 11,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/leader.js",
@@ -14,8 +14,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "read-joins-open-round",
-    bug: "A member's read takes the answers to a round that began before it.",
-    rule: "A round counts for reads that waited when it began (thesis 6.4).",
+    bug: "A member's read uses the replies to a round that started before the read.",
+    rule: "A round confirms only the reads that were waiting when it started (thesis 6.4).",
     point: 11,
     foundBy: ["simulator"],
     file: "raft/read-index.js",
@@ -25,7 +25,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "read-without-majority",
     bug: "A leader answers reads without asking whether it still leads.",
-    rule: "A majority has to say so after the read came (thesis 6.4).",
+    rule: "A majority must confirm the leadership after the read arrives (thesis 6.4).",
     point: 11,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/read-index.js",
@@ -34,8 +34,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "read-answer-of-another",
-    bug: "A late answer is taken for that of the request under way (etcd#20418).",
-    rule: "Each request to read has a name of its own.",
+    bug: "A late reply is mistaken for the reply to the current request (etcd#20418).",
+    rule: "Each read request has a unique ID.",
     point: 11,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/read-index.js",
@@ -44,7 +44,7 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "read-before-apply",
-    bug: "A read is answered when its index is known, and not when that is applied.",
+    bug: "A read is answered as soon as its index is known, before that index is applied.",
     rule: "A read waits until its index is applied (thesis 6.4).",
     point: 11,
     foundBy: ["simulator"],
@@ -54,8 +54,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "linearizable-reads-stale",
-    bug: "Linearizable reads are answered from what is applied here.",
-    rule: "They see every write acknowledged before they began (docs/concepts/consistency.md, Reads).",
+    bug: "Linearizable reads are answered from local state without confirmation.",
+    rule: "Linearizable reads see every write that was acknowledged before they started (docs/concepts/consistency.md, Reads).",
     point: 11,
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
@@ -64,8 +64,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "quorum-read-of-one",
-    bug: "A quorum read is content with the first answer.",
-    rule: "R voters in one round (docs/concepts/consistency.md, Reads).",
+    bug: "A quorum read completes after the first reply.",
+    rule: "A quorum read needs replies from R voters in one round (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
     right: "this.#replies.size >= Math.max(batch.readQuorum, majority)",
@@ -74,7 +74,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "quorum-read-of-earlier-round",
     bug: "A quorum read counts answers to a round that began before it.",
-    rule: "One complete round begun after the read (docs/concepts/consistency.md, Reads).",
+    rule: "A quorum read needs one complete round that started after the read (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/quorum-rounds.js",
     right: "this.#replies = new Map();",
@@ -82,7 +82,7 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "write-quorum-of-majority",
-    bug: "W is taken for the majority.",
+    bug: "A write waits for a majority instead of W voters.",
     rule: "A write is answered when W voters hold it (docs/concepts/consistency.md, Writes).",
     foundBy: ["simulator"],
     file: "replica/read/quorums.js",
@@ -100,8 +100,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "own-read-joins-open-round",
-    bug: "A leader's own read takes the answers to a round that began before it.",
-    rule: "A round counts for reads that waited when it began (thesis 6.4).",
+    bug: "A leader's own read uses the replies to a round that started before the read.",
+    rule: "A round confirms only the reads that were waiting when it started (thesis 6.4).",
     foundBy: ["storm", "paper"],
     file: "raft/read-index.js",
     right: "this.#waiting.tokens.push(token);",
@@ -109,8 +109,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "read-answer-to-former-process",
-    bug: "A node takes the answer to a read of its process before the restart for that of its own read.",
-    rule: "An answer names the process that has asked.",
+    bug: "A node mistakes the reply to a read from before its restart for the reply to a current read.",
+    rule: "A reply identifies the process that sent the request.",
     foundBy: ["storm", "paper"],
     file: "raft/follower.js",
     right: "if (boot !== this.#raft.config.boot)",
@@ -118,8 +118,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "last-voter-gone-read-waits",
-    bug: "A read waits for ever where a change of members leaves its leader as the only voter.",
-    rule: "A new configuration may complete the round: it is counted again.",
+    bug: "A read waits forever if a membership change leaves its leader as the only voter.",
+    rule: "A new configuration may complete a round, so its replies are counted again.",
     foundBy: ["paper"],
     file: "raft/leader.js",
     right: "this.#advanceCommit();\n        this.#confirmReads();",
@@ -137,7 +137,7 @@ export const reads: readonly Mutant[] = [
   {
     name: "forwarded-reads-forgotten",
     bug: "Reads that were forwarded to a leader are never answered once another one leads.",
-    rule: "A change of the leader fails the reads that the former one was asked for.",
+    rule: "A leader change fails the reads that were forwarded to the previous leader.",
     foundBy: ["paper"],
     file: "raft/raft.js",
     right: "this.failedReads.push(...this.forwardedReads.abandon());",
@@ -145,7 +145,7 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "lost-read-request-forgotten",
-    bug: "A follower does not repeat a request to read that was lost.",
+    bug: "A follower does not resend a lost read request.",
     rule: "A request without an answer is repeated with the next heartbeat.",
     foundBy: ["paper"],
     file: "raft/follower.js",
@@ -154,8 +154,8 @@ export const reads: readonly Mutant[] = [
   },
   {
     name: "repeated-read-answered-twice",
-    bug: "A leader answers each repetition of a request to read.",
-    rule: "A request has one answer in a round, however often it came.",
+    bug: "A leader answers every duplicate of a read request.",
+    rule: "A request gets one reply per round, however often it arrives.",
     foundBy: ["paper"],
     file: "raft/read-index.js",
     right: "if (!this.#inRound.has(from, request))",

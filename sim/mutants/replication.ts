@@ -5,7 +5,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "prior-term-counted",
     bug: "An entry of an earlier term is committed when a majority holds it.",
-    rule: "Only entries of the own term are counted (paper 5.4.2, fig. 8).",
+    rule: "Only entries of the leader's current term are committed by counting replicas (paper 5.4.2, fig. 8).",
     point: 1,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/leader.js",
@@ -14,7 +14,7 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "no-first-entry",
-    bug: "A new leader appends no entry of its own, so that what it found waits for the next write.",
+    bug: "A new leader appends no entry of its own, so entries of earlier terms stay uncommitted until the next write.",
     rule: "A term begins with an entry of the leader (paper 8).",
     point: 1,
     foundBy: ["simulator"],
@@ -25,7 +25,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "acknowledged-before-durable",
     bug: "A follower acknowledges entries that it has only in memory.",
-    rule: "Persist before the answer (paper fig. 2).",
+    rule: "State is persisted before the reply is sent (paper fig. 2).",
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/follower.js",
@@ -34,8 +34,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "overwritten-counts-as-durable",
-    bug: "What was replaced while it was being written counts as durable when that write is done.",
-    rule: "What is stable is durable and part of this log (raft/log.ts).",
+    bug: "Entries that were replaced during a disk write count as durable when that write completes.",
+    rule: "Stable entries are durable and part of the current log (raft/log.ts).",
     point: 6,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/log.js",
@@ -44,8 +44,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "heartbeat-acknowledges",
-    bug: "Who answers a heartbeat is taken to hold all that it was sent.",
-    rule: "It says that it follows, not that it holds anything (paper 5.3).",
+    bug: "A follower that answers a heartbeat is assumed to have all entries that were sent to it.",
+    rule: "A heartbeat reply confirms the leadership but acknowledges no entries (paper 5.3).",
     foundBy: ["simulator"],
     file: "raft/leader.js",
     right: "peer.answered(this.#raft.log.lastIndex);",
@@ -55,7 +55,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "leader-counts-memory",
     bug: "The leader counts itself for entries that are not on its own disk.",
-    rule: "It counts like any other voter: for what is durable (thesis 10.2.1).",
+    rule: "Like any other voter, the leader counts only for its durable entries (thesis 10.2.1).",
     point: 8,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/peers.js",
@@ -64,8 +64,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "old-append-truncates",
-    bug: "A repeated or late AppendEntries takes back what newer ones have brought.",
-    rule: "Only what contradicts is truncated (paper fig. 2: AppendEntries, 3).",
+    bug: "A duplicate or late AppendEntries removes entries that newer messages have appended.",
+    rule: "Only conflicting entries are truncated (paper fig. 2: AppendEntries, 3).",
     point: 9,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/log.js",
@@ -75,7 +75,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "appends-below-snapshot",
     bug: "Entries that the snapshot covers are appended again (RedisLabs/raft#49).",
-    rule: "What is committed is never replaced.",
+    rule: "Committed entries are never replaced.",
     point: 9,
     foundBy: ["simulator"],
     file: "raft/log.js",
@@ -84,7 +84,7 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "appends-anywhere",
-    bug: "A follower does not look whether the entry in front of the new ones is the leader's.",
+    bug: "A follower does not check that the entry before the new ones matches the leader's.",
     rule: "The consistency check of AppendEntries (paper 5.3).",
     point: 9,
     foundBy: ["simulator", "storm", "paper"],
@@ -94,8 +94,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "append-commits-too-far",
-    bug: "A follower commits all that its leader has committed, whether that has come or not.",
-    rule: "Only up to the last entry of the message (paper fig. 2: AppendEntries, 5).",
+    bug: "A follower adopts the leader's commit index even if it has not received those entries.",
+    rule: "A follower commits only up to the last entry of the message (paper fig. 2: AppendEntries, 5).",
     foundBy: ["simulator"],
     file: "raft/follower.js",
     right: "Math.min(commitIndex, last)",
@@ -104,7 +104,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "heartbeat-commits-too-far",
     bug: "Heartbeats carry the commit index, also to a follower that may not have those entries.",
-    rule: "Only as far as the follower is known to match.",
+    rule: "The commit index in a heartbeat does not exceed the follower's match index.",
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/peers.js",
     right: "const commitIndex = Math.min(match, log.commitIndex);",
@@ -113,7 +113,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "applied-before-commit",
     bug: "Entries are applied when they are durable here.",
-    rule: "Only what is committed is applied (paper 5.3): no dirty reads.",
+    rule: "Only committed entries are applied (paper 5.3), so there are no dirty reads.",
     foundBy: ["simulator"],
     file: "replica/consensus/consensus.js",
     right: "host.mayApply(applyIndex);",
@@ -121,8 +121,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "applied-before-durable",
-    bug: "What others hold is applied before it is on the own disk, which may lose it (etcd#10508).",
-    rule: "A snapshot never holds what the own log could lose.",
+    bug: "A committed entry is applied before it is on the local disk, which may lose it (etcd#10508).",
+    rule: "A snapshot never contains entries that the local log could lose.",
     point: 7,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/log.js",
@@ -131,7 +131,7 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "lost-entries-forgotten",
-    bug: "What was lost on its way to a follower is never sent again.",
+    bug: "Entries that were lost in transit to a follower are never resent.",
     rule: "AppendEntries is repeated until it is acknowledged (paper 5.3).",
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/progress.js",
@@ -140,8 +140,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "unbounded-window",
-    bug: "Entries go into a full window.",
-    rule: "What is on its way to a follower is bounded (thesis 10.2.1).",
+    bug: "Entries are sent although the in-flight window is full.",
+    rule: "The entries in flight to a follower are bounded (thesis 10.2.1).",
     point: 20,
     foundBy: ["simulator", "paper"],
     file: "raft/peers.js",
@@ -150,8 +150,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "unbounded-uncommitted",
-    bug: "A leader that nobody answers takes proposals without a bound.",
-    rule: "What is not committed is bounded (raft/config.ts).",
+    bug: "A leader that gets no replies accepts proposals without limit.",
+    rule: "Uncommitted entries are bounded (raft/config.ts).",
     point: 20,
     foundBy: ["simulator", "paper"],
     file: "raft/leader.js",
@@ -160,8 +160,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "acknowledges-whole-log",
-    bug: "A follower acknowledges all that its log holds, and not only what the message has confirmed.",
-    rule: "Entries behind those of the message may be of another leader (paper fig. 2: AppendEntries).",
+    bug: "A follower acknowledges its entire log instead of only the entries that the message has confirmed.",
+    rule: "Entries after those in the message may come from another leader (paper fig. 2: AppendEntries).",
     foundBy: ["storm", "paper"],
     file: "raft/follower.js",
     right: "const last = previous.index + entries.length;",
@@ -170,7 +170,7 @@ export const replication: readonly Mutant[] = [
   {
     name: "append-commits-unconfirmed",
     bug: "A follower commits entries of its log that the message has not confirmed.",
-    rule: "Only up to the last entry of the message (paper fig. 2: AppendEntries, 5).",
+    rule: "A follower commits only up to the last entry of the message (paper fig. 2: AppendEntries, 5).",
     foundBy: ["storm", "paper"],
     file: "raft/follower.js",
     right: "Math.min(commitIndex, last)",
@@ -232,8 +232,8 @@ export const replication: readonly Mutant[] = [
   },
   {
     name: "broken-link-unnoticed",
-    bug: "A leader goes on sending entries ahead to a follower whose connection has broken.",
-    rule: "After a broken connection the leader probes what has arrived.",
+    bug: "A leader keeps pipelining entries to a follower whose connection has broken.",
+    rule: "After a broken connection, the leader probes the follower's log.",
     foundBy: ["paper"],
     file: "raft/peers.js",
     right: 'if (peer?.state === "replicate")',

@@ -4,8 +4,8 @@ import type { Mutant } from "./mutant.ts";
 export const sessions: readonly Mutant[] = [
   {
     name: "sessions-not-in-snapshot",
-    bug: "A snapshot has no sessions, so a retry behind it is applied again.",
-    rule: "What is known of sessions is state (thesis 6.3).",
+    bug: "A snapshot omits sessions, so a write that is retried after it is applied again.",
+    rule: "Sessions are replicated state (thesis 6.3).",
     point: 19,
     foundBy: ["simulator"],
     file: "engine/snapshot/image.js",
@@ -15,7 +15,7 @@ export const sessions: readonly Mutant[] = [
   {
     name: "retry-applied-again",
     bug: "A session's write that was applied before is applied again.",
-    rule: "A retry is answered from memory (thesis 6.3).",
+    rule: "A retry gets the stored reply (thesis 6.3).",
     point: 19,
     foundBy: ["simulator"],
     file: "engine/commands/internal/sessions.js",
@@ -54,7 +54,7 @@ export const sessions: readonly Mutant[] = [
   },
   {
     name: "unknown-said-to-be-lost",
-    bug: "A write that was proposed and is not known to be committed is said not to be applied.",
+    bug: "A write that was proposed but is not known to be committed is reported as not applied.",
     rule: "Once proposed, the outcome is unknown (docs/concepts/consistency.md, Writes).",
     foundBy: ["simulator"],
     file: "replica/write/write-queue.js",
@@ -63,7 +63,7 @@ export const sessions: readonly Mutant[] = [
   },
   {
     name: "read-overtakes-writes",
-    bug: "A read does not wait behind the writes that its connection has under way.",
+    bug: "A read does not wait for the pending writes of its connection.",
     rule: "The commands of a connection take effect in the order sent (docs/concepts/consistency.md, Reads).",
     foundBy: ["simulator"],
     file: "replica/read/reads.js",
@@ -72,7 +72,7 @@ export const sessions: readonly Mutant[] = [
   },
   {
     name: "cluster-time-of-wall-clock",
-    bug: "The leader takes its wall clock for the time.",
+    bug: "The leader uses its wall clock as cluster time.",
     rule: "Cluster time never goes back and never jumps (src/replica/apply/cluster-time.ts).",
     point: 18,
     foundBy: ["simulator"],

@@ -14,8 +14,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "reported-before-written",
-    bug: "Entries count as durable as soon as the log has taken them.",
-    rule: "Reported is what is on the disk (raft/README.md, duty 1).",
+    bug: "Entries count as durable as soon as the log has accepted them.",
+    rule: "Only data that is on disk is reported as saved (raft/README.md, duty 1).",
     point: 6,
     foundBy: ["simulator"],
     file: "replica/consensus/persister.js",
@@ -24,8 +24,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "hard-state-not-waited-for",
-    bug: "Term and vote are on their way to the disk when they are reported as saved.",
-    rule: "Reported is what is on the disk (raft/README.md, duty 1).",
+    bug: "Term and vote are reported as saved while they are still being written.",
+    rule: "Only data that is on disk is reported as saved (raft/README.md, duty 1).",
     point: 6,
     foundBy: ["simulator"],
     file: "replica/consensus/persister.js",
@@ -34,7 +34,7 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "name-not-synced",
-    bug: "A small file is put in the place of the old one, and the directory is not synced.",
+    bug: "A small file replaces the old one, but the directory is not synced.",
     rule: "A rename is durable when its directory was synced.",
     point: 14,
     foundBy: ["simulator"],
@@ -54,8 +54,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "failed-write-ignored",
-    bug: "After a failed write or sync the log goes on as if it had been done.",
-    rule: "A failed sync is never tried again: what it should have written is not known.",
+    bug: "After a failed write or sync, the log continues as if it had succeeded.",
+    rule: "A failed sync is never retried, because it is unknown which data reached the disk.",
     point: 15,
     foundBy: ["simulator"],
     file: "log/wal/writer.js",
@@ -68,8 +68,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "corrupt-middle-cut",
-    bug: "A log is cut at the first bad record, whatever stands behind it.",
-    rule: "Only an unfinished write at the end is cut; all else is damage (Protocol-Aware Recovery).",
+    bug: "A log is truncated at the first bad record, regardless of what follows it.",
+    rule: "Only an incomplete write at the end is truncated; anything else is corruption (Protocol-Aware Recovery).",
     point: 16,
     foundBy: ["simulator"],
     file: "log/wal/scan.js",
@@ -78,8 +78,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "witness-ignored",
-    bug: "An unfinished record is cut, though one behind it says that it was on the disk.",
-    rule: "Only an unfinished write at the end is cut; all else is damage (Protocol-Aware Recovery).",
+    bug: "An incomplete record is truncated although a later record shows that it was on disk.",
+    rule: "Only an incomplete write at the end is truncated; anything else is corruption (Protocol-Aware Recovery).",
     point: 16,
     foundBy: ["simulator"],
     file: "log/wal/scan.js",
@@ -88,8 +88,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "snapshot-not-synced",
-    bug: "A snapshot takes the place of the log before its bytes are on the disk.",
-    rule: "The log goes when what covers it is durable.",
+    bug: "A snapshot replaces the log before the snapshot is on disk.",
+    rule: "Log entries are deleted only when the snapshot that covers them is durable.",
     point: 10,
     foundBy: ["simulator"],
     file: "log/snapshots/snapshot-file.js",
@@ -99,7 +99,7 @@ export const storage: readonly Mutant[] = [
   {
     name: "installed-without-truncation",
     bug: "A snapshot is installed, and the log that it contradicts stays.",
-    rule: "A snapshot takes the place of the whole log (paper 7).",
+    rule: "A snapshot replaces the entire log (paper 7).",
     point: 10,
     foundBy: ["simulator"],
     file: "replica/consensus/snapshot-exchange.js",
@@ -119,7 +119,7 @@ export const storage: readonly Mutant[] = [
   {
     name: "compacted-too-far",
     bug: "The log is dropped up to what is applied, beyond the snapshot.",
-    rule: "Only what a durable snapshot covers is dropped.",
+    rule: "Only entries that a durable snapshot covers are dropped.",
     point: 10,
     foundBy: ["simulator"],
     file: "replica/snapshots/snapshotter.js",
@@ -128,8 +128,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "seam-not-mended",
-    bug: "A log that a crash has left behind its snapshot goes on where it ended.",
-    rule: "Where the snapshot is ahead, the log begins anew behind it.",
+    bug: "A log that ends before its snapshot after a crash continues from its old end.",
+    rule: "If the snapshot is ahead of the log, the log restarts after the snapshot.",
     point: 10,
     foundBy: ["simulator"],
     file: "log/wal/wal.js",
@@ -138,7 +138,7 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "failed-snapshot-waited-for",
-    bug: "A follower whose snapshot did not arrive is waited for for ever (dgraph#2707).",
+    bug: "A leader waits forever for a follower whose snapshot did not arrive (dgraph#2707).",
     rule: "A transfer ends, and then the follower is probed again.",
     point: 10,
     foundBy: ["simulator", "storm", "paper"],
@@ -148,8 +148,8 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "pending-snapshot-kept",
-    bug: "A follower that has installed one snapshot takes no other (camunda#10183).",
-    rule: "What is installed is no longer pending.",
+    bug: "A follower that has installed one snapshot accepts no other (camunda#10183).",
+    rule: "An installed snapshot is no longer pending.",
     point: 10,
     foundBy: ["simulator"],
     file: "replica/snapshots/snapshot-receiver.js",
@@ -158,7 +158,7 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "snapshot-over-committed",
-    bug: "A late snapshot takes back entries that are committed behind it.",
+    bug: "A late snapshot discards committed entries that follow it.",
     rule: "A snapshot that the log already covers is ignored (paper 7).",
     foundBy: ["storm", "paper"],
     file: "raft/follower.js",
@@ -167,7 +167,7 @@ export const storage: readonly Mutant[] = [
   },
   {
     name: "failed-snapshot-sent-at-once",
-    bug: "A leader sends a snapshot that failed again at once, and so again and again.",
+    bug: "A leader resends a failed snapshot immediately, in an endless loop.",
     rule: "After a failed snapshot the leader probes the follower, with the next heartbeat.",
     foundBy: ["paper"],
     file: "raft/progress.js",

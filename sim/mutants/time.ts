@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const time: readonly Mutant[] = [
   {
     name: "wall-clock-followed-at-once",
-    bug: "Keys with a point of the calendar follow the leader's wall clock as soon as it jumps.",
+    bug: "Keys with an absolute expiry time follow the leader's wall clock as soon as it jumps.",
     rule: "A clock that is wrong for a moment expires nothing.",
     point: 18,
     foundBy: ["simulator"],
@@ -14,8 +14,8 @@ export const time: readonly Mutant[] = [
   },
   {
     name: "wall-clock-never-followed",
-    bug: "Nobody corrects wall time when a clock was set.",
-    rule: "A key with a point of the calendar ends at that point, some seconds after a correction at the latest.",
+    bug: "Wall time is not corrected after a clock is adjusted.",
+    rule: "A key with an absolute expiry time expires at that time, or at most a few seconds after a clock correction.",
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/own-entries.js",
@@ -24,8 +24,8 @@ export const time: readonly Mutant[] = [
   },
   {
     name: "one-wall-clock-believed",
-    bug: "Wall time follows the clock of the leader, though those of all others show another time.",
-    rule: "No single member whose clock is wrong ends keys.",
+    bug: "Wall time follows the leader's clock although all other members' clocks disagree.",
+    rule: "A single member with a wrong clock cannot expire keys.",
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/cluster-time.js",
@@ -34,8 +34,8 @@ export const time: readonly Mutant[] = [
   },
   {
     name: "sleep-not-counted",
-    bug: "The monotonic clock stands still while a machine sleeps, and is believed.",
-    rule: "Leases, elections and lives of keys go on while a machine sleeps.",
+    bug: "The monotonic clock is trusted although it stops while a machine is suspended.",
+    rule: "Leases, election timeouts and TTLs keep running while a machine is suspended.",
     point: 18,
     foundBy: ["simulator"],
     file: "platform/steady-time.js",

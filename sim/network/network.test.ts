@@ -159,7 +159,7 @@ test("some are repeated, some are overtaken, and none of them is lost", async ()
   assert.ok(net.faults.of("repeated") > 60 && overtaken > 60, `${net.faults.of("repeated")} ${overtaken}`);
 });
 
-test("a flipped bit is found; what is under way behind it is lost, and the sender is told", async () => {
+test("a flipped bit is detected; later messages in flight are lost, and the sender is notified", async () => {
   for (let seed = 1; seed <= 50; seed++) {
     const net = new Net({}, seed);
     const [a, b] = await net.pair();
@@ -236,7 +236,7 @@ test("a machine that is off says nothing", async () => {
   assert.ok(a.heard.length > 0 && a.heard.every((text) => text === "b unreachable"), `${a.heard}`);
 });
 
-test("behind a cut nobody is refused, in neither direction", async () => {
+test("across a partition no connection is refused, in either direction", async () => {
   for (const cut of [
     ["a", "b"],
     ["b", "a"],
@@ -264,7 +264,7 @@ test("what a dead process sent is still under way, and what it sends is not", as
   );
 });
 
-test("a paused process hears all of it when it goes on", async () => {
+test("a paused process receives all messages when it resumes", async () => {
   const net = new Net();
   const [a, b] = await net.pair();
   b.process.pause();
@@ -291,7 +291,7 @@ test("a half-open connection swallows everything until it times out", async () =
   assert.deepEqual(b.heard, ["4"]);
 });
 
-test("bulk takes its time, and what must not wait does not stand behind it", async () => {
+test("bulk data takes time, and urgent messages do not queue behind it", async () => {
   const net = new Net({ bytesPerMs: 100 });
   const [a, b] = await net.pair();
   a.sayBulk("b", 100_000);
@@ -337,7 +337,7 @@ test("what waits for a slow link is there soon after it is healed, in order and 
   );
 });
 
-test("what has no room is lost, also while nobody answers or the receiver sleeps", async () => {
+test("messages that do not fit are lost, also while nobody answers or the receiver is suspended", async () => {
   const net = new Net({ queueBytesMax: 1_000, stallMsMax: 1e9 });
   const [a, b] = await net.pair();
   b.process.pause();

@@ -26,7 +26,7 @@ test("an empty node under a known name is not asked for its former self's vote, 
   assert.ok(!mayHear(other, again, true));
 });
 
-test("who was away while a node began anew hears it, asks nobody of that name, and answers", () => {
+test("a member that was away while a node started over learns of it, asks no node of that name, and answers", () => {
   const [away, again] = [end("n3", "1", 5, before), end("n2", "2", 9, after)];
   assert.ok(mayHear(away, again, false));
   assert.ok(!mayHear(again, away, false));

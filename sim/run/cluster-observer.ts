@@ -175,7 +175,7 @@ export class ClusterObserver implements NodeObserver {
     if (before === undefined) this.#revisions.set(pending, revision);
     else if (before !== revision)
       this.violations.add(
-        `${pending.process}'s ${JSON.stringify(wire)} was carried out twice: at revision ${before}, and as ${revision} by ${life.id}.`,
+        `${pending.process}'s ${JSON.stringify(wire)} was executed twice: at revision ${before}, and as ${revision} by ${life.id}.`,
       );
     if (pending.revision !== undefined) return;
     pending.revision = revision;

@@ -60,7 +60,7 @@ test("a thread that ends takes its seed with it, and no other one", async () => 
   });
 });
 
-test("a run whose time does not go on ends", () => {
+test("a run ends if its time does not advance", () => {
   const progress = new Progress();
   for (let second = 0; second < 3; second++)
     for (let i = 0; i < 900_000; i++) progress.at(1_000 * second, 900_000 * second + i);

@@ -23,7 +23,7 @@ test("all sizes and all kinds of faults occur, each kind in many of the runs, an
   for (const count of [0, 1, 2]) assert.ok(draws.some(({ faults }) => faults.length === count));
 });
 
-test("a seed draws the same knobs, and each is told in one line of its own", () => {
+test("a seed draws the same knobs, and each is printed on its own line", () => {
   assert.deepEqual(drawKnobs(new Prng(5)), draws[5]);
   const lines = draws.map(describeKnobs);
   for (const line of lines) assert.doesNotMatch(line, /\n|undefined|NaN/);

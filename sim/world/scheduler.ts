@@ -51,7 +51,7 @@ export class Scheduler {
 
   /** Schedules an existing event that is not currently in the queue. */
   again(event: SimEvent, atMs: number): void {
-    assert(atMs >= this.nowMs, "time only goes on");
+    assert(atMs >= this.nowMs, "an event cannot be scheduled in the past");
     event.atMs = atMs;
     event.number = ++this.#number;
     this.#rise(event);
@@ -69,7 +69,7 @@ export class Scheduler {
    */
   runUntil(isDone: () => boolean, limitMs: number): Promise<boolean> {
     return inOwnTurn(() => {
-      assert(!this.#isRunning, "time goes on once");
+      assert(!this.#isRunning, "the scheduler is already running");
       this.#isRunning = true;
       try {
         return this.#loop(isDone, limitMs);

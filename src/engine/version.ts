@@ -31,7 +31,10 @@ export const introducedIn = {
    * members have the same state. Release 0.2.0.
    */
   containment: 8,
-  /** Limits that allow what Redis executes in seconds (replicated-limits.ts), and Redis 8 commands. Release 0.2.0. */
+  /**
+   * Higher limits, so that commands that take Redis a few seconds are accepted (replicated-limits.ts), and
+   * Redis 8 commands. Release 0.2.0.
+   */
   productionSizes: 8,
 } as const;
 
@@ -63,9 +66,10 @@ export const legacyRedisVersion = "7.0.15";
 export const redisVersion = "8.4.0";
 
 /**
- * Returns the Redis version to report at an engine version. The new commands are unavailable until a rolling
- * upgrade from 0.1.0 is complete. Lower engine versions run no scripts, and a new cluster passes through them
- * while its first clients may already be connecting, so they report the current version.
+ * Returns the Redis version to report: `legacyRedisVersion` at engine version 7, and `redisVersion` at all
+ * others. A cluster stays at version 7, without the Redis 8 commands, until its rolling upgrade from 0.1.0 is
+ * complete. Lower versions report `redisVersion` because a new cluster passes through them while its first
+ * clients may already be connecting. They run no scripts, so the value cannot reach the replicated state.
  */
 export function redisVersionAt(engineVersion: number): string {
   return engineVersion === introducedIn.applications ? legacyRedisVersion : redisVersion;

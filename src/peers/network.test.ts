@@ -180,7 +180,11 @@ test("a member that advertises an unreachable address is dialed at the one in --
   await using again = await Peer.start("n2", { port: given.port, told: inside, boot: 2 });
   again.knows(one);
   await until(() => one.network.isUp("n2") && again.network.isUp("n1"));
-  assert.equal(one.network.addressOf("n2"), `127.0.0.1:${given.port}`, "others are told what answers");
+  assert.equal(
+    one.network.addressOf("n2"),
+    `127.0.0.1:${given.port}`,
+    "others receive the address that answers",
+  );
   one.knows(again, { peer: `127.0.0.1:${given.port}` });
   assert.equal(one.network.movedTo("n2"), undefined, "what does not answer is not written down");
 });

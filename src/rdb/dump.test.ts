@@ -100,7 +100,7 @@ test("a payload with a wrong version or checksum is rejected with the Redis erro
 const refusals: readonly (readonly [what: string, dump: Buffer, message: RegExp])[] = [
   ["a payload without a value", payload(0, Buffer.alloc(0)).subarray(0), /the value is cut off, at byte 1$/],
   ["an unknown type", payload(99, Buffer.from("\x01a")), /the unknown type 99/],
-  ["bytes behind the value", payload(0, Buffer.from("\x01ab")), /more bytes than the value has, at byte 3$/],
+  ["bytes after the value", payload(0, Buffer.from("\x01ab")), /more bytes than the value has, at byte 3$/],
   ["a list without items", payload(1, Buffer.from([0])), /without elements/],
   ["a claim of many items", payload(1, Buffer.from("81ffffffffffffffff0161", "hex")), /cut off/],
   ["a claim of a long text", payload(0, Buffer.from("80ffffffff61", "hex")), /a text of 4294967295 bytes/],

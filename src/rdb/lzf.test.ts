@@ -9,7 +9,7 @@ function pack(bytes: Uint8Array, room = bytes.length - 4): Buffer {
   assert.ok(size <= Math.max(room, 0));
   assert.ok(
     into.subarray(4 + Math.max(room, 0)).every((byte) => byte === 0xee) || room < 0,
-    "no byte beyond the room",
+    "no byte is written past the output range",
   );
   return into.subarray(4, 4 + size);
 }

@@ -204,7 +204,7 @@ export class DurableMember implements Persistence, FailureHandler {
     reached(isEnough ? "disk-space-recovered" : "disk-almost-full");
     this.#isShortOfSpace = !isEnough;
     if (isEnough) logger.info("the disk has free space again: writes are accepted");
-    else logger.error("the disk is almost full: writes that may need room are refused until there is some");
+    else logger.error("the disk is almost full: writes that add data are rejected until space is freed");
     this.#supervisor?.upkeep.spaceChanged(isEnough);
   }
 

@@ -151,7 +151,7 @@ export class Loader {
     // Warn even if no entries follow the snapshot, because a crash may have lost all of them.
     if (syncsLate && log.lastIndex > 0) {
       this.#logger.info(
-        `fsync interval: if the machine stopped, up to a second of writes behind entry ${log.lastIndex} may be lost`,
+        `fsync interval: if the machine stopped, up to a second of writes after entry ${log.lastIndex} may be lost`,
       );
     }
     const placed = configurationAt(configurations, index) ?? placedOf(base, first);

@@ -151,7 +151,7 @@ function sorted(keys: ReadonlyMap<string, string>): [string, string][] {
   return [...keys].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("a watch starts the history, and a watch from an earlier revision is told that it was compacted", () => {
+test("a watch starts the history, and a watch from an earlier revision ends as compacted", () => {
   const setting = new Setting();
   setting.client.run("SET", "k1", 1);
   setting.client.run("SET", "k1", 2);

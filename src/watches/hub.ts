@@ -205,8 +205,8 @@ class Feed {
   }
 
   /**
-   * Moves the groups with the most pending changes to the catch-up set, which is served in small batches per
-   * event loop iteration.
+   * Moves the groups with the most pending changes from `#live` to `#lagging`. Lagging groups receive their
+   * changes in small batches, one per event loop iteration.
    */
   #postponeBusiest(touched: Set<WatchGroup>, matches: number): void {
     const average = matches / touched.size;
@@ -246,9 +246,9 @@ class Feed {
   }
 
   /**
-   * Ends watches whose next revision has been compacted. After a restore from backup, it also ends watches
-   * that start far in the future. Their revision comes from another restored cluster, so they would wait
-   * forever.
+   * Ends watches whose next revision has been compacted. If this cluster was restored from a backup, also
+   * ends watches whose next revision is more than `limits.watchAheadRevisionsMax` ahead of the current one.
+   * Such a revision was issued by another restored cluster, so the watch would wait for it forever.
    */
   #endCompacted(groups: Iterable<WatchGroup>): void {
     const { reader } = this.#parts;

@@ -171,10 +171,10 @@ const programs = {
   "bullmq does each job once": bullmq,
   "redlock keeps its lock": redlock,
   "rate-limiter-flexible keeps its count": rateLimiter,
-  "socket.io with redis-adapter goes on": socketIo(({ connect }, key) =>
+  "socket.io with redis-adapter keeps working": socketIo(({ connect }, key) =>
     createAdapter(connect(), connect(), { key }),
   ),
-  "socket.io with redis-streams-adapter goes on": socketIo(({ connect }, name) =>
+  "socket.io with redis-streams-adapter keeps working": socketIo(({ connect }, name) =>
     createStreamsAdapter(connect(), { streamName: name, channelPrefix: name }),
   ),
   "connect-redis keeps its session": connectRedis,

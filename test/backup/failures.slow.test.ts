@@ -94,7 +94,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     while (!existsSync(`${file}.partial`)) await new Promise((resolve) => setImmediate(resolve));
     running.process.kill(signal);
     const { code, stderr } = await running.ended;
-    assert.deepEqual([code, stderr], [1, "kvorum: interrupted: nothing was left behind\n"]);
+    assert.deepEqual([code, stderr], [1, "kvorum: interrupted: no file was created\n"]);
     assert.deepEqual(readdirSync(folder.path), []);
   });
 }

@@ -114,11 +114,11 @@ export const strikes: Readonly<Record<StrikeName, Strike>> = {
     },
   },
   "full-disk": {
-    says: "a disk takes no more bytes, and has room again",
+    says: "a disk fills up, and then has free space again",
     strike: (fleet, random) => wounded(fleet, random, random.pick(fleet.alive), "full"),
   },
   "failing-disk": {
-    says: "a disk refuses everything; it is mended while the node is down",
+    says: "a disk fails every call, and is repaired while the node is down",
     strike: (fleet, random) => wounded(fleet, random, random.pick(fleet.alive), "failing"),
   },
   "hung-disk": {
@@ -174,7 +174,7 @@ export const strikes: Readonly<Record<StrikeName, Strike>> = {
     },
   },
   "rolling-restart": {
-    says: "each node stops in order and starts again, one behind the other",
+    says: "each node shuts down cleanly and restarts, one after the other",
     isHarmless: true,
     strike: async (fleet) => {
       for (const id of fleet.alive) {

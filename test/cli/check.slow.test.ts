@@ -156,7 +156,7 @@ test("a path that is not a data directory is rejected in one line", async () => 
   }
 });
 
-test("a member that failed the state check is told to start, not to restore", async () => {
+test("the advice for a member that failed the state check is to start it, not to restore it", async () => {
   using folder = new TemporaryFolder();
   const directory = join(folder.path, "n1");
   await killedNode(directory);

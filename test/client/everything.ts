@@ -51,7 +51,7 @@ export class Everything {
   /** Checks that another client reads what the callers were told. */
   async judge(other: KvClient): Promise<void> {
     const [left, right] = await other.getMany([this.#key("left"), this.#key("right")]);
-    assert.equal(left, right, "a transaction is carried out as a whole");
+    assert.equal(left, right, "a transaction is executed atomically");
     for (const kind of ["increment", "cas", "transaction", "lent"] as const) {
       const { known, inDoubt } = this.#tally(kind);
       const value = Number(await other.get(this.#key(kind === "transaction" ? "left" : kind)));

@@ -250,7 +250,7 @@ test("the history is linearizable and has no errors while leaders are killed, pa
       judgement.violations.map(({ text }) => text),
     );
     assert.deepEqual(violations, []);
-    assert.deepEqual([...errors], [], "nobody was told of it");
+    assert.deepEqual([...errors], [], "no error was reported");
     t.diagnostic(`${counts.known} operations, the longest took ${Math.round(longestMs)} ms`);
   }
   const stale = told.operations.filter(({ mode }) => mode === "stale");

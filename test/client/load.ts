@@ -40,7 +40,7 @@ export class Load {
           const value = `${number}-${i}`;
           await this.client.set(`own-${number}`, value);
           const read = await this.client.get(`own-${number}`);
-          if (read !== value) throw new Error(`read ${read} behind a write of ${value}`);
+          if (read !== value) throw new Error(`read ${read} after a write of ${value}`);
         }
       } catch (error) {
         this.errors.push(error as KvClientError);

@@ -87,7 +87,7 @@ test("once an outcome is unknown, neither a refusal nor a new session resolves t
   });
   await having(leader(unknown, "-NOSESSION unknown", 1), async (client, server) => {
     await assert.rejects(client.increment("n"), { code: "UNKNOWN_OUTCOME", applied: "maybe" });
-    assert.deepEqual(numbersOf(server), ["1/1", "1/1"], "it goes on under no other number");
+    assert.deepEqual(numbersOf(server), ["1/1", "1/1"], "it is retried with the same sequence number");
   });
 });
 

@@ -264,5 +264,5 @@ test("a revision reported while the continuity of revisions is in doubt still co
   held[0]!();
   await read;
   for (let i = 0; i < 20 && awaited.at(-1) === "0"; i++) await client.get("k", stale);
-  assert.equal(awaited.at(-1), "7", "it was told that there is more than the 5 of the other answer");
+  assert.equal(awaited.at(-1), "7", "it has learned of a later position than the 5 of the other reply");
 });

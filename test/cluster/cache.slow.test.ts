@@ -94,7 +94,7 @@ for (const [where, members, write] of [
     assert.deepEqual((await errors).flat(), []);
     assert.ok(most <= 1.02, `a member had ${most} of its limit`);
     const left = Number(await clients[0].call("DBSIZE"));
-    assert.ok(left > 7_000, `${left} keys have room in 12 MB`);
+    assert.ok(left > 7_000, `${left} keys fit in 12 MB`);
   });
 
 test("a follower refuses writes when a volatile policy finds no more keys", patient, async () => {

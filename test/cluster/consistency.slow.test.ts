@@ -78,7 +78,7 @@ for (const place of ["the leader", "a follower"]) {
       const replies = await client.replies(2);
       reply = replies[0];
       if (/^(OK|-UNDER_REPLICATED this was applied)/.test(String(reply))) applied = String(value);
-      assert.equal(replies[1], applied, "the read behind it is answered, whatever becomes of the write");
+      assert.equal(replies[1], applied, "the following read is answered, whatever happens to the write");
     }
     assert.match(
       String(reply),

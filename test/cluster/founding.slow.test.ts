@@ -139,7 +139,7 @@ test("of two copies of a directory, only the newer one is accepted as the member
   }
 });
 
-test("a text protocol client is told the leader, and can read from any member", async () => {
+test("a text protocol client is given the leader's address, and can read from any member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n2", "SET", "a", "1"), "OK");
   const leaders = await Promise.all(["n1", "n2", "n3"].map((id) => say(cluster, id, "WHO_IS_LEADER")));

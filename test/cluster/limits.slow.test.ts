@@ -174,7 +174,7 @@ for (const name of ["sentinel", "etcd", "redis"] as const)
     assert.equal(await takenFrom("127.0.0.3"), name === "redis" ? 9 : 10);
   });
 
-excess("one host that takes all connections for HTTP, and a long request of a stranger", async () => {
+excess("one host that takes all HTTP connections, and a long unauthenticated request", async () => {
   await using crowd = new Crowd(ports.http);
   const probe = "GET /healthz HTTP/1.1\r\nHost: node\r\n\r\n";
   for (let i = 0; i < limits.httpConnectionsMax; i++) await crowd.ask("127.0.0.2", probe);
@@ -183,7 +183,7 @@ excess("one host that takes all connections for HTTP, and a long request of a st
   assert.match(await crowd.ask("127.0.0.3", long), /^HTTP\/1.1 401/);
 });
 
-excess("a stranger at the port for Sentinel", async () => {
+excess("an unauthenticated client on the Sentinel port", async () => {
   const sentinel = { host: cluster.hostOf(leader), port: ports.sentinel };
   using stranger = await RawClient.connect(sentinel.port, sentinel.host);
   const refused = [
@@ -209,7 +209,7 @@ excess("a stranger at the port for Sentinel", async () => {
   }
 });
 
-excess("a stranger at the port for etcd, with long requests and many calls", async () => {
+excess("an unauthenticated client on the etcd port, with long requests and many calls", async () => {
   const host = cluster.hostOf(leader);
   await using stranger = await GrpcClient.connect(ports.etcd, host);
   const long = { name: "root", password: "x".repeat(2 * limits.unauthenticatedRequestBytesMax) };
@@ -227,7 +227,7 @@ excess("a storm of connections that come and go", async () => {
   for (let wave = 0; wave < 20; wave++) leave(await connected(100));
 });
 
-excess("strangers that do not log in, and one that sends a byte now and then", async () => {
+excess("clients that never authenticate, and one that occasionally sends a byte", async () => {
   const before = await endedAt(leader, "login-timeout");
   const clients = await connected(10);
   for (const port of [ports.etcd, ports.sentinel])

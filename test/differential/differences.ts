@@ -354,7 +354,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "`SESSION`",
     file: "test/server/sessions.test.ts",
-    test: "what would be refused without a number is refused with one, and can be mended under the same",
+    test: "a command that is rejected without a sequence number is rejected with one, and can be corrected under the same number",
   },
   {
     title: "`KVORUM`",
@@ -485,7 +485,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
   {
     title: "`PUBLISH` and `PUBSUB` on a member of a cluster",
     file: "test/pubsub/cluster.slow.test.ts",
-    test: "messages reach the subscribers of all members, and go on when the leader is killed",
+    test: "messages reach the subscribers of all members, also after the leader is killed",
   },
   {
     title: "A message to the client that publishes it",

@@ -73,7 +73,7 @@ export const regressions: readonly Regression[] = [
     says: "BITFIELD a OVERFLOW SAT SET i8 0 -9223372036854775808 GET i8 0 SET u8 8 -1 GET u8 8 SET i63 16 -9223372036854775808",
   },
   {
-    about: "BITFIELD makes room for what it then refuses to write",
+    about: "BITFIELD grows the value for a write that it then rejects",
     says: "BITFIELD a OVERFLOW FAIL SET u8 100 256 | STRLEN a",
   },
   {
@@ -114,7 +114,7 @@ export const regressions: readonly Regression[] = [
     says: "SELECT 1 | SET a 1 | SELECT 0 | WATCH a | @1 SWAPDB 0 1 | MULTI ; EXEC",
   },
   {
-    about: "what SELECT refuses in a transaction selects nothing for the commands behind it",
+    about: "a rejected SELECT in a transaction does not affect the commands after it",
     says: "MULTI ; SELECT 01 ; SET a 1 ; SELECT 1 ; SET b 1 ; SELECT +0 ; SET c 1 ; SELECT 16 ; SET d 1 ; EXEC",
   },
   {
@@ -179,7 +179,7 @@ export const regressions: readonly Regression[] = [
     says: "MULTI ; SET a 1 ; EXEC x ; EXEC | GET a",
   },
   {
-    about: "a command that fails does not stop the ones behind it",
+    about: "a command that fails does not stop the ones after it",
     says: "SET a x | MULTI ; INCR a ; SET b 2 ; EXEC | GET b",
   },
   {
@@ -191,7 +191,7 @@ export const regressions: readonly Regression[] = [
     says: "MULTI ; SELECT 16 ; SET a 1 ; EXEC | GET a",
   },
   {
-    about: "HELLO in a transaction changes the replies behind it",
+    about: "HELLO in a transaction changes the replies after it",
     says: "MULTI ; GET a ; HELLO 3 ; GET a ; EXEC | GET a | HELLO 2",
   },
   {
@@ -415,7 +415,7 @@ export const regressions: readonly Regression[] = [
     says: 'raw "POST / HTTP/1.1\\r\\n" | PING | raw "Host: localhost\\r\\n" | PING',
   },
   {
-    about: "INCRBYFLOAT by what is no number is not told to take long",
+    about: "INCRBYFLOAT by a value that is not a number is not reported as taking too long",
     says: "MULTI | INCRBYFLOAT ba nan | LCS ba ba | EXEC",
   },
   {

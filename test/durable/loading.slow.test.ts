@@ -142,7 +142,7 @@ test("a start warns about possible loss with fsync interval, but not with always
     assert.equal(await run.client().call("GET", "a"), isSaid ? "$1\r\n1\r\n" : "$1\r\n2\r\n");
     await run.close();
     const said = logger.lines.filter((line) =>
-      /^fsync interval: if the machine stopped, up to a second of writes behind entry \d+ may be lost$/.test(
+      /^fsync interval: if the machine stopped, up to a second of writes after entry \d+ may be lost$/.test(
         line,
       ),
     );

@@ -262,7 +262,7 @@ test("a node that stops without a snapshot releases its directory when the runni
     isSaved = true;
   });
   await run.close(false);
-  assert.ok(isSaved, "nothing is written behind the close");
+  assert.ok(isSaved, "nothing is written after the close");
   await saving;
   const after = await DurableRun.start(disk);
   assert.equal(await after.client().call("GET", "a"), "$1\r\n1\r\n");

@@ -64,7 +64,11 @@ test("pages run out under several clients of a durable member: growth is refused
   const client = after.client();
   for (let i = 0; i < 80; i++) await client.call("DEL", `k${i}`);
   assert.equal(await client.call("DBSIZE"), ":0\r\n");
-  assert.equal(await client.call("SET", "k", Buffer.alloc(20 * mib, "v")), "+OK\r\n", "there is room again");
+  assert.equal(
+    await client.call("SET", "k", Buffer.alloc(20 * mib, "v")),
+    "+OK\r\n",
+    "memory is available again",
+  );
   await after.close();
 });
 

@@ -100,7 +100,7 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   watching.child.kill();
   const told: readonly string[] = watching.output.match(/^w\/\d+$/gm) ?? [];
   deepEqual(told, [...new Set(told)], "nothing twice");
-  for (const key of acknowledged) ok(told.includes(key), `${key} was told`);
+  for (const key of acknowledged) ok(told.includes(key), `${key} was delivered`);
 });
 
 test("a lock has one holder at a time, even while the leader is killed", etcdctl, async () => {

@@ -43,7 +43,7 @@ test("a full store lets etcd clients free space and keep their leases", { timeou
   assert.deepEqual(await flood(redis, 500, set), []);
 });
 
-test("an alarm cannot be raised by hand, and the client is told so", async () => {
+test("an alarm cannot be raised manually, and the error says so", async () => {
   await using front = await Front.start();
   await using etcd = await GrpcClient.connect(front.port);
   const [get, activate, deactivate] = [0, 1, 2];

@@ -112,7 +112,7 @@ test("a watch from a compacted revision is cancelled with the reason, and others
   call.cancel();
 });
 
-test("a watch whose client does not read blocks no one, and is told the compacted revision", async () => {
+test("a watch whose client does not read blocks no one, and receives the compacted revision", async () => {
   const { watches } = front.redis.server;
   await using idle = await GrpcClient.connect(front.port, "127.0.0.1", 0);
   const slow = idle.open("Watch/Watch", "WatchRequest", "WatchResponse");

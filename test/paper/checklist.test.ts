@@ -237,7 +237,7 @@ test("checklist 13: a transfer overrides stickiness, takes nothing new meanwhile
   assert.deepEqual(cluster.leaders, ["n2"]);
 });
 
-test("checklist 14: term and vote are in a write of their own right, and on the disk before they are told", () => {
+test("checklist 14: term and vote are saved in a separate write, and are on disk before they are sent", () => {
   const writes: unknown[] = [];
   const cluster = new Cluster({
     voters: 3,
@@ -337,7 +337,7 @@ test("checklist 18: the same input makes the same cluster: nothing in the core d
   );
 });
 
-test("checklist 19: an entry is given to the engine once in a life, also behind a snapshot", () => {
+test("checklist 19: a process passes each entry to the engine once, also after a snapshot", () => {
   const cluster = led({ voters: 3 });
   for (const text of ["x", "y"]) cluster.propose("n1", text);
   cluster.settle();
@@ -365,7 +365,7 @@ test("checklist 20: heartbeats carry no entries and wait for nothing; messages a
   const toSlow = cluster.network.filter(({ to }) => to === "n3");
   assert.ok(
     toSlow.some(({ type }) => type === "heartbeat"),
-    "behind a window that is full",
+    "when the window is full",
   );
   let most = 0;
   cluster.onMessage = (message) => {
@@ -410,7 +410,7 @@ test("checklist 22: votes are counted by the configuration in the candidate's ow
   ]);
 });
 
-test("checklist 23: a refused vote does not restart the timer, each attempt draws it anew, and a pause is noticed", () => {
+test("checklist 23: a refused vote does not restart the timer, each attempt draws a new timeout, and a pause is noticed", () => {
   let draws = 0;
   const random = (below: number) => draws++ % below;
   const cluster = new Cluster({ voters: 3, logs: { n1: [1, 1] }, config: { random } });

@@ -112,7 +112,7 @@ test("the only voter stays leader while its disk hangs: there is no other", () =
   assert.deepEqual(cluster.leaders, ["n1"]);
 });
 
-test("who cannot write does not ask for votes, and goes on when it can", () => {
+test("a member that cannot write does not ask for votes, and resumes when it can", () => {
   const cluster = new Cluster({ voters: 3 });
   const member = cluster.member("n1");
   member.isDiskSlow = true;

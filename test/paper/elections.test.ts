@@ -119,7 +119,7 @@ test("5.2: one vote a term, first come, first served; asked again by the same, t
   assert.deepEqual(ask("n3", 3), ["n3: VOTE_RESPONSE term=3 granted=true"]);
 });
 
-test("5.2: a vote is durable before it is told, and is not given again after a crash", () => {
+test("5.2: a vote is durable before it is sent, and is not given again after a crash", () => {
   const cluster = new Cluster({ voters: 3 });
   cluster.member("n1").isDiskSlow = true;
   assert.deepEqual(cluster.hand(say("n2", "n1", 2).requestVote("0/0")), []);
@@ -193,7 +193,7 @@ test("5.2: an elected leader tells all others at once, and then at each heartbea
   }
 });
 
-test("5.2: votes split among four elect nobody; the timeouts are drawn anew, and the next term has a leader", () => {
+test("5.2: votes split among four elect nobody; new timeouts are drawn, and the next term has a leader", () => {
   const cluster = new Cluster({ voters: 4 });
   for (const id of ["n1", "n2"]) cluster.act(id, (node) => node.campaign());
   // They cannot reach each other. Otherwise one would yield.

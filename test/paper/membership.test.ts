@@ -337,7 +337,7 @@ test("4: what a member says that the leader does not count is not looked at", ()
   assert.deepEqual(cluster.node("n1").status(), before);
 });
 
-test("4.1: what was to be told to a member is not told to who has its name after the change", () => {
+test("4.1: messages for a member are not sent to the node that has its name after the change", () => {
   for (const change of [
     { type: "remove", id: "n3" },
     { type: "demote", id: "n3", about: "another" },

@@ -64,7 +64,7 @@ test("6.4: a read takes the commit index of its beginning, and goes when a major
   assert.deepEqual(cluster.reads, [{ id: "n1", token: 7, index: 2 }]);
 });
 
-test("6.4: neither learners nor strangers confirm a read", () => {
+test("6.4: neither learners nor non-members confirm a read", () => {
   const cluster = led(3, 2);
   cluster.read("n1", 7);
   for (const id of ["n4", "n5", "n9"]) cluster.hand(say(id, "n1", 1).heartbeatReply(1));

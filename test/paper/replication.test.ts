@@ -89,7 +89,7 @@ const checks: readonly (readonly [log: readonly Term[], previous: string, isSame
 ];
 
 for (const [log, previous, isSame] of checks) {
-  test(`5.3: a follower with terms [${log}] ${isSame ? "takes" : "refuses"} entries behind ${previous}`, () => {
+  test(`5.3: a follower with terms [${log}] ${isSame ? "takes" : "refuses"} entries after ${previous}`, () => {
     const cluster = new Cluster({ voters: 3, logs: { n1: log } });
     const index = Number(previous.split("/")[0]);
     const [answer] = cluster.hand(say("n2", "n1", 5).append(previous, [entry(index + 1, 5)]));
@@ -151,7 +151,7 @@ test("5.3: an old or repeated message takes nothing back", () => {
   assert.equal(cluster.node("n1").commitIndex, 2, "what is committed stays so");
 });
 
-test("5.3: behind what a message brings may stand what came to nothing: neither acknowledged nor committed", () => {
+test("5.3: stale entries after those of a message are neither acknowledged nor committed", () => {
   const stale = [1, 1, 2, 2];
   for (const entries of [[], [entry(2, 1)]]) {
     const cluster = new Cluster({ voters: 3, logs: { n1: stale } });
@@ -177,7 +177,7 @@ test("5.3: a heartbeat commits only what the follower has acknowledged", () => {
   assert.deepEqual(commits, [3, 0]);
 });
 
-test("5.3: the leader goes on trying until each follower has all, whatever is lost", () => {
+test("5.3: the leader retries until each follower has all entries, whatever is lost", () => {
   const cluster = led(3);
   for (let i = 0; i < 30; i++) {
     cluster.propose("n1", `${i}`);
@@ -262,7 +262,7 @@ test("5.3: a leader that contradicts what is committed is an alarm, unless its o
     node.step(contradiction);
     statuses.push(node.ready()?.status?.divergedAt);
   });
-  assert.deepEqual(statuses, [1], "it is told where");
+  assert.deepEqual(statuses, [1], "the position is reported");
   tolerant.lose();
   tolerant.tick("n2", 50);
   assert.deepEqual(tolerant.hand(contradiction), [], "and it does nothing any more");

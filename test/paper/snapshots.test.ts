@@ -18,7 +18,7 @@ function compacted(): Cluster {
   return cluster;
 }
 
-test("7: a follower whose next entries are compacted gets the snapshot, and then the log behind it", () => {
+test("7: a follower whose next entries are compacted gets the snapshot, and then the log after it", () => {
   const cluster = compacted();
   cluster.propose("n1", "later");
   cluster.settle();
@@ -62,7 +62,7 @@ test("7: a transfer that failed is tried again, once the member shows that it is
   ]);
 });
 
-test("7: a transfer that succeeded is followed by the log behind it, also if its acknowledgement is lost", () => {
+test("7: a successful transfer is followed by the rest of the log, even if its acknowledgement is lost", () => {
   const { cluster, peer } = withSnapshotUnderWay();
   cluster.propose("n1", "later");
   cluster.lose();
@@ -149,7 +149,7 @@ test("7: an entry in front of a message may be compacted here: it was committed,
   assert.deepEqual(cluster.log("n1"), [3], "nothing is there twice");
 });
 
-test("5 (thesis): a snapshot is acknowledged when it is durable, and entries behind it too", () => {
+test("5 (thesis): a snapshot is acknowledged when it is durable, and so are the entries after it", () => {
   const cluster = new Cluster({ voters: 3 });
   cluster.member("n1").isDiskSlow = true;
   assert.deepEqual(cluster.hand(say("n2", "n1", 3).snapshot("4/2", membersNamed(3))), []);
@@ -201,7 +201,7 @@ test("5 (thesis): a crash while a snapshot is being written leaves the log as it
   assert.equal(cluster.member("n3").disk.snapshot.index, 5);
 });
 
-test("5 (thesis): configurations behind the snapshot are truncated back to the snapshot's", () => {
+test("5 (thesis): configurations after the snapshot are truncated back to the snapshot's", () => {
   const cluster = new Cluster({ voters: 3 });
   cluster.hand(say("n2", "n1", 3).snapshot("4/2", membersNamed(3)));
   cluster.hand(say("n2", "n1", 3).append("4/2", [configurationEntry(5, 3, membersNamed(2))]));

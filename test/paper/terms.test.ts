@@ -78,7 +78,7 @@ function bound(cluster: Cluster): { node: Cluster["node"]; hand: Cluster["hand"]
   return { node: (id) => cluster.node(id), hand: (message) => cluster.hand(message) };
 }
 
-test("5.1: the term is on the disk before a promise of it is told, and after a crash it is still there", () => {
+test("5.1: the term is on disk before a promise in it is sent, and it survives a crash", () => {
   const cluster = new Cluster({ voters: 3 });
   const { disk } = cluster.member("n1");
   cluster.member("n1").isDiskSlow = true;

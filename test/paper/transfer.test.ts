@@ -16,7 +16,7 @@ function transfer(cluster: Cluster, to: string) {
   return cluster.act("n1", (node) => node.transfer(to));
 }
 
-test("3.10: a target that has all is told to campaign, and is elected at once though all hear the old leader", () => {
+test("3.10: an up-to-date target is asked to campaign, and is elected immediately although all hear the old leader", () => {
   const cluster = led(5);
   assert.equal(transfer(cluster, "n3"), undefined);
   assert.deepEqual(texts(cluster.network), ["n3: TIMEOUT_NOW term=1 leader=n1"]);
@@ -66,7 +66,7 @@ test("3.10: the word to the target is repeated with each heartbeat, and one that
   assert.equal(cluster.node("n3").term, 2);
 });
 
-test("3.10: when the target does not lead within an election timeout, the leader goes on as before", () => {
+test("3.10: if the target does not lead within an election timeout, the leader continues as before", () => {
   const cluster = led(3);
   transfer(cluster, "n3");
   cluster.lose();
@@ -83,7 +83,7 @@ test("3.10: when the target does not lead within an election timeout, the leader
   assert.deepEqual(cluster.leaders, ["n3"]);
 });
 
-test("3.10: who is no target: the leader, a learner, a stranger, and whoever lags or was not heard of late", () => {
+test("3.10: invalid targets are the leader, a learner, a non-member, and a member that lags or has been silent", () => {
   const cluster = led(3, 1);
   assert.equal(transfer(cluster, "n1"), "alreadySo");
   assert.equal(transfer(cluster, "n4"), "notVoter");
@@ -115,7 +115,7 @@ test("3.10: a target whose disk hangs does not campaign: it could only stop the 
   assert.equal(cluster.node("n3").term, 1);
 });
 
-test("3.10: a candidate that is told to campaign begins anew", () => {
+test("3.10: a candidate that is asked to campaign starts a new election", () => {
   const cluster = led(3);
   cluster.act("n3", (node) => node.campaign());
   assert.equal(cluster.node("n3").role, "preCandidate");

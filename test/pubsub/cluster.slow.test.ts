@@ -16,7 +16,7 @@ async function becomes(client: RawClient, words: readonly string[], wanted: unkn
   }
 }
 
-test("messages reach the subscribers of all members, and go on when the leader is killed", async () => {
+test("messages reach the subscribers of all members, also after the leader is killed", async () => {
   await using cluster = await Cluster.start(...ids);
   const leader = await cluster.leader("n1");
   const speakers = new Map<string, RawClient>();

@@ -35,7 +35,7 @@ test("a client is notified when its redirect target has disconnected", redis, as
   }
 });
 
-test("clients are told to flush their caches when all data is replaced", async () => {
+test("clients are notified to flush their caches when all data is replaced", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   using writer = await RawClient.connect(node.port);
@@ -83,7 +83,7 @@ test("over its limit, the tracking table invalidates the oldest keys", async () 
   assert.ok(sent * 60_100 > limits.trackedBytesMax);
 });
 
-test("with more keys than tracking-table-max-keys, clients are told to drop some", async () => {
+test("with more keys than tracking-table-max-keys, some are invalidated", async () => {
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   await client.call("hello", 3);

@@ -48,7 +48,7 @@ test("a member that lags behind the leader's log gets a snapshot, and then the l
   await leader.client().call("SET", "last", "2");
   await cluster.settled();
   assert.equal(stateHash(back.engine), stateHash(leader.engine));
-  assert.ok(back.durable.member.status.firstIndex > 10, "its log begins behind the snapshot");
+  assert.ok(back.durable.member.status.firstIndex > 10, "its log begins after the snapshot");
   await cluster.close();
 });
 

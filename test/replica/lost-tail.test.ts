@@ -22,7 +22,7 @@ async function loseTailFromNow(cluster: ClusterRun): Promise<() => void> {
 }
 
 for (const hasSnapshots of [false, true]) {
-  const where = hasSnapshots ? "behind a snapshot" : "in the log alone";
+  const where = hasSnapshots ? "after a snapshot" : "in the log alone";
   test(`a replica whose master lost the end of its log takes the master's state, ${where}`, async () => {
     const cluster = new ClusterRun(["n1", "n2"], { fsync: "interval" });
     const master = await cluster.startNode("n1", first);

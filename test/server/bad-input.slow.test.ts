@@ -44,9 +44,9 @@ const brokenFrames: readonly (readonly [what: string, bytes: string, reason: str
   ["a bulk length of NaN", `${set}$NaN\r\n`, "invalid bulk length"],
   ["a bulk length past 64 bits", `${set}$99999999999999999999\r\n`, "invalid bulk length"],
   ["a bulk without a length", `${set}$\r\n`, "invalid bulk length"],
-  ["a missing CRLF behind a bulk", `${set}$3\r\nabcdef\r\n`, "expected CRLF after bulk"],
-  ["a missing CRLF behind the last bulk", `${set}$3\r\nabc*1\r\n$4\r\nPING\r\n`, "expected CRLF after bulk"],
-  ["a line feed alone behind a length", `${set}$3\nabc\r\n`, "invalid bulk length"],
+  ["a missing CRLF after a bulk", `${set}$3\r\nabcdef\r\n`, "expected CRLF after bulk"],
+  ["a missing CRLF after the last bulk", `${set}$3\r\nabc*1\r\n$4\r\nPING\r\n`, "expected CRLF after bulk"],
+  ["a bare line feed after a length", `${set}$3\nabc\r\n`, "invalid bulk length"],
   ["10^12 arguments", "*1000000000000\r\n", "invalid multibulk length"],
   ["NaN arguments", "*NaN\r\n", "invalid multibulk length"],
   [
@@ -68,7 +68,7 @@ for (const [what, bytes, reason] of brokenFrames) {
     assert.equal(replies[0], "OK", "what came before is answered");
     assert.equal(replies.at(-1), `-ERR Protocol error: ${reason}`);
     using other = await RawClient.connect(node.port);
-    assert.equal(await other.call("EXISTS", "behind"), 0, "what came behind is not carried out");
+    assert.equal(await other.call("EXISTS", "behind"), 0, "later commands are not executed");
   });
 }
 
@@ -86,23 +86,26 @@ mischief("1 GiB that is announced and never sent takes no memory", async (client
   for (const silent of clients) silent[Symbol.dispose]();
 });
 
-mischief("a value over the limit is skipped, answered, and the connection goes on", async (client) => {
-  const before = node.residentBytes;
-  const size = 8 * limits.valueBytesMax;
-  client.send(`*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$${size}\r\n`);
-  const piece = Buffer.alloc(1_048_576, "x");
-  for (let sent = 0; sent < size; sent += piece.length) {
-    if (!client.socket.write(piece)) await new Promise((resolve) => client.socket.once("drain", resolve));
-  }
-  client.send("\r\n");
-  const limit = `an argument may have ${limits.valueBytesMax} bytes, this one has ${size}`;
-  assert.equal(await client.reply(), `-TOO_LARGE ${limit}`);
-  const growth = node.residentBytes - before;
-  assert.ok(growth < size / 2, `${size} bytes were thrown away, and ${growth} kept`);
-  assert.equal(await client.call("GET", "big"), null);
-});
+mischief(
+  "a value over the limit is skipped and answered, and the connection stays usable",
+  async (client) => {
+    const before = node.residentBytes;
+    const size = 8 * limits.valueBytesMax;
+    client.send(`*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$${size}\r\n`);
+    const piece = Buffer.alloc(1_048_576, "x");
+    for (let sent = 0; sent < size; sent += piece.length) {
+      if (!client.socket.write(piece)) await new Promise((resolve) => client.socket.once("drain", resolve));
+    }
+    client.send("\r\n");
+    const limit = `an argument may have ${limits.valueBytesMax} bytes, this one has ${size}`;
+    assert.equal(await client.reply(), `-TOO_LARGE ${limit}`);
+    const growth = node.residentBytes - before;
+    assert.ok(growth < size / 2, `${size} bytes were thrown away, and ${growth} kept`);
+    assert.equal(await client.call("GET", "big"), null);
+  },
+);
 
-mischief("too many arguments are skipped, answered, and the connection goes on", async (client) => {
+mischief("too many arguments are skipped and answered, and the connection stays usable", async (client) => {
   const { argumentsMax } = limits;
   const del = (keys: number): string => `*${keys + 1}\r\n$3\r\nDEL\r\n${"$1\r\n?\r\n".repeat(keys)}`;
   client.send(del(argumentsMax));
@@ -178,7 +181,7 @@ const badLines: readonly (readonly [line: string, reply: string])[] = [
   ],
 ];
 
-mischief("wrong lines are named, and the connection goes on", async (client) => {
+mischief("invalid lines are reported, and the connection stays usable", async (client) => {
   for (const [line, reply] of badLines) {
     client.send(`${line}\r\n`);
     assert.equal(await client.line(), reply);

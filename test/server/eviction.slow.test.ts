@@ -46,7 +46,7 @@ test("a cache that is full stays within its limit, and keeps the keys that are r
   const hot = await client.call("EXISTS", ...Array.from({ length: 500 }, (_, i) => `hot:${i}`));
   assert.ok(Number(hot) > 490, `${hot} of 500 keys that are read all the time are left`);
   const left = Number(await client.call("DBSIZE"));
-  assert.ok(left > 7_000, `${left} keys have room for 10 MB`);
+  assert.ok(left > 7_000, `${left} keys fit in 10 MB`);
 });
 
 test("a volatile policy evicts only keys with a TTL, and refuses writes when none is left", async () => {
@@ -93,7 +93,7 @@ test("a lowered limit evicts no more than it has to", async () => {
   assert.equal(await fill(client, "after", 1_000), undefined);
   while ((await shareOfLimit(client)) > 1.3 && (await client.call("DBSIZE")) !== 0);
   const left = Number(await client.call("DBSIZE"));
-  assert.ok(left > 6_500, `${left} keys have room in 8 MB`);
+  assert.ok(left > 6_500, `${left} keys fit in 8 MB`);
 });
 
 test("inspecting a key is not an access, nor is any command but TOUCH after CLIENT NO-TOUCH", async () => {

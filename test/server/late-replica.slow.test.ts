@@ -201,12 +201,12 @@ const commands = (...lines: string[]): Buffer => Buffer.concat(lines.map((text) 
 /** Conversations in which a reply depends on what the replica has not answered yet. */
 const sentences: readonly (readonly [what: string, sends: Buffer, replies: string])[] = [
   [
-    "SELECT in a transaction holds for the command behind EXEC",
+    "SELECT in a transaction applies to the command after EXEC",
     commands("SET k zero", "MULTI", "SELECT 1", "EXEC", "SET k one", "SELECT 0", "GET k"),
     "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n+OK\r\n+OK\r\n$4\r\nzero\r\n",
   ],
   [
-    "CLIENT REPLY OFF in a transaction holds for what is behind EXEC",
+    "CLIENT REPLY OFF in a transaction applies to the commands after EXEC",
     commands("MULTI", "CLIENT REPLY OFF", "EXEC", "GET k", "CLIENT REPLY ON"),
     "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n",
   ],
@@ -216,7 +216,7 @@ const sentences: readonly (readonly [what: string, sends: Buffer, replies: strin
     "+OK\r\n+QUEUED\r\n-ERR WATCH inside MULTI is not allowed\r\n*1\r\n+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n2\r\n",
   ],
   [
-    "WATCH sees the writes before it in the pipeline, and EXEC those behind it",
+    "WATCH sees the writes before it in the pipeline, and EXEC those after it",
     commands("SET k 1", "WATCH k", "MULTI", "EXEC", "WATCH k", "SET k 2", "MULTI", "EXEC"),
     "+OK\r\n+OK\r\n+OK\r\n*0\r\n+OK\r\n+OK\r\n+OK\r\n*-1\r\n",
   ],
@@ -235,12 +235,12 @@ const sentences: readonly (readonly [what: string, sends: Buffer, replies: strin
     ":1\r\n:3\r\n+OK\r\n:5\r\n",
   ],
   [
-    "an error of the protocol comes behind the replies before it, and ends the connection",
+    "a protocol error follows the earlier replies, and ends the connection",
     Buffer.concat([commands("INCR k", "INCR k"), Buffer.from("*1\r\n$x\r\n"), commands("INCR k")]),
     ":1\r\n:2\r\n-ERR Protocol error: invalid bulk length\r\n",
   ],
   [
-    "QUIT is answered behind what was asked before it, and ends the connection",
+    "QUIT is answered after the earlier commands, and ends the connection",
     commands("INCR k", "INCR k", "QUIT", "INCR k"),
     ":1\r\n:2\r\n+OK\r\n",
   ],

@@ -37,14 +37,14 @@ const conversations: Readonly<Record<string, readonly Said[]>> = {
     ["GET k", "1"],
     ["EXEC", "-ERR EXEC without MULTI"],
   ],
-  "EXEC of reads and deletes is carried out": [
+  "EXEC of reads and deletes is executed": [
     ["MULTI", "OK"],
     ["GET k", "QUEUED"],
     ["DEL k", "QUEUED"],
     "full",
     ["EXEC", ["1", 1]],
   ],
-  "EXEC with room again is carried out": [
+  "EXEC is executed once memory is available again": [
     ["MULTI", "OK"],
     ["SET k 2", "QUEUED"],
     "full",
@@ -73,7 +73,7 @@ const conversations: Readonly<Record<string, readonly Said[]>> = {
     ["MULTI", "OK"],
     ["EXEC", []],
   ],
-  "what was queued behind an error does not count, what was queued before does": [
+  "commands queued after an error do not count, but those queued before it do": [
     ["MULTI", "OK"],
     ["NO_SUCH", "-ERR unknown command 'NO_SUCH', with args beginning with: "],
     ["SET k 2", "QUEUED"],

@@ -73,7 +73,7 @@ for (const [name, make] of replicas) {
 }
 
 /** A write that is refused before it is proposed does not use up its sequence number. */
-test("what would be refused without a number is refused with one, and can be mended under the same", async () => {
+test("a command that is rejected without a sequence number is rejected with one, and can be corrected under the same number", async () => {
   await using server = await LiveServer.start();
   using client = await RawClient.connect(server.port);
   const id = await open(client);

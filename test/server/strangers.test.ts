@@ -31,7 +31,7 @@ const many = encodeRequest(["DEL", ...Array<string>(argumentsMax).fill("k")]);
 
 const attempts: readonly Attempt[] = [
   {
-    what: "as many arguments as a stranger may send",
+    what: "as many arguments as an unauthenticated client may send",
     bytes: [encodeRequest(["DEL", ...Array<string>(argumentsMax - 1).fill("k")])],
     replies: [noAuth],
     closes: false,
@@ -45,7 +45,7 @@ const attempts: readonly Attempt[] = [
     closes: true,
   },
   {
-    what: "a value as long as a stranger may send",
+    what: "a value as long as an unauthenticated client may send",
     bytes: [encodeRequest(["SET", "k", "v".repeat(bytesMax)])],
     replies: [noAuth],
     closes: false,

@@ -149,6 +149,10 @@ test("a refused watch starts the history, so the next one is accepted while writ
   assert.match(String(refused), /^-COMPACTED /);
   const since = await readThenWrite();
   const [id, revision] = await watch(client, "PREFIX", "a", "SINCE", since);
-  assert.equal(revision, Number(since), "the answer names no revision whose changes are still to be told");
+  assert.equal(
+    revision,
+    Number(since),
+    "the reply names no revision whose changes are still to be delivered",
+  );
   assert.deepEqual(await changes(client, 1), [`${id} a 1 1`]);
 });

@@ -84,11 +84,11 @@ test("another entry of the same name", () => {
   scene.finds(/^log-matching: Entry 2 of term 1 is not the same at n2 \(boot 1\) and n1: c, b\.$/);
 });
 
-test("the same entry behind different ones", () => {
+test("the same entry after different predecessors", () => {
   const scene = new Scene().begin("1a");
   scene.nodes[0].append("1b 3d");
   scene.nodes[1].append("2c 3d");
-  scene.finds(/^log-matching: Entry 3 of term 3 stands behind different entries .* term 2, and of term 1/);
+  scene.finds(/^log-matching: Entry 3 of term 3 follows different entries .* term 2, and of term 1/);
 });
 
 test("a committed entry is replaced", () => {
@@ -305,7 +305,7 @@ test("a run that ends before it has converged has not", () => {
   scene.finds(/^convergence: .* n4 was never seen\.$/);
 });
 
-test("where nobody leads, all are told of", () => {
+test("if there is no leader, all members are reported", () => {
   const scene = new Scene().begin("1a");
   scene.checkers.convergence.healed(() => [], 0);
   scene.finds(
@@ -313,7 +313,7 @@ test("where nobody leads, all are told of", () => {
   );
 });
 
-test("faults that begin anew end the wait", () => {
+test("new faults end the wait", () => {
   const scene = new Scene().begin("1a");
   scene.checkers.convergence.healed(() => ["n4"], 0);
   scene.checkers.convergence.disturbed();

@@ -35,9 +35,12 @@ test("a pre-vote goes by term and log where no leader with a majority was just h
   assert.match(answered(false)[0]!, /^n1, follower in term 3, would not vote for n2 in term 4, and has no/);
   const behind = { term: 2, index: 9 };
   assert.deepEqual(answered(false, { asksWith: behind }), []);
-  assert.match(answered(true, { asksWith: behind })[0]!, /which is behind/);
-  assert.match(answered(true, { standing: { ...n1, term: 4 } })[0]!, /which is behind/);
-  assert.match(answered(true, { standing: { ...n1, knowsMembers: false } })[0]!, /which is behind/);
+  assert.match(answered(true, { asksWith: behind })[0]!, /whose term or log is out of date/);
+  assert.match(answered(true, { standing: { ...n1, term: 4 } })[0]!, /whose term or log is out of date/);
+  assert.match(
+    answered(true, { standing: { ...n1, knowsMembers: false } })[0]!,
+    /whose term or log is out of date/,
+  );
 });
 
 test("who leads, or has just heard a leader with a majority, grants none", () => {
@@ -84,7 +87,7 @@ test("whoever asks is answered, unless the process says nothing any more", () =>
   checker.taken(silent);
   assert.deepEqual(checker.finish(), []);
   checker.spoke(silent, "n1");
-  assert.match(checker.finish()[0]!.text, /^n1 did not answer the pre-vote of n2, and goes on/);
+  assert.match(checker.finish()[0]!.text, /^n1 did not answer the pre-vote of n2, but kept running/);
 });
 
 test("a leader that hears no majority leads no more", () => {
@@ -204,12 +207,12 @@ test("who hands over takes nothing new, and gives up in time", () => {
   );
 });
 
-test("who is told to campaign has everything", () => {
+test("a member that is asked to campaign has all entries", () => {
   const checker = new Succession(3_000);
   checker.told({ node: "n1", to: "n2", lastIndex: 9 }, 9);
   assert.deepEqual(checker.finish(), []);
   checker.told({ node: "n1", to: "n2", lastIndex: 9 }, 8);
-  assert.match(checker.finish()[0]!.text, /^n1 told n2 to campaign, of which it knows entries up to 8, and/);
+  assert.match(checker.finish()[0]!.text, /^n1 asked n2 to campaign at match index 8, but/);
 });
 
 test("a read sees what was committed before it was asked for", () => {

@@ -35,7 +35,7 @@ test("states at one index are the same, on every node and in every backup", () =
   ]);
 });
 
-test("a repeated write is carried out once, everywhere at the same index", () => {
+test("a retried write is executed once, at the same index on all members", () => {
   const checkers = committedTo(1);
   checkers.once.carriedOut({ node: "n1", index: 7, session: "3", sequence: 1 });
   checkers.once.carriedOut({ node: "n2", index: 7, session: "3", sequence: 1 });
@@ -43,7 +43,7 @@ test("a repeated write is carried out once, everywhere at the same index", () =>
   assert.deepEqual(textsOf(checkers), []);
   checkers.once.carriedOut({ node: "n2", index: 9, session: "3", sequence: 1 });
   assert.deepEqual(textsOf(checkers), [
-    "Write 1 of session 3 was carried out twice: at index 7 by n1, and at index 9 by n2.",
+    "Write 1 of session 3 was executed twice: at index 7 by n1, and at index 9 by n2.",
   ]);
 });
 

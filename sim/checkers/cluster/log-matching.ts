@@ -35,7 +35,7 @@ export class LogMatching implements ClusterChecker {
     const isOther = previousTerm !== undefined && known.previousTerm !== undefined;
     if (isOther && previousTerm !== known.previousTerm)
       this.#violations.add(
-        `Entry ${index} of term ${term} stands behind different entries at ${who}: behind one of term \
+        `Entry ${index} of term ${term} follows different entries at ${who}: one of term \
 ${previousTerm}, and of term ${known.previousTerm}.`,
       );
   }

@@ -28,7 +28,7 @@ export class Once implements Checker {
         this.#indexes.delete(this.#indexes.keys().next().value!);
     } else if (first.index !== index)
       this.#violations.add(
-        `Write ${sequence} of session ${session} was carried out twice: at index ${first.index} by ${first.node}, and \
+        `Write ${sequence} of session ${session} was executed twice: at index ${first.index} by ${first.node}, and \
 at index ${index} by ${node}.`,
       );
   }

@@ -103,7 +103,7 @@ export class PreVotes implements Checker {
   spoke(process: object, node: NodeId): void {
     const memory = this.#memories.get(process);
     if (memory?.overdue === undefined) return;
-    this.#violations.add(`${node} did not answer the pre-vote of ${memory.overdue}, and goes on.`);
+    this.#violations.add(`${node} did not answer the pre-vote of ${memory.overdue}, but kept running.`);
     memory.overdue = undefined;
   }
 
@@ -121,7 +121,7 @@ export class PreVotes implements Checker {
     if (isGranted && isSticky === true)
       this.#says(standing, `would vote for ${whom}, and has just heard its leader`);
     if (isGranted && may === false)
-      this.#says(standing, `would vote for ${whom}, which is behind by term or log`);
+      this.#says(standing, `would vote for ${whom}, whose term or log is out of date`);
     if (!isGranted && may === true && isSticky === false)
       this.#says(standing, `would not vote for ${whom}, and has no leader with a majority`);
   }

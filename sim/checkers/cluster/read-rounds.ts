@@ -60,7 +60,7 @@ export class ReadRounds implements Checker {
 
   answers(process: object, answer: ReadAnswer): void {
     const { node, term, from, index, commitTerm } = answer;
-    const what = `${node}, which leads term ${term}, told ${from} to read at ${index}`;
+    const what = `${node}, which leads term ${term}, gave ${from} read index ${index}`;
     if (commitTerm !== undefined && commitTerm !== term)
       this.#violations.add(`${what}, and has committed nothing of its term.`);
     const asked = this.#asked.get(process);

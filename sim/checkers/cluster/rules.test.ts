@@ -45,8 +45,8 @@ test("a leader tells where to read by a round that began after the question, and
   checker.answers(process, { ...answer, index: 6 });
   checker.answers(process, { ...answer, commitTerm: 2 });
   assert.deepEqual(textsOf(checker), [
-    "n1, which leads term 3, told n2 to read at 6, and 7 was committed before it was asked.",
-    "n1, which leads term 3, told n2 to read at 7, and has committed nothing of its term.",
+    "n1, which leads term 3, gave n2 read index 6, and 7 was committed before it was asked.",
+    "n1, which leads term 3, gave n2 read index 7, and has committed nothing of its term.",
   ]);
 });
 

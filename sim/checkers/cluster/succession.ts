@@ -60,7 +60,7 @@ export class Succession implements Checker {
   told({ node, to, lastIndex }: Pick<HandingOver, "node" | "to" | "lastIndex">, match: LogIndex): void {
     if (match !== lastIndex)
       this.#violations.add(
-        `${node} told ${to} to campaign, of which it knows entries up to ${match}, and has ${lastIndex}.`,
+        `${node} asked ${to} to campaign at match index ${match}, but its own log ends at ${lastIndex}.`,
       );
   }
 

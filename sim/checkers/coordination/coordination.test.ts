@@ -57,7 +57,7 @@ test("a watch tells each change once, in order, and revisions whole", () => {
     }),
     [],
   );
-  const missed = ['c is not told of b at revision 2: nothing → "1".'];
+  const missed = ['c did not receive b at revision 2: nothing → "1".'];
   assert.deepEqual(
     wrongWith((stream, [first]) => stream.told([first!])),
     missed,
@@ -67,37 +67,37 @@ test("a watch tells each change once, in order, and revisions whole", () => {
       stream.told(changes.slice(0, 2));
       stream.told(changes.slice(1));
     }),
-    ['c knows all before revision 3, and is told b at revision 2: nothing → "1" again.'],
+    ['c has all changes before revision 3, but received b at revision 2: nothing → "1" again.'],
   );
   assert.deepEqual(
     wrongWith((stream, changes) => stream.told(changes.toReversed())),
     [
-      "c is told changes in the order 5,3,2,2.",
-      'c is told of b at revision 5: "1" → nothing, which nothing has done.',
-      'c is told of a at revision 3: "1" → "2", which nothing has done.',
+      "c received changes in the order 5,3,2,2.",
+      'c received b at revision 5: "1" → nothing, which never happened.',
+      'c received a at revision 3: "1" → "2", which never happened.',
     ],
   );
   assert.deepEqual(
     wrongWith((stream, [a, b]) => stream.told([a!, { ...b!, state: stateOf("9", 2) }])),
-    ['c is told b at revision 2: nothing → "9" instead of b at revision 2: nothing → "1".'],
+    ['c received b at revision 2: nothing → "9" instead of b at revision 2: nothing → "1".'],
   );
 });
 
 test("a watch that ends names the next revision, and forgets only what an entry has forgotten", () => {
   assert.deepEqual(
     wrongWith((stream) => stream.ended(4)),
-    ['c is to go on from 4, and was not told of a at revision 2: nothing → "1".'],
+    ['c must resume from 4, but did not receive a at revision 2: nothing → "1".'],
   );
   assert.deepEqual(
     wrongWith((stream, changes) => {
       stream.told(changes.slice(0, 3));
       stream.ended(3);
     }),
-    ["c is to go on from 3, and has got as far as 4."],
+    ["c must resume from 3, but has already reached 4."],
   );
   assert.deepEqual(
     wrongWith((stream) => stream.compacted(4)),
-    ["c waits for revision 2, and is told that all before 4 is forgotten."],
+    ["c waits for revision 2, but was notified that the history before 4 is compacted."],
   );
   const checker = new WatchChecker(logged());
   checker.begins(1);

@@ -83,24 +83,24 @@ export class WatchStream {
   told(changes: readonly ToldChange[]): void {
     const last = changes.at(-1)!.revision;
     const isOrdered = changes.every(({ revision }, i) => revision >= (changes[i - 1]?.revision ?? 0));
-    if (!isOrdered) this.#add(`is told changes in the order ${changes.map(({ revision }) => revision)}`);
+    if (!isOrdered) this.#add(`received changes in the order ${changes.map(({ revision }) => revision)}`);
     const repeated = changes.find(({ revision }) => revision < this.next);
     if (repeated !== undefined)
-      this.#add(`knows all before revision ${this.next}, and is told ${show(repeated)} again`);
+      this.#add(`has all changes before revision ${this.next}, but received ${show(repeated)} again`);
     else this.#compare(changes, last);
     this.next = Math.max(this.next, last + 1);
   }
 
   /** Checks a progress notification, which says that the client has all changes up to this revision. */
   knows(upTo: number): void {
-    this.#missing(upTo, `is told that it knows all up to revision ${upTo}`);
+    this.#missing(upTo, `was notified of progress up to revision ${upTo}`);
     this.next = Math.max(this.next, upTo + 1);
   }
 
   /** Checks the revision `next` from which an ended watch is to be resumed. */
   ended(next: number): void {
-    if (next < this.next) this.#add(`is to go on from ${next}, and has got as far as ${this.next}`);
-    this.#missing(next - 1, `is to go on from ${next}`);
+    if (next < this.next) this.#add(`must resume from ${next}, but has already reached ${this.next}`);
+    this.#missing(next - 1, `must resume from ${next}`);
     this.next = Math.max(this.next, next);
   }
 
@@ -110,27 +110,29 @@ export class WatchStream {
    */
   compacted(oldest: number): void {
     if (oldest <= this.next || !this.#checker.mayForget(oldest - 1))
-      this.#add(`waits for revision ${this.next}, and is told that all before ${oldest} is forgotten`);
+      this.#add(
+        `waits for revision ${this.next}, but was notified that the history before ${oldest} is compacted`,
+      );
     this.next = Math.max(this.next, oldest);
   }
 
   #compare(changes: readonly ToldChange[], last: number): void {
     const expected = this.#checker.log.between(this.next, last, this.#isWanted);
     const told = new Map(changes.map((change) => [nameOf(change), change]));
-    if (told.size < changes.length) this.#add(`is told a change of revision ${last} twice`);
+    if (told.size < changes.length) this.#add(`received a change of revision ${last} twice`);
     for (const change of expected) {
       const found = told.get(nameOf(change));
-      if (found === undefined) this.#add(`is not told of ${show(change)}`);
+      if (found === undefined) this.#add(`did not receive ${show(change)}`);
       else if (!isSame(found.state, change.state) || !isSame(found.previous, change.previous))
-        this.#add(`is told ${show(found)} instead of ${show(change)}`);
+        this.#add(`received ${show(found)} instead of ${show(change)}`);
       told.delete(nameOf(change));
     }
-    for (const change of told.values()) this.#add(`is told of ${show(change)}, which nothing has done`);
+    for (const change of told.values()) this.#add(`received ${show(change)}, which never happened`);
   }
 
   #missing(upTo: number, what: string): void {
     const [missed] = this.#checker.log.between(this.next, upTo, this.#isWanted);
-    if (missed !== undefined) this.#add(`${what}, and was not told of ${show(missed)}`);
+    if (missed !== undefined) this.#add(`${what}, but did not receive ${show(missed)}`);
   }
 
   #add(text: string): void {

@@ -182,7 +182,7 @@ test("a search is bounded by its steps too: few configurations may take for ever
   assert.match(violations[0]!.text, /gave up after \d{1,4} configurations/);
 });
 
-test("a wrong history is told up to where it went wrong", () => {
+test("an invalid history is reported up to the point where it went wrong", () => {
   const lines = Array.from({ length: 50 }, (_, i) => `a ${i * 10} ${i * 10 + 5} set x ${i} = OK`);
   lines.splice(20, 0, "b 197 198 get x = 3");
   isWrong(

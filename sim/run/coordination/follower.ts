@@ -56,7 +56,7 @@ export class Follower extends Program {
       const isForgotten = error instanceof KvClientError && error.code === "COMPACTED";
       const from = Math.max(this.#next, (this.#told[0]?.revision ?? 0) + 1);
       if (isForgotten && !this.#watches.mayForget(from))
-        this.#watches.add(`${this.name} is told that revision ${from} is forgotten`);
+        this.#watches.add(`${this.name} was notified that revision ${from} is compacted`);
       throw error;
     } finally {
       this.#judge();
@@ -80,10 +80,12 @@ export class Follower extends Program {
     const expected = this.#expected(this.#watches.log, revision).sort();
     const found = told.map(({ text }) => text).sort();
     if (revision < this.#next)
-      this.#watches.add(`${name} knows all before ${this.#next}, and is told of ${revision} again`);
+      this.#watches.add(
+        `${name} has all changes before revision ${this.#next}, but received ${revision} again`,
+      );
     else if (expected.join("\n") !== found.join("\n"))
       this.#watches.add(
-        `${name} is told ${found.join(", ")} as changes of revisions ${this.#next} to ${revision}, which were ${expected.join(", ")}`,
+        `${name} received ${found.join(", ")} as changes of revisions ${this.#next} to ${revision}, which were ${expected.join(", ")}`,
       );
     this.#next = Math.max(this.#next, revision + 1);
   }

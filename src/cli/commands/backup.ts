@@ -26,7 +26,7 @@ async function backup(file: string, options: Readonly<Record<string, unknown>>):
   const isForced = options.force === true;
   if (!isForced) await refuseExisting(systemDisk, file);
   const line = await dial(target, { callMs: 0 });
-  const interruption = new Interruption(() => line.destroy("interrupted: nothing was left behind"));
+  const interruption = new Interruption(() => line.destroy("interrupted: no file was created"));
   try {
     const fill = async (out: DiskFile): Promise<void> => {
       const note = progressNote(`${line.address} is taking a snapshot`);

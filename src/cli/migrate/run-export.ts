@@ -26,7 +26,7 @@ export async function runExport(
 ): Promise<void> {
   if (!isForced) await refuseExisting(systemDisk, file);
   const cluster = new ClusterKeys(target);
-  const interruption = new Interruption(() => cluster.destroy("interrupted: nothing was left behind"));
+  const interruption = new Interruption(() => cluster.destroy("interrupted: no file was created"));
   const bar = await progressBar("exporting");
   let exported: Exported | undefined;
   try {

@@ -36,7 +36,7 @@ test("a session that may expire before a write completes accepts none, unless on
   const first = await desk.number();
   desk.nowMs += sessionTtlMs / 2 + 1;
   const second = await desk.number();
-  assert.deepEqual([text(first), text(second)], ["1/1", "1/2"], "a write that goes on keeps it");
+  assert.deepEqual([text(first), text(second)], ["1/1", "1/2"], "a write in flight keeps the session");
   for (const number of [first, second]) desk.sessions.release(number);
   desk.nowMs += sessionTtlMs / 2;
   assert.equal(text(await desk.number()), "1/3");

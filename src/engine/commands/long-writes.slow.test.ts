@@ -38,7 +38,7 @@ class Writing {
     const args = encodeArguments(words.map((word) => Buffer.from(String(word))));
     engine.advance(now, 0);
     const slice = engine.executor.execute(commandNamed(String(words[0]).toLowerCase())!, args, 0, this.#out);
-    assert.ok(slice !== undefined, `${words[0]} goes on in slices`);
+    assert.ok(slice !== undefined, `${words[0]} continues in slices`);
     this.#slice = slice;
     // The caller may reuse the request's bytes now, so overwrite them to expose any reference to them.
     args.bytes.fill(0);

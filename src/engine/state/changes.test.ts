@@ -48,7 +48,7 @@ test("every key change is reported with its revision, and nothing else is", () =
     for (const name of differing(before, after))
       assert.ok(
         told.has(name) || whole.has(name.split(" ")[0]!),
-        `${name} has changed, and nothing was told`,
+        `${name} has changed, but no change was reported`,
       );
     if (changes.length > 0) assert.equal(engine.revision, revision + 1);
     for (const change of changes) assert.equal(change.revision, engine.revision);

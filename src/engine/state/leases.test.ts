@@ -15,7 +15,7 @@ test("leases expire in order, wherever their rows are in memory", () => {
       client.run("LEASE", "SET", lease, `key${i}`, "1");
     }
     for (let left = count; left > 0; left--) {
-      assert.equal(client.run("DBSIZE"), String(left), `${left} of ${count} leases go on`);
+      assert.equal(client.run("DBSIZE"), String(left), `${left} of ${count} leases remain`);
       client.now += left === count ? lifeMs : 1;
       const { revision } = engine;
       engine.advance(client.now, 100);

@@ -62,8 +62,8 @@ test("malformed headers are rejected", () => {
   for (const [hex, what] of [
     ["80", "place 0"],
     ["be", "an entry that is not there"],
-    ["00 05 61", "a text that ends behind the header"],
-    ["40", "nothing behind the first byte"],
+    ["00 05 61", "a string that extends past the header"],
+    ["40", "nothing after the first byte"],
     ["3f e2 1f", "a table of more than 4096 bytes"],
     ["ff ff ff ff ff 0f", "a number that is too large"],
     ["00 81 00 00", "padding that is not made of ones"],

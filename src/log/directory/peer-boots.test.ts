@@ -15,11 +15,7 @@ test("a peer's start is stored durably before it is accepted", async () => {
     (await later.checkAndRecord({ ...first, boot: 2 }))!,
     /n2 has been started since from this data directory/,
   );
-  assert.equal(
-    await later.checkAndRecord(first),
-    undefined,
-    "the same start, after this node has started anew",
-  );
+  assert.equal(await later.checkAndRecord(first), undefined, "the same start, after this node has restarted");
   assert.equal(await later.checkAndRecord({ ...first, boot: 4 }), undefined);
   assert.match((await later.checkAndRecord(first))!, /started since/);
 });
@@ -35,7 +31,7 @@ test("two processes with the boot number of one directory are copies", async () 
   assert.match(
     (await later.checkAndRecord(copy))!,
     /a copy of it/,
-    "also by a node that has started anew since",
+    "also by a node that has restarted since",
   );
   assert.equal(await later.checkAndRecord(first), undefined);
 });

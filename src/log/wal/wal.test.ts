@@ -352,14 +352,14 @@ test("a full disk is reported before anything is lost, and clears when space is 
   await log.until(() => log.space.length > 0);
   await log.settled();
   assert.deepEqual(log.space, [false]);
-  assert.ok(!disk.snapshotFiles().has(`${directory}/wal/spare`), "a part of a spare file takes no room");
+  assert.ok(!disk.snapshotFiles().has(`${directory}/wal/spare`), "a partial spare file takes no space");
   log.append(...row(6, 20));
   await log.settled(8);
   assert.equal(log.wal.stableIndex, 8, "the segment is filled to its end");
   log.wal.retrySpare();
   // Yield often enough for one failed attempt.
   for (let turn = 0; turn < 50; turn++) await disk.list(directory);
-  assert.deepEqual([log.space, log.wal.stableIndex], [[false], 8], "a shortage is told once");
+  assert.deepEqual([log.space, log.wal.stableIndex], [[false], 8], "a shortage is reported once");
   disk.capacityBytes = 100_000;
   log.wal.retrySpare();
   await log.settled();

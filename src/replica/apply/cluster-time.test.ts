@@ -82,7 +82,7 @@ test("a new leader continues from the highest estimate it knows", () => {
   clocks.pass(1000);
   assert.equal(time.estimate(), 501_400);
   time.heard(900_000);
-  assert.equal(time.estimate(), 501_400, "who leads is told nothing");
+  assert.equal(time.estimate(), 501_400, "a leader ignores the time that others report");
   time.notBefore(502_000);
   assert.equal(time.estimate(), 502_000, "but what was applied has been seen");
 });

@@ -30,8 +30,8 @@ export class Reads {
   /** Whether every acknowledged write is applied here, so that all reads can be answered immediately. */
   isAtOnce = false;
   /**
-   * Whether the member has left consensus. No keys expire without new entries, so reads see the time of the
-   * last entry.
+   * Whether the member has stopped taking part in Raft after a failure. It applies no more entries, so reads
+   * check TTLs against the timestamp of the last applied entry.
    */
   hasFailed = false;
   readonly #parts: ReadsParts;
@@ -42,7 +42,8 @@ export class Reads {
    */
   readonly #barriers = new WeakMap<Origin, Barrier>();
   /**
-   * Cluster time (the clock of the log), cached for this event loop iteration; valid while `#isTimeFresh`.
+   * The current cluster time, which is the time base of log entries and TTLs. Cached for one event loop
+   * iteration, and valid while `#isTimeFresh` is true.
    */
   #cachedTimeMs = 0;
   #isTimeFresh = false;

@@ -103,7 +103,7 @@ testBesideRedis({
     "acl setuser h !34344e4d60c2b6d639b7bd22e18f2b0b91bc34bf0ac5f9952744435093cfb4e6",
     "auth h passwd4",
   ],
-  "scripts and functions have the rights of their user": [
+  "scripts and functions have the permissions of their user": [
     "acl setuser joe on nopass +@all -incr -@hash -config|get ~a %R~r &news",
     "set r 5",
     "auth joe x",

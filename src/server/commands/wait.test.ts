@@ -11,7 +11,7 @@ import { encodeRequest } from "../../protocol/request-encoder.ts";
 testBesideRedis({
   "WAIT for others": ["wait 1 20", "set k v", "wait 3 20", "wait 99999999999 1", "wait 1 1", "del k"],
   "WAIT inside MULTI": ["multi", "set k v", "wait 5 0", "wait 1 10000", "del k", "exec"],
-  "what comes behind WAIT": ["set k 1", "wait 1 30", "incr k", "wait 1 30", "get k", "nonsense", "del k"],
+  "commands after WAIT": ["set k 1", "wait 1 30", "incr k", "wait 1 30", "get k", "nonsense", "del k"],
   "CLIENT UNBLOCK of nobody": ["client unblock 0", "client unblock 424242", "client unblock 424242 error"],
   "WAIT with the longest timeouts inside MULTI": ["multi", "wait 1 9223372036854775807", "wait 1 0", "exec"],
   "the reply of WAIT that nobody wants": ["client reply skip", "wait 1 20", "ping"],
@@ -35,7 +35,7 @@ async function watchWaiting(port: number): Promise<void> {
   wait("0");
   await isBlocked();
   assert.match(String(await other.call("client", "list", "id", id)), / flags=b .* cmd=wait /);
-  assert.equal(await other.call("get", "behind"), null, "what comes behind waits");
+  assert.equal(await other.call("get", "behind"), null, "later commands wait");
   assert.equal(await other.call("client", "unblock", id), 1);
   assert.deepEqual(await waiter.replies(2), [0, 1]);
   assert.equal(await other.call("client", "unblock", id), 0, "it does not wait any more");

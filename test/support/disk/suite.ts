@@ -79,7 +79,7 @@ export function diskSuite(name: string, make: () => Promise<{ disk: Disk; root: 
     assert.equal(String(into), "..3456....89....");
   });
 
-  check("parts are written one behind the other, any number of them", async (disk, root) => {
+  check("any number of parts are written consecutively", async (disk, root) => {
     const file = await created(disk, `${root}/file`);
     const words = ["one", "", "two", "three"].map((word) => Buffer.from(word));
     await written(file, words, 0);
@@ -114,7 +114,7 @@ export function diskSuite(name: string, make: () => Promise<{ disk: Disk; root: 
 
   for (const isSynchronous of [false, true]) {
     const kind = isSynchronous ? "a synchronous file" : "a file";
-    check(`${kind} calls done once, behind the return of write and sync`, async (disk, root) => {
+    check(`${kind} calls done once, after write and sync have returned`, async (disk, root) => {
       const file = await disk.open(`${root}/file`, { mode: "create", isSynchronous });
       const events: string[] = [];
       for (const parts of [[], ["a"], ["b", "c"]]) {

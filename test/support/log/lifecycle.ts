@@ -210,7 +210,7 @@ async function survivors(log: TestLog, promised: Promised): Promise<Entry[]> {
     match !== undefined,
     `${acknowledged} to ${records.length} records make what is there: ${firstIndex} to ${lastIndex}`,
   );
-  assert.ok(firstIndex <= base.index + 1, "the log goes on at the snapshot");
+  assert.ok(firstIndex <= base.index + 1, "the log continues from the snapshot");
   return match;
 }
 

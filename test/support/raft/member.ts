@@ -125,7 +125,7 @@ export class Member {
   #apply(index: LogIndex): void {
     while (this.appliedIndex < index) {
       const entry = this.disk.at(this.appliedIndex + 1);
-      assert.ok(entry !== undefined, `${this.id} was told to apply ${index} and does not hold it`);
+      assert.ok(entry !== undefined, `${this.id} was asked to apply ${index} but does not have it`);
       this.appliedIndex = entry.index;
       if (entry.kind === CONFIGURATION) this.appliedConfiguration = decodeConfiguration(entry.payload);
       this.#witness.applied(this, entry);

@@ -159,5 +159,5 @@ test("MEMORY USAGE summed over all keys is close to the engine's memory use", ()
   let told = 0;
   for (let i = 0; i < 50_000; i++) told += Number(c.run("MEMORY", "USAGE", `key:${i}`));
   const held = c.engine.keyspaces[0]!.residentBytes;
-  assert.ok(Math.abs(told / held - 1) < 0.1, `${told} told, ${held} held`);
+  assert.ok(Math.abs(told / held - 1) < 0.1, `${told} reported, ${held} held`);
 });

@@ -51,7 +51,7 @@ function inSlices({ engine }: EngineClient, words: readonly string[], between: (
     const out = new ReplyWriter();
     const args = encodeArguments(words.map((word) => Buffer.from(word, "latin1")));
     const slice = engine.executor.execute(commandOf(words), args, 0, out);
-    assert.ok(slice !== undefined, "the command goes on in slices");
+    assert.ok(slice !== undefined, "the command continues in slices");
     args.bytes.fill(0);
     let slices = 0;
     for (let isDone = false; !isDone; slices++) {

@@ -80,7 +80,7 @@ for (const words of commands)
       for (let turn = 0; turn < 200; turn++) c.engine.maintain();
       c.run("DEL", "s", "h", "l", "z");
       for (let turn = 0; turn < 200; turn++) c.engine.maintain();
-      assert.equal(c.engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+      assert.equal(c.engine.keyspaces[0]!.nodes.usedBytes, 0, "no tree node is leaked");
     });
 
 test("tree nodes are retained only as long as reads need them", () => {

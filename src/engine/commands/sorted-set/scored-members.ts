@@ -68,8 +68,8 @@ class ByScore implements SortKeys {
 }
 
 /**
- * Returns the high (`place` 0) or low (`place` 1) 32-bit word of a double, transformed so that comparing the
- * words as unsigned integers orders the doubles.
+ * Returns the high (`position` 0) or low (`position` 1) 32-bit word of a double, transformed so that
+ * comparing the words as unsigned integers orders the doubles.
  */
 export function orderedHalf(high: number, low: number, position: number): number {
   const isNegative = high >= signBit && !(high === signBit && low === 0);

@@ -134,7 +134,7 @@ test("an entry goes to one consumer of each group, in the order in which they be
   assert.equal(clients.engine.run("XPENDING", "s", "g"), '[1, "1-0", "1-0", [["a", "1"]]]');
   assert.equal(clients.engine.run("XPENDING", "t", "g"), "[0, nil, nil, nil]", "NOACK");
   const own = ["XREADGROUP", "GROUP", "g", "b", "BLOCK", 0, "STREAMS", "s", "0"];
-  assert.equal(clients.call("b", own), '[["s", []]]', "what is pending is told at once");
+  assert.equal(clients.call("b", own), '[["s", []]]', "pending entries are returned immediately");
   assert.equal(clients.engine.run(...own.slice(0, -1), ">"), "nil", "as in a transaction");
 });
 

@@ -213,7 +213,7 @@ test("random changes, rolled-back transactions and images match a simple model",
     assert.deepEqual(sorted(contents(client)), expected(model));
     client.run("DEL", ...names);
     for (let i = 0; i < 100; i++) engine.maintain();
-    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no tree node is leaked");
   }
 });
 
@@ -240,7 +240,7 @@ test("a large collection keeps its elements when its key is renamed, copied or m
   assert.equal(client.run("SCAN", 0, "TYPE", "string"), '["0", []]');
   client.run("SET", "zset", "v");
   for (let i = 0; i < 100; i++) client.engine.maintain();
-  for (const { nodes } of client.engine.keyspaces) assert.equal(nodes.usedBytes, 0, "no node is left behind");
+  for (const { nodes } of client.engine.keyspaces) assert.equal(nodes.usedBytes, 0, "no tree node is leaked");
 });
 
 test("a new collection replaces the key's previous value in one change", () => {
@@ -263,7 +263,7 @@ test("a new collection replaces the key's previous value in one change", () => {
   assert.equal(client.run("TTL", "key"), "-1");
   assert.deepEqual(events, ["set", "expire", "probe", "probe", "probe", "probe"]);
   for (let i = 0; i < 100; i++) client.engine.maintain();
-  assert.equal(client.engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+  assert.equal(client.engine.keyspaces[0]!.nodes.usedBytes, 0, "no tree node is leaked");
 });
 
 test("a score that changes a little or much keeps a sorted set in order", () => {

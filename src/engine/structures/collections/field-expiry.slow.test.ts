@@ -193,7 +193,7 @@ test("members remove the same expired fields with each entry, and leave nothing 
   assert.equal(client.run("DBSIZE"), "0");
   for (const engine of [client.engine, other]) {
     for (let i = 0; i < 100; i++) engine.maintain();
-    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no tree node is leaked");
   }
 });
 

@@ -139,7 +139,7 @@ test("random changes, rolled-back transactions and images match a simple model",
     check(client, model);
     client.run("DEL", "s");
     for (let i = 0; i < 100; i++) engine.maintain();
-    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no node is left behind");
+    assert.equal(engine.keyspaces[0]!.nodes.usedBytes, 0, "no tree node is leaked");
   }
 });
 
