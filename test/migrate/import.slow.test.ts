@@ -179,7 +179,7 @@ test("a wrong file or server is refused with the cause", redis, async () => {
   const refusals: readonly (readonly [source: string, message: RegExp])[] = [
     [cut, /cut\.rdb: Bad data format: the file is cut off, at byte \d+\n$/],
     [flipped, /flipped\.rdb: Bad data format: /],
-    [text, /text: Bad data format: this is no RDB file of Redis, at byte 0\n$/],
+    [text, /text: Bad data format: this is not an RDB file of Redis or Valkey, at byte 0\n$/],
     [newer, /newer\.rdb: Bad data format: version 99 of the format is newer than 14, which kvorum reads/],
     [join(folder.path, "absent"), /absent: no such file or directory\n$/],
     [`redis://${address}`, new RegExp(`^kvorum: ${address} requires a password: set KVORUM_SOURCE_PASSWORD`)],
