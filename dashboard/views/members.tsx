@@ -185,6 +185,18 @@ function TransferLeadership({ id, facts, close }: ChangeProps & { readonly facts
   );
 }
 
+/** Promotes a learner. Like `kvorum member promote`, it waits for one that is still catching up. */
+async function promote(id: string): Promise<void> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await atLeader("KVORUM", "PROMOTE", id);
+    } catch (error) {
+      if (tries === 50 || !(error instanceof Failure && error.message.startsWith("BUSY"))) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, 200));
+  }
+}
+
 function Promote({ id, quorums, close }: ChangeProps & { readonly quorums: Quorums }) {
   const voters = quorums.voters + 1;
   const majority = Math.floor(voters / 2) + 1;
@@ -193,7 +205,7 @@ function Promote({ id, quorums, close }: ChangeProps & { readonly quorums: Quoru
       title={`Promote ${id} to voter?`}
       action="Promote to voter"
       close={close}
-      act={() => atLeader("KVORUM", "PROMOTE", id)}
+      act={() => promote(id)}
     >
       <p>
         The cluster will have {voters} voters, and each write must reach the disks of {majority}.

@@ -155,6 +155,10 @@ test("a member is added, promoted and removed in the dashboard", program, async 
 
     await card.getByRole("button", { name: "Promote to voter" }).click(patience);
     await confirm("Promote to voter").click();
+    const dialog = page.getByRole("dialog");
+    await dialog
+      .waitFor({ ...patience, state: "detached" })
+      .catch(async () => assert.fail(`the promotion failed: ${await dialog.textContent()}`));
     await card.getByText("follower", { exact: true }).waitFor(patience);
 
     await card.getByRole("button", { name: "Remove" }).click(patience);
