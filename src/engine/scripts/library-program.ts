@@ -7,7 +7,8 @@ import type { Rules } from "../../lua/rules.ts";
 import { run } from "../../lua/run/current.ts";
 import { isStateless } from "../../lua/syntax/stateless.ts";
 import type { LuaFunction, Values } from "../../lua/value.ts";
-import type { CompiledLibrary, Functions, Library } from "../state/scripts/functions.ts";
+import type { Functions, Library } from "../state/scripts/functions.ts";
+import { chargedBytesOf, newProgramCache } from "./programs.ts";
 import { byRedisVersion, functionApi, loadApi } from "./redis-library.ts";
 import { type RegisteredFunction, registeredBy, registerFunction } from "./register.ts";
 
@@ -23,16 +24,33 @@ const globalsFor = byRedisVersion(
 );
 const source = "@user_function";
 
-/** Returns the compiled library, compiling it first if it is not cached for these `rules`. */
-export function programOfLibrary(functions: Functions, library: Library, rules: Rules): CompiledLibrary {
-  if (library.program?.rules !== rules)
-    library.program = new LibraryProgram(functions.codeOf(library), rules);
-  return library.program;
+/** This member's compiled libraries. Generated code can be a hundred times as long as its source. */
+const cache = newProgramCache<LibraryProgram, symbol>();
+
+/**
+ * Returns the compiled library, compiling it first if it is not cached for these `rules`. A cache miss does not
+ * change a command's result.
+ */
+export function programOfLibrary(functions: Functions, library: Library, rules: Rules): LibraryProgram {
+  const cached = cache.get(library.id);
+  if (cached?.rules === rules) return cached;
+  const program = new LibraryProgram(functions.codeOf(library), rules);
+  cacheProgram(library, program);
+  return program;
+}
+
+/** Caches a compiled library, which may evict others. */
+export function cacheProgram(library: Library, program: LibraryProgram): void {
+  cache.set(library.id, program, program.keptBytes);
 }
 
 /** A library of functions that is ready to run. */
-export class LibraryProgram implements CompiledLibrary {
+export class LibraryProgram {
   readonly rules: Rules;
+  /** The length of the source plus the generated code. */
+  readonly keptBytes: number;
+  /** The size for which compilation is charged. */
+  readonly bytes: number;
   readonly #load: LuaFunction;
   readonly #isStateless: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
@@ -42,7 +60,15 @@ export class LibraryProgram implements CompiledLibrary {
     this.rules = rules;
     // Strip the shebang line but keep its newline, so that line numbers stay correct.
     const text = code.slice(code.indexOf("\n"));
-    this.#load = outsideBudget(() => compile({ text, source, globals: globalsFor(rules), rules }, onCode));
+    let keptBytes = code.length;
+    this.#load = outsideBudget(() =>
+      compile({ text, source, globals: globalsFor(rules), rules }, (codeLength) => {
+        keptBytes += codeLength;
+        onCode?.(codeLength);
+      }),
+    );
+    this.keptBytes = keptBytes;
+    this.bytes = chargedBytesOf(code.length, keptBytes);
     this.#isStateless = outsideBudget(() => isStateless(text, source, rules));
   }
 

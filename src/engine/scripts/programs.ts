@@ -33,6 +33,16 @@ export interface Program {
 const cachedMax = 2_000;
 const cachedBytesMax = 67_108_864;
 
+/** Creates a cache of compiled code, limited by entry count and by the bytes of source plus generated code. */
+export function newProgramCache<T, Key = string>(): TextCache<T, Key> {
+  return new TextCache(cachedMax, cachedBytesMax);
+}
+
+/** Returns the size for which compilation is charged. See `Program.bytes`. */
+export function chargedBytesOf(sourceBytes: number, keptBytes: number): number {
+  return Math.max(sourceBytes, Math.floor(keptBytes / 10));
+}
+
 /**
  * A local cache of compiled scripts by the hash of their text. On a miss, a member compiles the replicated
  * text again.
@@ -40,7 +50,7 @@ const cachedBytesMax = 67_108_864;
 export class Programs {
   readonly #globalsFor: (rules: Rules) => Globals;
   readonly #source: string;
-  readonly #cache = new TextCache<Program>(cachedMax, cachedBytesMax);
+  readonly #cache = newProgramCache<Program>();
 
   constructor(globalsFor: (rules: Rules) => Globals, source: string) {
     this.#globalsFor = globalsFor;
@@ -73,7 +83,7 @@ export class Programs {
     const program = {
       run,
       rules,
-      bytes: Math.max(script.length, Math.floor(keptBytes / 10)),
+      bytes: chargedBytesOf(script.length, keptBytes),
       flags: flags ?? noFlags,
       hasFlags: flags !== undefined,
     };

@@ -2,8 +2,8 @@
  * A cache of values derived from script texts, limited by entry count and total bytes. Evicts the oldest
  * entry first.
  */
-export class TextCache<T> {
-  readonly #entries = new Map<string, { readonly value: T; readonly bytes: number }>();
+export class TextCache<T, Key = string> {
+  readonly #entries = new Map<Key, { readonly value: T; readonly bytes: number }>();
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   #bytes = 0;
@@ -13,11 +13,11 @@ export class TextCache<T> {
     this.#bytesMax = bytesMax;
   }
 
-  get(key: string): T | undefined {
+  get(key: Key): T | undefined {
     return this.#entries.get(key)?.value;
   }
 
-  set(key: string, value: T, bytes: number): void {
+  set(key: Key, value: T, bytes: number): void {
     this.#delete(key);
     if (bytes > this.#bytesMax) return;
     this.#entries.set(key, { value, bytes });
@@ -28,7 +28,7 @@ export class TextCache<T> {
     }
   }
 
-  #delete(key: string): void {
+  #delete(key: Key): void {
     this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
     this.#entries.delete(key);
   }

@@ -17,11 +17,11 @@ import {
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { readLibraryName } from "../../scripts/library-head.ts";
-import { LibraryProgram, programOfLibrary } from "../../scripts/library-program.ts";
+import { cacheProgram, LibraryProgram, programOfLibrary } from "../../scripts/library-program.ts";
 import { client } from "../../scripts/redis-library.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { messageOf, runScript } from "../../scripts/run-script.ts";
-import type { FunctionInfo, Library } from "../../state/scripts/functions.ts";
+import { type FunctionInfo, type Library, metadataBytesOf } from "../../state/scripts/functions.ts";
 import { addWork, isContained } from "../../structures/added-work.ts";
 import { isTooRecent, recentPayloadAt } from "../dump/recent-payloads.ts";
 import { readPattern } from "../keys/key-walk.ts";
@@ -72,7 +72,7 @@ function call(x: Execution, mayWrite: boolean): void {
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
-  chargeCompilation(x, `#${known.library.name}`, known.library.bytes);
+  chargeCompilation(x, `#${known.library.name}`, program.bytes);
   // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
   // slices.
   x.maySlice = false;
@@ -122,7 +122,12 @@ function load(x: Execution): void {
     out.error(refusal);
     return;
   }
-  state.functions.add(loaded.name, loaded.functions, loaded.code, loaded.program);
+  const otherBytes = state.functions.metadataBytes - metadataBytesOf(old?.functions ?? []);
+  if (isTooMuchMetadata(x, otherBytes + metadataBytesOf(loaded.functions))) {
+    out.error(tooMuchMetadata);
+    return;
+  }
+  cacheProgram(state.functions.add(loaded.name, loaded.functions, loaded.code), loaded.program);
   out.bulkText(loaded.name);
 }
 
@@ -175,12 +180,12 @@ function prepare(x: Execution, code: string): Loaded | string {
  */
 const legacyMetadataBytesMax = 69_206_016; // 66 MiB
 
-function metadataBytesOf(functions: readonly FunctionInfo[]): number {
-  return functions.reduce(
-    (sum, { name, description = "", flags }) => sum + name.length + description.length + 16 * flags.length,
-    0,
-  );
+/** Whether all libraries together may not have `bytes` bytes of names, descriptions and flags. */
+function isTooMuchMetadata(x: Execution, bytes: number): boolean {
+  return isContained(x) && bytes > limits.scriptsBytesMax;
 }
+
+const tooMuchMetadata = `TOO_LARGE the names and descriptions of all functions may have ${limits.scriptsBytesMax} bytes`;
 
 function remove({ args, state, out }: Execution): void {
   if (state.functions.delete(args.text(2))) out.ok();
@@ -316,13 +321,17 @@ function restore(x: Execution): void {
 function add(x: Execution, codes: readonly string[], policy: string): string {
   const { functions } = x.state;
   const { transactionWorkMax } = x.state.limits;
-  const added: Loaded[] = [];
+  // The compiled code of all libraries may not fit on the heap, so each is compiled again on its first call.
+  const added: Omit<Loaded, "program">[] = [];
+  let metadataBytes = 0;
   for (const code of codes) {
     if (x.work > Math.min(x.workLeft, transactionWorkMax))
       return `TOO_LARGE the libraries take longer than ${transactionWorkMax / stepsPerMs} ms to load: restore fewer at a time`;
     const loaded = prepare(x, code);
     if (typeof loaded === "string") return loaded;
-    added.push(loaded);
+    metadataBytes += metadataBytesOf(loaded.functions);
+    if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata;
+    added.push({ name: loaded.name, functions: loaded.functions, code });
   }
   const kept = policy === "flush" ? [] : functions.sorted;
   const replaced = new Set(added.map(({ name }) => name));
@@ -340,8 +349,10 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   const keptBytes = (isContained(x) ? remaining : kept).reduce((sum, library) => sum + library.bytes, 0);
   if (bytes + keptBytes > limits.scriptsBytesMax)
     return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
+  for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);
+  if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata;
   if (policy === "flush") functions.flush();
-  for (const { name, functions: facts, code, program } of added) functions.add(name, facts, code, program);
+  for (const { name, functions: facts, code } of added) functions.add(name, facts, code);
   return "";
 }
 

@@ -1,6 +1,4 @@
 import { limits } from "../../../base/limits.ts";
-import type { Rules } from "../../../lua/rules.ts";
-import type { Values } from "../../../lua/value.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { RowKey } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
@@ -13,18 +11,12 @@ export interface FunctionInfo {
   readonly flags: readonly ScriptFlag[];
 }
 
-/** A library that is ready to run. */
-export interface CompiledLibrary {
-  readonly rules: Rules;
-  call(name: string): Values;
-}
-
 export interface Library {
+  /** Identifies this version of the library in the local cache of compiled code. */
+  readonly id: symbol;
   readonly name: string;
   readonly functions: readonly FunctionInfo[];
   readonly bytes: number;
-  /** The compiled code; undefined until one of its functions is called on this member. */
-  program: CompiledLibrary | undefined;
 }
 
 /** A registered function and its library. */
@@ -45,6 +37,7 @@ export class Functions {
   readonly #tables: Tables;
   readonly #rows: Rows;
   #bytes = 0;
+  #metadataBytes = 0;
 
   constructor(store: Tables) {
     this.#tables = store;
@@ -66,6 +59,11 @@ export class Functions {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The `metadataBytesOf` all functions. */
+  get metadataBytes(): number {
+    return this.#metadataBytes;
   }
 
   /** Finds a function by name, ignoring case. */
@@ -94,12 +92,14 @@ export class Functions {
     return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;
   }
 
-  /** Adds a library, replacing one with the same name. */
-  add(name: string, functions: readonly FunctionInfo[], code: string, program: CompiledLibrary): void {
+  /** Adds a library, replacing one with the same name, and returns it. */
+  add(name: string, functions: readonly FunctionInfo[], code: string): Library {
     this.delete(name);
-    this.#index({ name, functions, bytes: code.length, program });
+    const library = { id: Symbol(), name, functions, bytes: code.length };
+    this.#index(library);
     const bytes = Buffer.from(`${JSON.stringify(functions)}\n${code}`, "latin1");
     this.#tables.set(tables.functions, keyOf(name), value.clear().rest(bytes, 0, bytes.length));
+    return library;
   }
 
   /** Removes a library. Returns false if there is none. */
@@ -109,6 +109,7 @@ export class Functions {
     this.#libraries.delete(name);
     for (const { name: each } of library.functions) this.#functions.delete(each.toLowerCase());
     this.#bytes -= library.bytes;
+    this.#metadataBytes -= metadataBytesOf(library.functions);
     return this.#tables.delete(tables.functions, keyOf(name));
   }
 
@@ -121,13 +122,14 @@ export class Functions {
     this.#libraries.clear();
     this.#functions.clear();
     this.#bytes = 0;
+    this.#metadataBytes = 0;
     const rows = this.#rows;
     for (rows.seek(tables.functions, row.clear()); rows.isAt(tables.functions); rows.next()) {
       const name = rows.readKey(found).copy().toString("latin1");
       const { bytes, from, to } = rows.readValue(found);
       const end = bytes.indexOf("\n", from);
       const functions = JSON.parse(bytes.toString("latin1", from, end)) as FunctionInfo[];
-      this.#index({ name, functions, bytes: to - end - 1, program: undefined });
+      this.#index({ id: Symbol(), name, functions, bytes: to - end - 1 });
     }
   }
 
@@ -135,7 +137,16 @@ export class Functions {
     this.#libraries.set(library.name, library);
     for (const facts of library.functions) this.#functions.set(facts.name.toLowerCase(), { library, facts });
     this.#bytes += library.bytes;
+    this.#metadataBytes += metadataBytesOf(library.functions);
   }
+}
+
+/** Returns the size of the names, descriptions and flags of functions, which stay on the JavaScript heap. */
+export function metadataBytesOf(functions: readonly FunctionInfo[]): number {
+  return functions.reduce(
+    (sum, { name, description = "", flags }) => sum + name.length + description.length + 16 * flags.length,
+    0,
+  );
 }
 
 function keyOf(name: string): RowKey {
