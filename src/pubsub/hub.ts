@@ -31,6 +31,8 @@ export class PubSubHub {
   readonly #others: ClusterRelay | undefined;
   /** Total number of subscriptions of this member's clients. */
   #subscriptions = 0;
+  /** Total length of the names of those subscriptions. */
+  #nameBytes = 0;
   /** The monotonic time in ms of each client's first subscription. */
   readonly #subscribedAtMs = new WeakMap<Subscriber, number>();
 
@@ -73,9 +75,12 @@ export class PubSubHub {
       });
   }
 
-  /** Whether adding `more` subscriptions would exceed the limit. */
-  isFull(more: number): boolean {
-    return this.#subscriptions + more > limits.subscriptionsMax;
+  /** Whether adding `more` subscriptions, whose names have `nameBytes` bytes in total, would exceed a limit. */
+  isFull(more: number, nameBytes: number): boolean {
+    return (
+      this.#subscriptions + more > limits.subscriptionsMax ||
+      this.#nameBytes + nameBytes > limits.subscribedBytesMax
+    );
   }
 
   /** Subscribes a client to a topic, to which it must not be subscribed yet. `name` is latin1 text. */
@@ -85,6 +90,7 @@ export class PubSubHub {
     if (!this.#subscribedAtMs.has(subscriber))
       this.#subscribedAtMs.set(subscriber, this.#clock.monotonicMs());
     this.#subscriptions++;
+    this.#nameBytes += name.length;
     if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(1);
     this.#others?.changed(topic);
     return topic;
@@ -93,6 +99,7 @@ export class PubSubHub {
   leave(topic: Topic, subscriber: Subscriber): void {
     topic.subscribers.delete(subscriber);
     this.#subscriptions--;
+    this.#nameBytes -= topic.name.length;
     if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1"))) this.notices.subscribed(-1);
     this.topics[topic.kind].release(topic);
     this.#others?.changed(topic);

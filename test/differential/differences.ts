@@ -478,7 +478,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "in a transaction no reply depends on member-local state",
   },
   {
-    title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients`,
+    title: `More than ${count(limits.subscriptionsMax)} subscriptions of all clients, or 128 MiB of their names`,
     file: "test/pubsub/delivery.slow.test.ts",
     test: "a message over the limit, and more subscriptions than there may be, are refused",
   },

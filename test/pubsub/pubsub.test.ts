@@ -4,6 +4,7 @@ import { Chance } from "../support/chance.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 import { Scene, type Words } from "./scene.ts";
 
 const channels = ["news", "new", "sport", "", "*", "\xff\0"];
@@ -117,4 +118,18 @@ test("a client that has disconnected has no subscriptions", async () => {
   assert.deepEqual(await me.call("pubsub", "channels"), []);
   assert.deepEqual(await me.call("pubsub", "shardchannels"), []);
   assert.equal(await me.call("pubsub", "numpat"), 0);
+});
+
+test("the bytes of subscribed names are limited per node and per command", async () => {
+  await using node = await LiveServer.start();
+  using first = await RawClient.connect(node.port);
+  using second = await RawClient.connect(node.port);
+  using _ = lowerLimits({ subscribedBytesMax: 1_000, serverCommandBytesMax: 100_000 });
+  const [a, b, long] = ["a".repeat(600), "b".repeat(600), "c".repeat(70_000)];
+  assert.equal(await second.call("publish", long, long), 0);
+  assert.match(String(await second.call("pubsub", "numsub", long, long)), /^-TOO_LARGE 'pubsub\|numsub'/);
+  await first.call("subscribe", a);
+  assert.match(String(await second.call("ssubscribe", b)), /^-TOO_LARGE .* 1000 bytes of names/);
+  await first.call("unsubscribe", a);
+  assert.match(String(await second.call("ssubscribe", b)), /^ssubscribe,/);
 });

@@ -68,6 +68,11 @@ export const clientLimits = {
   /** Maximum number of Pub/Sub subscriptions on a node, across all clients. They use about 512 MiB. */
   subscriptionsMax: 1_000_000,
   /**
+   * Maximum total length of the channel names and patterns of those subscriptions. Every member keeps the names
+   * of all members on its JavaScript heap.
+   */
+  subscribedBytesMax: 134_217_728, // 128 MiB
+  /**
    * Number of glob matching steps (pattern elements compared) allowed for one Pub/Sub pattern and channel
    * name. This is enough to match ordinary patterns against names of several hundred bytes.
    */

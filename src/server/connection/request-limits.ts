@@ -16,14 +16,16 @@ export function isShort(args: Arguments): boolean {
 export function oversizedRequest(command: Command, args: Arguments, elementBytesMax: number): string {
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;
   if (command.route !== "local" || args.to - args.from <= limits.keyBytesMax) return "";
-  if (command.group === "pubsub") {
+  const isPubSub = command.group === "pubsub";
+  if (isPubSub) {
     // Messages are relayed to all members, and those of older releases reject long ones.
     const longest = args.lengthOf(args.longest);
-    return longest > elementBytesMax
-      ? `TOO_LARGE a message may have ${elementBytesMax} bytes until all members are upgraded, this one has ${longest}`
-      : "";
+    if (longest > elementBytesMax)
+      return `TOO_LARGE a message may have ${elementBytesMax} bytes until all members are upgraded, this one has ${longest}`;
+    if (command.name === "publish" || command.name === "spublish") return "";
   }
-  const { serverCommandArgumentsMax: count, serverCommandBytesMax: bytes } = limits;
+  const count = isPubSub ? limits.argumentsMax : limits.serverCommandArgumentsMax;
+  const bytes = limits.serverCommandBytesMax;
   return args.count > count || args.to - args.from > bytes
     ? `TOO_LARGE '${command.fullName}' may have ${count} arguments and ${bytes} bytes`
     : "";
