@@ -1,5 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import { copyBytes } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerHashedByte, stepsPerPatternKey } from "../../costs.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
@@ -8,59 +9,75 @@ import type { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 
 /**
- * A BY or GET pattern of SORT. The element replaces the first "*" to form a key name, and "#" is the element
- * itself.
+ * The GET patterns or the BY pattern of a SORT. The element replaces the first "*" to form a key name, and "#"
+ * is the element itself. A request may have millions of patterns, so they are stored outside the JavaScript heap.
  */
-export class Pattern {
-  /** Whether the pattern has no "*". For BY, that disables sorting. */
-  readonly isConstant: boolean;
-  /** Whether applying the pattern reads other keys. */
-  readonly readsKeys: boolean;
-  readonly #isElement: boolean;
-  readonly #before: Buffer;
-  readonly #after: Buffer;
-  /** The hash field named after "->", or undefined if the pattern refers to string keys. */
-  readonly #field: Buffer | undefined;
+export class SortPatterns {
+  readonly count: number;
+  /** Whether any pattern has a "*", and so reads other keys. */
+  readonly readsKeys: boolean = false;
+  /** The patterns, concatenated. */
+  readonly #bytes: Buffer;
+  /**
+   * Three offsets into `#bytes` for each pattern: its start, its "*" (or -1), and the end of its key name, which
+   * "->" and a hash field may follow. The last offset is the end of the last pattern.
+   */
+  readonly #offsets: Int32Array;
 
-  constructor(pattern: Buffer) {
-    const star = pattern.indexOf("*");
-    const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
-    const hasField = arrow >= 0 && arrow + 2 < pattern.length;
-    this.isConstant = star < 0;
-    this.#isElement = pattern.equals(hash);
-    this.readsKeys = !this.#isElement && !this.isConstant;
-    this.#before = pattern.subarray(0, Math.max(star, 0));
-    this.#after = pattern.subarray(star + 1, hasField ? arrow : pattern.length);
-    this.#field = hasField ? pattern.subarray(arrow + 2) : undefined;
+  /** Copies the arguments at `indexes`. */
+  constructor(args: Arguments, indexes: readonly number[]) {
+    this.count = indexes.length;
+    this.#bytes = Buffer.allocUnsafe(indexes.reduce((sum, index) => sum + args.lengthOf(index), 0));
+    this.#offsets = new Int32Array(3 * this.count + 1);
+    for (let i = 0; i < this.count; i++) {
+      const pattern = args.bytes.subarray(args.start[indexes[i]!], args.end[indexes[i]!]);
+      const star = pattern.indexOf("*");
+      const arrow = star < 0 ? -1 : pattern.indexOf("->", star + 1);
+      const hasField = arrow >= 0 && arrow + 2 < pattern.length;
+      const start = this.#offsets[3 * i]!;
+      this.#bytes.set(pattern, start);
+      this.#offsets[3 * i + 1] = star < 0 ? -1 : start + star;
+      this.#offsets[3 * i + 2] = start + (hasField ? arrow : pattern.length);
+      this.#offsets[3 * i + 3] = start + pattern.length;
+      if (star >= 0) this.readsKeys = true;
+    }
   }
 
-  /** Returns the steps to apply the pattern to an element of `bytes` bytes. */
-  stepsFor(bytes: number): number {
-    if (!this.readsKeys) return 0;
-    return stepsPerPatternKey + (this.#before.length + bytes + this.#after.length) * (1 + stepsPerHashedByte);
+  /** Returns the steps to apply pattern `i` to an element of `bytes` bytes. */
+  stepsFor(i: number, bytes: number): number {
+    const offsets = this.#offsets;
+    const star = offsets[3 * i + 1]!;
+    if (star < 0) return 0;
+    const before = star - offsets[3 * i]!;
+    const after = offsets[3 * i + 2]! - star - 1;
+    return stepsPerPatternKey + (before + bytes + after) * (1 + stepsPerHashedByte);
   }
 
   /**
-   * Applies the pattern to `element`, and points `element` at the resulting value. Returns false if the key
+   * Applies pattern `i` to `element`, and points `element` at the resulting value. Returns false if the key
    * or field is missing or has the wrong type.
    */
-  read(x: Execution, element: Span): boolean {
-    if (this.#isElement) return true;
-    if (this.isConstant) return false;
+  read(x: Execution, i: number, element: Span): boolean {
+    const bytes = this.#bytes;
+    const offsets = this.#offsets;
+    const from = offsets[3 * i]!;
+    const star = offsets[3 * i + 1]!;
+    const keyEnd = offsets[3 * i + 2]!;
+    const to = offsets[3 * i + 3]!;
+    if (star < 0) return to - from === 1 && bytes[from] === hash;
     const { keyspace } = x;
-    const [before, after] = [this.#before, this.#after];
-    const length = before.length + element.length + after.length;
-    x.work += this.stepsFor(element.length);
+    const length = keyEnd - from - 1 + element.length;
+    x.work += this.stepsFor(i, element.length);
     if (length > key.length) return false;
-    copyBytes(before, 0, before.length, key, 0);
-    copyBytes(element.bytes, element.from, element.to, key, before.length);
-    copyBytes(after, 0, after.length, key, length - after.length);
+    copyBytes(bytes, from, star, key, 0);
+    copyBytes(element.bytes, element.from, element.to, key, star - from);
+    copyBytes(bytes, star + 1, keyEnd, key, star - from + element.length);
     const handle = keyspace.find(key, 0, length);
     if (handle === 0) return false;
     const { arena } = keyspace;
-    if (this.#field !== undefined) {
+    if (keyEnd < to) {
       if (!fields.elements.openRecord(keyspace, handle)) return false;
-      if (!fields.find(element.set(this.#field, 0, this.#field.length))) return false;
+      if (!fields.find(element.set(bytes, keyEnd + 2, to))) return false;
       fields.readValue(element);
       return true;
     }
@@ -71,7 +88,7 @@ export class Pattern {
   }
 }
 
-const hash: Buffer = Buffer.from("#");
+const hash: number = "#".charCodeAt(0);
 
 /** The key name that a pattern forms. No key is longer. */
 const key: Buffer = Buffer.alloc(limits.keyBytesMax);

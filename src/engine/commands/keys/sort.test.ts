@@ -43,3 +43,16 @@ test("from engine version 8, BY nosort disables sorting even if another BY follo
   assert.equal(c.run("SORT", "l", "BY", "nosort", "BY", "w_*"), '["3", "1", "2"]');
   assert.equal(c.run("SORT", "l", "BY", "w_*", "BY", "nosort"), '["3", "1", "2"]');
 });
+
+test("each of many GET patterns is applied with its own prefix, suffix and field", () => {
+  const c = new EngineClient();
+  c.run("RPUSH", "l", 1);
+  c.run("MSET", "1", "bare", "a1z", "both", "k1->", "arrow");
+  c.run("HSET", "h1x", "f", "field");
+  const gets = ["", "#", "##", "*", "a*z", "k*->", "h*x->f", "h*x->g"].flatMap((each) => ["GET", each]);
+  const values = 'nil, "1", nil, "bare", "both", "arrow", "field", nil';
+  assert.equal(
+    c.run("SORT", "l", ...Array(500).fill(gets).flat()),
+    `[${Array(500).fill(values).join(", ")}]`,
+  );
+});

@@ -21,7 +21,7 @@ import { replySpan } from "../shared/reply.ts";
 import { storeList } from "../shared/stored-members.ts";
 import { orderedHalf } from "../sorted-set/scored-members.ts";
 import { type SortKeys, sortByWords, unordered } from "./sort-by-words.ts";
-import { Pattern } from "./sort-pattern.ts";
+import { SortPatterns } from "./sort-pattern.ts";
 
 export const sortCommands: EngineCommands = {
   sort: { run: sort, since: 4, allocates: "result", event: ["list", "sortstore"], isLong: sumOf },
@@ -34,10 +34,10 @@ interface SortOptions {
   /** The offset and count of LIMIT. A negative count means no limit. */
   offset: number;
   count: number;
-  by: Pattern | undefined;
+  by: SortPatterns | undefined;
   /** Whether sorting is skipped, because the BY pattern has no "*". */
   isUnsorted: boolean;
-  readonly gets: Pattern[];
+  readonly gets: SortPatterns;
   /** The argument index of the STORE key, or 0 without STORE. */
   store: number;
 }
@@ -65,7 +65,7 @@ function sort(x: Execution): void {
 }
 
 function readsKeys({ by, gets }: SortOptions): boolean {
-  return [by, ...gets].some((pattern) => pattern?.readsKeys);
+  return by?.readsKeys === true || gets.readsKeys;
 }
 
 /** The job of one SORT. */
@@ -98,7 +98,7 @@ class SortTask implements RetryJob {
     if (!readsKeys(options) || x.command.isWrite || !x.maySlice) {
       // Estimate the job's size. Each GET adds one result per element. Values read from other keys may have
       // any length, so such a job always counts as large.
-      const times = Math.max(1, options.gets.length);
+      const times = Math.max(1, options.gets.count);
       this.lookups = this.#count;
       this.elements = readsKeys(options) ? Number.POSITIVE_INFINITY : this.#count * times;
       this.bytes = this.#collection.bytes * times;
@@ -133,17 +133,17 @@ class SortTask implements RetryJob {
     if (isUnsorted && isDescending && this.#collection.kind !== kinds.set) order.reverse();
     const from = Math.min(Math.max(offset, 0), order.length);
     const chosen = order.subarray(from, count < 0 ? order.length : from + count);
-    const parts = Math.max(1, gets.length);
+    const parts = Math.max(1, gets.count);
     const read = (i: number, into: Span): boolean => {
       found.read(chosen[Math.floor(i / parts)]!, into);
-      return gets.length === 0 || gets[i % parts]!.read(x, into);
+      return gets.count === 0 || gets.read(x, i % parts, into);
     };
     const resultCount = chosen.length * parts;
     if (target > 0) {
       const readStored: Read = (i, into) => read(i, into) || into.set(none, 0, 0);
       // Building the list cannot be aborted halfway, so first collect what the patterns return.
       const stored =
-        gets.length > 0 && isContained(x) ? yield* collect(resultCount, readStored, budget) : readStored;
+        gets.count > 0 && isContained(x) ? yield* collect(resultCount, readStored, budget) : readStored;
       if (stored === undefined) {
         x.out.error(tooManyBytes);
         return;
@@ -174,7 +174,7 @@ class SortTask implements RetryJob {
       found.add(span);
       x.work += stepsPerSortedElement + span.length;
       if (isUnsorted) continue;
-      const hasWeight = by === undefined || by.read(x, span);
+      const hasWeight = by === undefined || by.read(x, 0, span);
       if (hasWeight) x.work += span.length;
       if (hasWeight && by !== undefined) this.#patternBytes += span.length;
       if (isAlpha) {
@@ -219,9 +219,14 @@ function stepsOfPatterns(
   { by, gets, offset, count }: SortOptions,
 ): number {
   if (elements === 0) return 0;
-  const stepsOf = (pattern: Pattern): number => stepsPerElement + pattern.stepsFor(bytes / elements);
+  const stepsOf = (patterns: SortPatterns): number => {
+    let steps = 0;
+    for (let i = 0; i < patterns.count; i++)
+      steps += stepsPerElement + patterns.stepsFor(i, bytes / elements);
+    return steps;
+  };
   const chosen = Math.max(0, Math.min(elements - Math.max(offset, 0), count < 0 ? elements : count));
-  return (by === undefined ? 0 : elements * stepsOf(by)) + chosen * sumOf(gets.map(stepsOf));
+  return (by === undefined ? 0 : elements * stepsOf(by)) + chosen * stepsOf(gets);
 }
 
 /** Points `into` at the value with an index. */
@@ -246,14 +251,14 @@ const tooManyBytes = `TOO_LARGE SORT may read ${limits.multipliedBytesMax} bytes
 
 function readOptions(x: Execution): SortOptions | undefined {
   const { args } = x;
-  const options: SortOptions = {
+  const gets: number[] = [];
+  const options: Omit<SortOptions, "gets"> = {
     isDescending: false,
     isAlpha: false,
     offset: 0,
     count: -1,
     by: undefined,
     isUnsorted: false,
-    gets: [],
     store: 0,
   };
   for (let i = 2; i < args.count; i++) {
@@ -272,15 +277,15 @@ function readOptions(x: Execution): SortOptions | undefined {
       i++;
       // As in Redis, a constant pattern such as "nosort" disables sorting even if another BY follows.
       if (options.isUnsorted && isContained(x)) continue;
-      options.by = new Pattern(args.copyOf(i));
-      options.isUnsorted = options.by.isConstant;
-    } else if (args.is(i, "get") && left >= 1) options.gets.push(new Pattern(args.copyOf(++i)));
+      options.by = new SortPatterns(args, [i]);
+      options.isUnsorted = !options.by.readsKeys;
+    } else if (args.is(i, "get") && left >= 1) gets.push(++i);
     else {
       x.out.error(syntaxError);
       return undefined;
     }
   }
-  return options;
+  return { ...options, gets: new SortPatterns(args, gets) };
 }
 
 /** Truncates `text` at its first zero byte. */
