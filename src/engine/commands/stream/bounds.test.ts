@@ -84,6 +84,25 @@ test("only entries from the first pending one on count towards the trim limit", 
   run("XREADGROUP GROUP g ann COUNT 200 NOACK STREAMS s >");
   run("XREADGROUP GROUP g ann STREAMS s >");
   withLimits({ atOnceWorkMax: 60_000 }, () => {
-    assert.deepEqual([run("XTRIM s MAXLEN 0 DELREF"), run("XTRIM s MAXLEN 0 DELREF")], ["230", "20"]);
+    assert.deepEqual([run("XTRIM s MAXLEN 20 DELREF"), run("XTRIM s MAXLEN 0 DELREF")], ["230", "20"]);
+  });
+});
+
+test("an exact trim with DELREF or ACKED is completed, or refused without a change", () => {
+  const { client, run } = withEntries();
+  run("XREADGROUP GROUP g ann COUNT 200 NOACK STREAMS s >");
+  run("XREADGROUP GROUP g ann STREAMS s >");
+  const before = client.reply("DUMP", "s");
+  withLimits({ atOnceWorkMax: 60_000 }, () => {
+    for (const line of [
+      "XTRIM s MAXLEN 19 DELREF",
+      "XTRIM s MINID 232 DELREF",
+      "XTRIM s MAXLEN 40 ACKED",
+      "XADD s DELREF MAXLEN 20 300 a b",
+    ])
+      assert.match(run(line), /^-TOO_LARGE an exact trim with /, line);
+    assert.deepEqual(client.reply("DUMP", "s"), before);
+    assert.equal(run("XADD s DELREF MAXLEN 21 300 a b"), '"300-0"');
+    assert.equal(run("XLEN s"), "21");
   });
 });

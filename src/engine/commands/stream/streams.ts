@@ -1,12 +1,12 @@
 import type { Int64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import { workMaxOf } from "../../executor/command-work.ts";
+import { hasProductionSizes, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { addEntry, deleteEntry } from "../../structures/streams/entries.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
-import { trimByReferences } from "../../structures/streams/references.ts";
+import { canFinishTrim, trimByReferences } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { Trim, trimStream } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -48,7 +48,7 @@ function xadd(x: Execution): void {
     out.null();
     return;
   }
-  if (!chooseId(x)) return;
+  if (!chooseId(x) || refusesTrim(x, 1)) return;
   addEntry(stream, { id, texts: args, first, fields: texts / 2 });
   if (applyTrim(x) > 0 && x.state.changes.isHeard) x.state.changes.also("xtrim");
   replyId(out, id);
@@ -86,12 +86,28 @@ function lookupsMaxOf(x: Execution): number {
   return Math.min(x.state.limits.trimmedReferencesMax, lookups);
 }
 
+/** Whether the trim is an exact one with DELREF or ACKED that no work budget would roll back if it stopped early. */
+function isCheckedFirst(x: Execution): boolean {
+  if (trim.references === "keepref" || trim.isApproximate) return false;
+  return hasProductionSizes(x) && (x.maySlice || !Number.isFinite(x.workLeft));
+}
+
+/** Replies with an error and returns true if an exact trim, after `added` new entries, would take too long. */
+function refusesTrim(x: Execution, added: 0 | 1): boolean {
+  if (!isCheckedFirst(x) || canFinishTrim(stream, trim, added, lookupsMaxOf(x))) return false;
+  x.work += workMaxOf(x) / 2;
+  x.out.error(
+    `TOO_LARGE an exact trim with ${trim.references.toUpperCase()} would take longer than ${workMaxOf(x) / 1e9} s: trim in several steps, or with ~`,
+  );
+  return true;
+}
+
 /** Trims the stream according to `trim`, and counts the work. Returns the number of removed entries. */
 function applyTrim(x: Execution): number {
   const removed =
     trim.references === "keepref"
       ? trimStream(stream, trim)
-      : trimByReferences(stream, trim, x, lookupsMaxOf(x));
+      : trimByReferences(stream, trim, x, isCheckedFirst(x) ? Number.MAX_SAFE_INTEGER : lookupsMaxOf(x));
   if (removed === 0) return 0;
   x.work += removed + stepsPerChange;
   stream.save();
@@ -114,7 +130,7 @@ function xdel(x: Execution): void {
 }
 
 function xtrim(x: Execution): void {
-  if (readTrim(x, trim) && openToWrite(x, stream)) x.out.integer(applyTrim(x));
+  if (readTrim(x, trim) && openToWrite(x, stream) && !refusesTrim(x, 0)) x.out.integer(applyTrim(x));
 }
 
 /** The arguments of XSETID. */

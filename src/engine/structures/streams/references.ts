@@ -7,7 +7,7 @@ import { Group } from "./group.ts";
 import { Pending } from "./pending.ts";
 import { blocksPart, groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
-import { type Trim, trimBlocksBefore } from "./trim.ts";
+import { countEntriesBefore, type Trim, trimBlocksBefore } from "./trim.ts";
 
 /**
  * The fields of a consumer group that determine which entries it still needs: its internal number and last
@@ -78,9 +78,7 @@ export function trimByReferences(
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
   const groups = readGroups(stream);
   const isAcked = trim.references === "acked";
-  // With ACKED, entries that a group has yet to receive are kept.
-  const last = new StreamId().fill(-1);
-  if (isAcked) for (const { lastId } of groups) if (lastId.compare(last) < 0) last.assign(lastId);
+  const last = lastTrimmable(trim, groups);
   trimBlocksBefore(stream, trim, firstPending(stream, groups, last));
   const lengthBeforeSingles = facts.length;
   const deletedId = new StreamId().assign(facts.deletedId);
@@ -107,6 +105,42 @@ export function trimByReferences(
   // Trimming must not advance the greatest deleted ID; only commands such as XDEL do.
   facts.deletedId.assign(deletedId);
   return length - facts.length;
+}
+
+/**
+ * Whether `trimByReferences` would finish an exact trim within `lookupsMax` lookups, after `added` entries have
+ * been appended. Changes nothing.
+ */
+export function canFinishTrim(stream: Stream, trim: Trim, added: 0 | 1, lookupsMax: number): boolean {
+  const { length } = stream.facts;
+  if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length + added <= trim.length))
+    return true;
+  const groups = readGroups(stream);
+  const entriesMax = Math.ceil(lookupsMax / Math.max(1, groups.length));
+  if (length <= entriesMax) return true;
+  const last = lastTrimmable(trim, groups);
+  const end = firstPending(stream, groups, last);
+  const id = new StreamId().fill(-1);
+  // A new entry may keep the last block from being removed as a whole.
+  if (added > 0 && walk.seekBack(stream, id) && walk.id.compare(end) < 0) end.assign(walk.id);
+  let left = length - countEntriesBefore(stream, trim, end, id);
+  for (let examined = 0; left > 0 && walk.seek(stream, id, examined > 0); examined++) {
+    id.assign(walk.id);
+    const isFarEnough = trim.by === "length" ? left + added <= trim.length : id.compare(trim.id) >= 0;
+    if (isFarEnough || id.compare(last) > 0) break;
+    if (examined === entriesMax) return false;
+    if (trim.references !== "acked" || !isNeeded(stream, id, groups)) left--;
+    if (!id.forward()) break;
+  }
+  return true;
+}
+
+/** Returns the greatest ID that a trim may remove. ACKED keeps the entries that a group has yet to receive. */
+function lastTrimmable(trim: Trim, groups: readonly Reader[]): StreamId {
+  const last = new StreamId().fill(-1);
+  if (trim.references === "acked")
+    for (const { lastId } of groups) if (lastId.compare(last) < 0) last.assign(lastId);
+  return last;
 }
 
 /** Returns the smallest ID that is pending in any group, or `otherwise` if that is smaller. */

@@ -44,6 +44,22 @@ export function trimStream(stream: Stream, trim: Trim): number {
  */
 export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): number {
   const first = stream.rowsBefore(blocksPart);
+  findBlocksBefore(stream, trim, end, first);
+  removeWhole(stream, first);
+  return whole.entries;
+}
+
+/**
+ * Returns the number of entries that `trimBlocksBefore` would remove. Unless that is all of them, sets `rest` to
+ * the first ID of the first block that would stay.
+ */
+export function countEntriesBefore(stream: Stream, trim: Trim, end: StreamId, rest: StreamId): number {
+  findBlocksBefore(stream, trim, end, stream.rowsBefore(blocksPart));
+  rest.assign(block.firstId);
+  return whole.entries;
+}
+
+function findBlocksBefore(stream: Stream, trim: Trim, end: StreamId, first: number): void {
   whole.blocks = 0;
   whole.entries = 0;
   takeFromFront(stream, first, (entries) => {
@@ -51,8 +67,6 @@ export function trimBlocksBefore(stream: Stream, trim: Trim, end: StreamId): num
     block.last();
     return block.id.compare(end) < 0 && canRemoveBlock(stream, trim);
   });
-  removeWhole(stream, first);
-  return whole.entries;
 }
 
 function removeWhole(stream: Stream, first: number): void {
