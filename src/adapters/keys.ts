@@ -30,8 +30,8 @@ export async function allOf(keys: Keyspace): Promise<string[]> {
 }
 
 /**
- * Maximum number of concurrent value reads. Even if every value has the maximum size, the replies stay below
- * the server's `limits.outputBytesMax`.
+ * Maximum number of concurrent value reads. It limits the replies that the server buffers for this client, which
+ * is disconnected if they exceed `limits.outputBytesMax`.
  */
 export const valuesAtOnce = 16;
 

@@ -21,7 +21,6 @@ import {
   sameScan,
   sameShape,
   sameTree,
-  tooLarge,
   withNumbers,
 } from "./sameness.ts";
 
@@ -105,7 +104,6 @@ export const masks: readonly Mask[] = [
   { title: "`OBJECT ENCODING`, `OBJECT REFCOUNT`", commands: ["object|encoding"], same: sameEncoding },
   { title: "`OBJECT ENCODING`, `OBJECT REFCOUNT`", commands: ["object|refcount"], same: sameKind },
   { title: "`DUMP`", commands: ["dump"], same: sameKind },
-  { title: "`LCS` of long values", commands: ["lcs"], same: tooLarge },
   { title: "`OBJECT IDLETIME`", commands: ["object|idletime"], same: sameKind },
   { title: "`MEMORY USAGE`", commands: ["memory|usage"], same: noError },
   { title: "`SLOWLOG LEN`, `SLOWLOG GET`", commands: ["slowlog|len", "slowlog|get"], same: sameKind },

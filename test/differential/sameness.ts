@@ -54,10 +54,6 @@ export function bothRefuse(beginning: string): Same {
   return (a, b) => [a, b].every(({ kind, head }) => kind === "-" && head.startsWith(beginning));
 }
 
-export function tooLarge(_a: ReplyTree, b: ReplyTree): boolean {
-  return b.kind === "-" && b.head.startsWith("TOO_LARGE LCS");
-}
-
 /** Redis still sees an expired key that has not been removed yet. */
 export function noError(a: ReplyTree, b: ReplyTree): boolean {
   return a.kind !== "-" && b.kind !== "-";
