@@ -33,7 +33,11 @@ export class TransactionBudget {
   #writeStepsLeft = 0;
   /** The name and the budget of the script that was aborted. */
   #aborted: readonly [name: string, steps: number] | undefined;
-  /** The scripts and libraries that the transaction has used recently, and their size. */
+  /**
+   * The scripts and libraries that the transaction has used recently, and their size. The first is kept apart,
+   * because most transactions have only one, and clearing a Set allocates memory.
+   */
+  #firstCompiled: string | undefined;
   readonly #compiled = new Set<string>();
   #cachedBytes = 0;
   /** Total size of all that it may have had to compile. */
@@ -102,10 +106,12 @@ export class TransactionBudget {
    * each is charged once per transaction, and again if other scripts may have evicted it from the cache.
    */
   stepsToCompile(name: string, bytes: number): number {
-    if (this.#compiled.has(name)) return 0;
-    if (this.#compiled.size === cachedScriptsMax || this.#cachedBytes + bytes > cachedBytesMax)
+    if (this.#firstCompiled !== undefined && (name === this.#firstCompiled || this.#compiled.has(name)))
+      return 0;
+    if (this.#compiled.size + 1 === cachedScriptsMax || this.#cachedBytes + bytes > cachedBytesMax)
       this.#forgetCompiled();
-    this.#compiled.add(name);
+    if (this.#firstCompiled === undefined) this.#firstCompiled = name;
+    else this.#compiled.add(name);
     this.#cachedBytes += bytes;
     const charged = bytes + bytesPerCompilation;
     this.#compiledBytes += charged;
@@ -113,7 +119,8 @@ export class TransactionBudget {
   }
 
   #forgetCompiled(): void {
-    this.#compiled.clear();
+    this.#firstCompiled = undefined;
+    if (this.#compiled.size > 0) this.#compiled.clear();
     this.#cachedBytes = 0;
   }
 
