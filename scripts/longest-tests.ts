@@ -3,7 +3,9 @@
  * durations.
  */
 const longest: readonly string[] = [
+  "test/applications/frameworks.slow",
   "test/chaos/chaos.slow",
+  "test/applications/bullmq-backlog.slow",
   "sim/run/run.slow",
   "test/paper/mutants.slow",
   "sim/mutants/mutants.slow",

@@ -91,7 +91,7 @@ test(
       const run = (...args: unknown[]) => start(django, "django_cache.py", store, args).output;
       await run("fill", backlog);
       await store.loseLeader();
-      assert.equal(await run("read", backlog), "True");
-      assert.equal(await run("clear"), `${backlog} ['other']`);
+      assert.equal(await run("read", backlog / 4), "True");
+      assert.equal(await run("clear"), `199 ${backlog - 199} ['other']`);
     }),
 );

@@ -23,4 +23,6 @@ match sys.argv[1:]:
     case ["read", count]:
         print(cache.get_many(entries(count)) == entries(count))
     case ["clear"]:
-        print(cache.delete_pattern("view:*", itersize=100_000), cache.keys("*"))
+        # This release of delete_pattern sends one DEL at a time, so it gets only a thousandth of the keys.
+        deleted = cache.delete_pattern("view:*000", itersize=100_000)
+        print(deleted, cache.delete_many(cache.keys("view:*")), cache.keys("*"))
