@@ -201,12 +201,7 @@ function Promote({ id, quorums, close }: ChangeProps & { readonly quorums: Quoru
   const voters = quorums.voters + 1;
   const majority = Math.floor(voters / 2) + 1;
   return (
-    <Dialog
-      title={`Promote ${id} to voter?`}
-      action="Promote to voter"
-      close={close}
-      act={() => promote(id)}
-    >
+    <Dialog title={`Promote ${id} to voter?`} action="Promote to voter" close={close} act={() => promote(id)}>
       <p>
         The cluster will have {voters} voters, and each write must reach the disks of {majority}.
         {voters % 2 === 0 &&
