@@ -15,7 +15,7 @@ test("every event that a command can cause has a class", () => {
   const untold = [...names].filter((event) => classOf(event) === undefined);
   // FLUSHDB and SWAPDB concern no single key, and the others change only a group's state. Redis sends no
   // notification for either.
-  const ofGroups = ["xack", "xautoclaim", "xclaim", "xreadgroup"];
+  const ofGroups = ["xack", "xautoclaim", "xclaim", "xnack", "xreadgroup"];
   assert.deepEqual(untold.sort(), ["flushdb", "nothing", "swapdb", ...ofGroups]);
 });
 
