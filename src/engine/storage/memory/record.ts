@@ -91,14 +91,22 @@ export function keyStart(arena: Arena, handle: number): number {
 export function compareKeys(arena: Arena, a: number, b: number): number {
   const startA = keyStart(arena, a);
   const startB = keyStart(arena, b);
-  return bytesOf(arena, a).compare(
-    bytesOf(arena, b),
-    startB,
-    startB + keyLength(arena, b),
-    startA,
-    startA + keyLength(arena, a),
-  );
+  const lengthA = keyLength(arena, a);
+  const lengthB = keyLength(arena, b);
+  const bytesA = bytesOf(arena, a);
+  const bytesB = bytesOf(arena, b);
+  const length = Math.min(lengthA, lengthB);
+  if (length > loopedBytesMax)
+    return bytesA.compare(bytesB, startB, startB + lengthB, startA, startA + lengthA);
+  for (let i = 0; i < length; i++) {
+    const difference = bytesA[startA + i]! - bytesB[startB + i]!;
+    if (difference !== 0) return difference;
+  }
+  return lengthA - lengthB;
 }
+
+/** Keys up to this length are compared in a loop, which is faster than a call into Node.js. */
+const loopedBytesMax = 64;
 
 export function valueLength(arena: Arena, handle: number): number {
   return wordsOf(arena, handle)[firstWord(handle)]! & lengthMask;
