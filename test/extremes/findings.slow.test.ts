@@ -153,3 +153,18 @@ test("PFCOUNT and PFMERGE read a key once, however often it is named", () => {
   assert.ok(msOf("PFCOUNT", ...keys) < msMax && msOf("PFMERGE", "merged", ...keys) < msMax);
   assert.equal(client.run("PFCOUNT", "merged"), client.run("PFCOUNT", "sketch"));
 });
+
+test("matching one key does not outlast the time limit of a script", () => {
+  const client = newestClient();
+  client.run("KVORUM", "SCRIPTTIME", 10);
+  client.run("SET", "a".repeat(limits.keyBytesMax), "v");
+  const pattern = `*${"a".repeat(2_000)}b`;
+  const startMs = workedMs();
+  assert.equal(client.run("KEYS", pattern), "[]");
+  const completeMs = workedMs() - startMs;
+  assert.match(
+    client.run("EVAL", "return redis.pcall('KEYS', ARGV[1])", 0, pattern),
+    /^-TOO_LARGE .*stopped/,
+  );
+  assert.ok(workedMs() - startMs < 1.5 * completeMs);
+});

@@ -116,7 +116,9 @@ export class KeyWalk {
  */
 export function readPattern(x: Execution, index: number): Glob | undefined {
   const { keyPatternBytesMax, spareGlobSteps } = x.state.limits;
-  if (x.args.lengthOf(index) <= keyPatternBytesMax) return new Glob(x.args.copyOf(index), spareGlobSteps);
+  // Matching one key cannot be interrupted, so it must not outlast the script or transaction.
+  const spareSteps = Math.min(spareGlobSteps, x.workLeft / stepsPerPatternStep);
+  if (x.args.lengthOf(index) <= keyPatternBytesMax) return new Glob(x.args.copyOf(index), spareSteps);
   x.out.error(`TOO_LARGE a pattern may have ${keyPatternBytesMax} bytes`);
   return undefined;
 }
