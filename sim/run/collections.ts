@@ -1,4 +1,5 @@
 import { limits } from "../../src/base/limits.ts";
+import { stepsPerSetDraw } from "../../src/engine/costs.ts";
 import { journalKey, queueKey } from "../checkers/lists.ts";
 import type { Commands } from "../history/wire.ts";
 import { epochMs } from "../machine/machine.ts";
@@ -156,10 +157,10 @@ const longWrites: readonly string[] = [
 const longReads: readonly string[] = ["LPOS LONG number COUNT 0", "SORT_RO LONG LIMIT 0 3"];
 
 /**
- * Commands that exceed a transaction's work limit and are rejected immediately, which rolls the transaction
- * back.
+ * Commands that roll their transaction back. SRANDMEMBER counts its work before it starts, so it exceeds the
+ * limit without using real time.
  */
-const tooMuch: readonly (readonly string[])[] = [
+export const tooMuch: readonly (readonly string[])[] = [
   ["SADD", "set0", "1"],
-  ...Array.from({ length: 2 }, () => ["SRANDMEMBER", "set0", "-70000"]),
+  ["SRANDMEMBER", "set0", String(-Math.ceil(limits.transactionWorkMax / stepsPerSetDraw))],
 ];
