@@ -128,8 +128,9 @@ test("a stale read with MAXLAG is immediate if the lag is known to be within it,
 
 test("CONSISTENCY AWAIT waits for a revision, and reports the current one on timeout", async () => {
   await using cluster = await Cluster.start(...ids);
-  await cluster.call("n1", "SET", "k", "v");
   const leader = await cluster.leader("n1");
+  // A member's first write also opens its session, which takes a revision, so all writes go to one member.
+  await cluster.call(leader, "SET", "k", "v");
   using follower = await cluster.client(ids.find((id) => id !== leader)!);
   using writer = await cluster.client(leader);
   const revision = (await writer.call("CONSISTENCY", "AWAIT", "0", "0")) as number;
