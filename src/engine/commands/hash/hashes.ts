@@ -10,6 +10,7 @@ import { readArgument } from "../shared/arguments.ts";
 import { isTooLong } from "../shared/element-reply.ts";
 import { wrongType } from "../shared/errors.ts";
 import { findKey, openToRead, openToWrite, readKey } from "../shared/lookup.ts";
+import { mergeFields, shouldMerge } from "../shared/merge-arguments.ts";
 import { replySpan } from "../shared/reply.ts";
 
 /** Hash commands that work on individual fields, and HLEN. */
@@ -75,11 +76,12 @@ function setFields(x: Execution): number {
   hash.expect(x, 2, count);
   let added = 0;
   hash.hold();
-  for (let i = 2; i < count; i += 2)
-    if (hash.set(readArgument(x, i, field), readArgument(x, i + 1, value))) added++;
+  let at = 2;
+  for (; at < count && !shouldMerge(x, hash.elements, at, 2); at += 2)
+    if (hash.set(readArgument(x, at, field), readArgument(x, at + 1, value))) added++;
   hash.release();
-  countChanges(x, (count - 2) / 2);
-  return added;
+  countChanges(x, (at - 2) / 2);
+  return at < count ? added + mergeFields(x, hash.elements, at) : added;
 }
 
 /**

@@ -16,6 +16,18 @@ test("DEL and UNLINK remove keys and count each once", () => {
   assert.equal(c.changes("DEL", "a"), false);
 });
 
+test("after DEL of many keys with a TTL, the others expire in order", () => {
+  const keys = Array.from({ length: 600 }, (_, i) => `key:${i}`);
+  const ttlOf = (i: number): number => 1 + ((i * 7_919) % 100);
+  for (const [i, key] of keys.entries())
+    c.run("SET", key, "v", ...(i % 2 === 0 ? ["PX", ttlOf(i)] : ["PXAT", c.now + ttlOf(i)]));
+  assert.equal(c.run("DEL", ...keys.filter((_, i) => i % 3 === 0)), "200");
+  for (let ms = 1; ms <= 100; ms++) {
+    c.engine.advance(c.now + ms, 1_000);
+    assert.equal(c.engine.keyspaces[0]!.records, keys.filter((_, i) => i % 3 > 0 && ttlOf(i) > ms).length);
+  }
+});
+
 test("EXISTS and TOUCH count a key as often as it is named", () => {
   c.run("MSET", "a", 1, "b", 2);
   assert.equal(c.run("EXISTS", "a", "b", "a", "absent"), "3");

@@ -27,6 +27,9 @@ export const keyCommands: EngineCommands = {
 
 function del(x: Execution): void {
   const { count } = x.args;
+  const { deadlines } = x.keyspace;
+  const isBulk = count > bulkKeysMin;
+  if (isBulk) deadlines.beginRemovals(count - 1);
   let removed = 0;
   for (let i = 1; i < count; i++) {
     const handle = findKey(x, i);
@@ -34,8 +37,12 @@ function del(x: Execution): void {
     removeRecord(x, handle);
     removed++;
   }
+  if (isBulk) deadlines.endRemovals();
   x.out.integer(removed);
 }
+
+/** The number of keys from which DEL removes their deadlines in bulk. */
+const bulkKeysMin = 64;
 
 function exists(x: Execution): void {
   countKeys(x, inspectKey);

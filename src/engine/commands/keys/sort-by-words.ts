@@ -27,9 +27,10 @@ export function* sortByWords(
   return isDescending ? order.reverse() : order;
 }
 
+/** The loops over all items are in plain functions, which V8 optimizes sooner and better than generators. */
 function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
-  const sorting: Sorting = { order, words, order2: new Uint32Array(0), words2: new Uint32Array(0) };
+  const sorting: Sorting = { items, order, words, order2: noWords, words2: noWords };
   // A stack of ranges whose keys are equal so far. Each takes three numbers: start, end, and the position of
   // the next word to compare.
   const runs = [0, order.length, 0];
@@ -38,42 +39,23 @@ function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
     const to = runs.pop()!;
     const from = runs.pop()!;
     if (to - from <= insertionSortMax) {
-      // Insertion sort.
-      for (let i = from + 1; i < to; i++) {
-        const moving = order[i]!;
-        let at = i;
-        for (; at > from; at--) {
-          const compared = compare(items, order[at - 1]!, moving, position);
-          if (budget.spend(Math.abs(compared) * 2 * stepsPerRadixWord)) yield;
-          if (compared < 0) break;
-          order[at] = order[at - 1]!;
-        }
-        order[at] = moving;
-      }
-    } else {
-      const first = items.wordAt(order[from]!, position);
-      let differing = 0;
-      let isSorted = true;
-      for (let i = from; i < to; i++) {
-        const word = items.wordAt(order[i]!, position);
-        words[i] = word;
-        differing |= word ^ first;
-        if (i > from && words[i - 1]! > word) isSorted = false;
-        if (budget.spend(stepsPerRadixWord)) yield;
-      }
-      if (!isSorted) yield* sortRun(sorting, from, to, differing, budget);
-      for (let start = from; start < to; ) {
-        const word = words[start]!;
-        let end = start + 1;
-        while (end < to && words[end] === word) end++;
-        if (end - start > 1 && (word !== 0 || position < items.minWords)) runs.push(start, end, position + 1);
-        start = end;
-      }
+      readWords(sorting, from, to, position);
+      for (let i = from + 1; i < to; i++) if (budget.spend(insert(sorting, from, i, position))) yield;
+      continue;
     }
+    for (let start = from; start < to; ) {
+      const count = Math.min(to - start, budget.countUntilSpent(stepsPerRadixWord));
+      readWords(sorting, start, start + count, position);
+      start += count;
+      if (budget.spend(count * stepsPerRadixWord)) yield;
+    }
+    if (!isAscending(words, from, to)) yield* sortRun(sorting, from, to, budget);
+    pushEqualRuns(sorting, from, to, position, runs);
   }
 }
 
 interface Sorting {
+  readonly items: SortKeys;
   readonly order: Uint32Array;
   /** The current word of each item in `order`, at the same position. */
   readonly words: Uint32Array;
@@ -82,41 +64,117 @@ interface Sorting {
   words2: Uint32Array;
 }
 
+function readWords({ items, order, words }: Sorting, from: number, to: number, position: number): void {
+  for (let i = from; i < to; i++) words[i] = items.wordAt(order[i]!, position);
+}
+
+/** Moves the item at `to` to its place in the sorted range [from, to), and returns the steps used. */
+function insert({ items, order, words }: Sorting, from: number, to: number, position: number): number {
+  const moving = order[to]!;
+  const word = words[to]!;
+  let comparedWords = 0;
+  let at = to;
+  for (; at > from; at--) {
+    const before = words[at - 1]!;
+    const compared =
+      before === word ? compare(items, order[at - 1]!, moving, position) : before > word ? 1 : -1;
+    comparedWords += Math.abs(compared);
+    if (compared < 0) break;
+    order[at] = order[at - 1]!;
+    words[at] = before;
+  }
+  order[at] = moving;
+  words[at] = word;
+  return comparedWords * 2 * stepsPerRadixWord;
+}
+
+function isAscending(words: Uint32Array, from: number, to: number): boolean {
+  for (let i = from + 1; i < to; i++) if (words[i - 1]! > words[i]!) return false;
+  return true;
+}
+
+/** Adds the ranges within [from, to) that have equal words, and whose keys continue, to `runs`. */
+function pushEqualRuns(sorting: Sorting, from: number, to: number, position: number, runs: number[]): void {
+  const { words, items } = sorting;
+  for (let start = from; start < to; ) {
+    const word = words[start]!;
+    let end = start + 1;
+    while (end < to && words[end] === word) end++;
+    if (end - start > 1 && (word !== 0 || position < items.minWords)) runs.push(start, end, position + 1);
+    start = end;
+  }
+}
+
 /**
- * Sorts the range [from, to) by its current words, with a least-significant-digit radix sort. `differing` is
- * a mask of the bits that vary among these words; digits without such bits are skipped.
+ * Sorts the range [from, to) by its current words, with a least-significant-digit radix sort. Digits that are
+ * the same in all words are skipped.
  */
-function* sortRun(sorting: Sorting, from: number, to: number, differing: number, budget: Budget): Steps {
+function* sortRun(sorting: Sorting, from: number, to: number, budget: Budget): Steps {
   const { order, words } = sorting;
   const length = to - from;
   if (sorting.order2.length < length) {
     sorting.order2 = new Uint32Array(length);
     sorting.words2 = new Uint32Array(length);
   }
-  const { order2, words2 } = sorting;
+  const differing = differingBits(words, from, to);
   const bits = length < 4_096 ? 8 : 11;
-  const mask = (1 << bits) - 1;
-  const bucketOffsets = new Uint32Array(mask + 1);
+  const bucketOffsets = new Uint32Array(1 << bits);
   for (let shift = 0; shift < 32; shift += bits) {
-    if (((differing >>> shift) & mask) === 0) continue;
+    if (((differing >>> shift) & (bucketOffsets.length - 1)) === 0) continue;
     if (budget.spend(bucketOffsets.length * stepsPerRadixBucket)) yield;
-    bucketOffsets.fill(0);
-    for (let i = from; i < to; i++) bucketOffsets[(words[i]! >>> shift) & mask]!++;
-    let sum = 0;
-    for (let digit = 0; digit <= mask; digit++) {
-      const count = bucketOffsets[digit]!;
-      bucketOffsets[digit] = sum;
-      sum += count;
+    placeBuckets(words, from, to, shift, bucketOffsets);
+    for (let start = from; start < to; ) {
+      const count = Math.min(to - start, budget.countUntilSpent(stepsPerRadixMove));
+      moveToBuckets(sorting, start, start + count, shift, bucketOffsets);
+      start += count;
+      if (budget.spend(count * stepsPerRadixMove)) yield;
     }
-    for (let i = from; i < to; i++) {
-      const word = words[i]!;
-      const position = bucketOffsets[(word >>> shift) & mask]!++;
-      words2[position] = word;
-      order2[position] = order[i]!;
-      if (budget.spend(stepsPerRadixMove)) yield;
-    }
-    words.set(words2.subarray(0, length), from);
-    order.set(order2.subarray(0, length), from);
+    words.set(sorting.words2.subarray(0, length), from);
+    order.set(sorting.order2.subarray(0, length), from);
+  }
+}
+
+/** Returns a mask of the bits that vary among the words in [from, to). */
+function differingBits(words: Uint32Array, from: number, to: number): number {
+  let differing = 0;
+  for (let i = from + 1; i < to; i++) differing |= words[i]! ^ words[from]!;
+  return differing;
+}
+
+/** Sets `offsets` to the start of each bucket, for the digit at bit `shift` of the words in [from, to). */
+function placeBuckets(
+  words: Uint32Array,
+  from: number,
+  to: number,
+  shift: number,
+  offsets: Uint32Array,
+): void {
+  const mask = offsets.length - 1;
+  offsets.fill(0);
+  for (let i = from; i < to; i++) offsets[(words[i]! >>> shift) & mask]!++;
+  let sum = 0;
+  for (let digit = 0; digit <= mask; digit++) {
+    const count = offsets[digit]!;
+    offsets[digit] = sum;
+    sum += count;
+  }
+}
+
+/** Appends the items in [from, to) to their buckets in the scratch arrays. */
+function moveToBuckets(
+  sorting: Sorting,
+  from: number,
+  to: number,
+  shift: number,
+  offsets: Uint32Array,
+): void {
+  const { order, words, order2, words2 } = sorting;
+  const mask = offsets.length - 1;
+  for (let i = from; i < to; i++) {
+    const word = words[i]!;
+    const position = offsets[(word >>> shift) & mask]!++;
+    words2[position] = word;
+    order2[position] = order[i]!;
   }
 }
 
@@ -138,3 +196,4 @@ function compare(items: SortKeys, one: number, other: number, from: number): num
  * sort.
  */
 const insertionSortMax = 16;
+const noWords: Uint32Array = new Uint32Array(0);

@@ -83,8 +83,11 @@ class SortTask implements RetryJob {
   readonly #collection: Elements;
   readonly #options: SortOptions;
   readonly #found = new GatheredMembers();
-  /** The sort key of each element with ALPHA. Without ALPHA, the numeric sort keys are in `#scores`. */
-  readonly #weights = new GatheredMembers();
+  /**
+   * The sort key of each element with ALPHA; the same object as `#found` if the elements are their own keys.
+   * Without ALPHA, the numeric sort keys are in `#scores`.
+   */
+  readonly #weights: GatheredMembers;
   readonly #scores: Float64Array;
   /** Bytes of the values that BY has read. */
   #patternBytes = 0;
@@ -105,6 +108,7 @@ class SortTask implements RetryJob {
     }
     this.work = stepsOfPatterns(this.#collection, options);
     this.#options = options;
+    this.#weights = options.by === undefined && options.store > 0 ? this.#found : new GatheredMembers();
     this.#scores = new Float64Array(options.isAlpha || options.isUnsorted ? 0 : this.#count);
   }
 
@@ -115,6 +119,7 @@ class SortTask implements RetryJob {
   *steps(x: Execution, budget: Budget): Steps {
     const found = this.#found;
     const { isDescending, offset, count, gets, store: target } = this.#options;
+    found.reserve(this.#count);
     while (found.count < this.#count) {
       if (!this.#weigh(x, budget)) {
         x.out.error("ERR One or more scores can't be converted into double");
@@ -171,7 +176,7 @@ class SortTask implements RetryJob {
     for (elements.seekRank(found.count); elements.isAtElement && !budget.isSpent(); elements.forward()) {
       elements.pack.readKey(elements.pack.at, span);
       const index = found.count;
-      found.add(span);
+      found.add(span, 1);
       x.work += stepsPerSortedElement + span.length;
       if (isUnsorted) continue;
       const hasWeight = by === undefined || by.read(x, 0, span);
@@ -181,7 +186,8 @@ class SortTask implements RetryJob {
         // Without STORE, Redis compares C strings, which end at a zero byte. With STORE it compares all
         // bytes.
         if (hasWeight && target === 0) cutAtZero(span);
-        this.#weights.add(hasWeight ? span : span.set(none, 0, 0), hasWeight ? 1 : 0);
+        if (this.#weights !== found)
+          this.#weights.add(hasWeight ? span : span.set(none, 0, 0), hasWeight ? 1 : 0);
       } else if (hasWeight) {
         const score = parseTextDouble(span.bytes, span.from, span.to);
         if (score === undefined) return false;

@@ -43,10 +43,23 @@ export class GatheredMembers {
     this.#ends = new Uint32Array(64);
   }
 
+  /** Reserves capacity for `count` members in total. */
+  reserve(count: number): void {
+    if (count <= this.#starts.length) return;
+    const grown = <T extends Int32Array | Uint32Array | Uint16Array>(into: T, from: T): T => {
+      into.set(from);
+      return into;
+    };
+    this.hashes = grown(new Int32Array(count), this.hashes);
+    this.#chunkOf = grown(new Uint16Array(count), this.#chunkOf);
+    this.#starts = grown(new Uint32Array(count), this.#starts);
+    this.#ends = grown(new Uint32Array(count), this.#ends);
+  }
+
   add({ bytes, view, from, to }: Span, hash: number = 0): void {
     const length = to - from;
     const { count } = this;
-    if (count === this.#starts.length) this.#grow();
+    if (count === this.#starts.length) this.reserve(count * 2);
     let last = this.#chunks.length - 1;
     if (last < 0 || this.#usedBytes + length > this.#chunks[last]!.length) {
       this.#addChunk(length);
@@ -66,6 +79,13 @@ export class GatheredMembers {
   read(index: number, into: Span): Span {
     const chunk = this.#chunkOf[index]!;
     return into.set(this.#chunks[chunk]!, this.#starts[index]!, this.#ends[index]!, this.#views[chunk]!);
+  }
+
+  /** Loads a member and its hash into the CPU cache. The result is meaningless. */
+  prefetch(index: number): number {
+    const start = this.#starts[index]!;
+    const firstByte = start < this.#ends[index]! ? this.#chunks[this.#chunkOf[index]!]![start]! : 0;
+    return firstByte ^ this.hashes[index]!;
   }
 
   /** Whether the member at `index` equals the given bytes. */
@@ -104,18 +124,6 @@ export class GatheredMembers {
     this.#chunks.push(chunk);
     this.#views.push(viewOf(chunk));
     this.#usedBytes = 0;
-  }
-
-  #grow(): void {
-    const { count } = this;
-    const grown = <T extends Int32Array | Uint32Array | Uint16Array>(into: T, from: T): T => {
-      into.set(from);
-      return into;
-    };
-    this.hashes = grown(new Int32Array(count * 2), this.hashes);
-    this.#chunkOf = grown(new Uint16Array(count * 2), this.#chunkOf);
-    this.#starts = grown(new Uint32Array(count * 2), this.#starts);
-    this.#ends = grown(new Uint32Array(count * 2), this.#ends);
   }
 }
 

@@ -11,6 +11,7 @@ import { scanElements } from "../shared/element-scan.ts";
 import { wrongType } from "../shared/errors.ts";
 import { listInSlices, writeKey } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { mergeMembers, shouldMerge } from "../shared/merge-arguments.ts";
 import { readCursor, readScanOptions } from "../shared/scan-options.ts";
 
 /** Commands on one set, and SMOVE. */
@@ -35,8 +36,10 @@ function sadd(x: Execution): void {
   if (!openToWrite(x, set)) return;
   set.expect(x, 2);
   let added = 0;
-  for (let i = 2; i < x.args.count; i++) if (set.add(readArgument(x, i, member))) added++;
-  x.out.integer(added);
+  let at = 2;
+  for (; at < x.args.count && !shouldMerge(x, set.elements, at, 1); at++)
+    if (set.add(readArgument(x, at, member))) added++;
+  x.out.integer(at < x.args.count ? added + mergeMembers(x, set.elements, at) : added);
 }
 
 function srem(x: Execution): void {

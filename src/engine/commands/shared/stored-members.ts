@@ -28,16 +28,9 @@ export function* storeSet(
   budget: Budget,
   deadline: number = 0,
 ): Steps {
-  const { count, hashes } = members;
+  const { count } = members;
   if (isLargeResult(count, members.bytes)) {
-    const order = yield* members.orderByHash(budget);
-    const made = new NewCollection(x.keyspace, kinds.set);
-    yield* forEachIndex(count, budget, (i) => {
-      const index = order[i]!;
-      members.read(index, item.key);
-      item.high = hashes[index]!;
-      return add(made.elements, item);
-    });
+    const made = yield* buildSet(x, members, yield* members.orderByHash(budget), budget);
     made.put(x, key, encodings.set, deadline);
   } else if (openNewOrDelete(x, key, set, count, deadline)) {
     set.elements.expect(members.bytes + count);
@@ -52,27 +45,10 @@ export function* storeSortedSet(
   budget: Budget,
   deadline: number = 0,
 ): Steps {
-  const { count, scores, hashes } = members;
+  const { count, scores } = members;
   const order = yield* members.order(budget);
   if (isLargeResult(count, members.bytes)) {
-    const made = new NewCollection(x.keyspace, kinds.zset);
-    yield* forEachIndex(count, budget, (i) => {
-      const index = order[i]!;
-      members.read(index, item.key);
-      setScore(item, scores[index]!);
-      return add(made.elements, item);
-    });
-    yield;
-    const byHash = yield* members.orderByHash(budget);
-    yield* forEachIndex(count, budget, (i) => {
-      const index = byHash[i]!;
-      members.read(index, item.key);
-      setScore(item, scores[index]!);
-      scoreView.setInt32(0, item.high, true);
-      scoreView.setInt32(4, item.low, true);
-      item.high = hashes[index]!;
-      return add(made.members, item);
-    });
+    const made = yield* buildSortedSet(x, members, order, yield* members.orderByHash(budget), budget);
     made.put(x, key, encodings.zset, deadline);
   } else if (openNewOrDelete(x, key, sorted, count, deadline)) {
     sorted.elements.expect(members.bytes + count * 9);
@@ -90,15 +66,7 @@ export function* storeHash(
   deadline: number,
 ): Steps {
   const order = yield* fields.orderByHash(budget);
-  const made = new NewCollection(x.keyspace, kinds.hash);
-  const pair = new Item();
-  yield* forEachIndex(fields.count, budget, (i) => {
-    const index = order[i]!;
-    fields.read(index, pair.key);
-    values.read(index, pair.value);
-    pair.high = fields.hashes[index]!;
-    return add(made.elements, pair) + pair.value.length;
-  });
+  const made = yield* buildHash(x, fields, (index, into) => values.read(index, into), order, budget);
   made.put(x, key, encodings.hash, deadline);
 }
 
@@ -130,6 +98,99 @@ export function* storeList(
     }
   }
 }
+
+/** Builds a large set from the members at the indexes in `byHash`, which are in hash order. */
+export function* buildSet(
+  x: Execution,
+  members: GatheredMembers,
+  byHash: Uint32Array,
+  budget: Budget,
+): Steps<NewCollection> {
+  const made = new NewCollection(x.keyspace, kinds.set);
+  const prefetch = (index: number): number => members.prefetch(index);
+  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+    members.read(index, item.key);
+    item.high = members.hashes[index]!;
+    return add(made.elements, item);
+  });
+  return made;
+}
+
+/** Like `buildSet`, for a hash. `readValue` reads the value of the field at an index. */
+export function* buildHash(
+  x: Execution,
+  fields: GatheredMembers,
+  readValue: (index: number, into: Span) => void,
+  byHash: Uint32Array,
+  budget: Budget,
+): Steps<NewCollection> {
+  const made = new NewCollection(x.keyspace, kinds.hash);
+  const pair = new Item();
+  const prefetch = (index: number): number => {
+    readValue(index, pair.value);
+    const { bytes, from, to } = pair.value;
+    return fields.prefetch(index) ^ (from < to ? bytes[from]! ^ bytes[to - 1]! : 0);
+  };
+  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+    fields.read(index, pair.key);
+    readValue(index, pair.value);
+    pair.high = fields.hashes[index]!;
+    return add(made.elements, pair) + pair.value.length;
+  });
+  return made;
+}
+
+/** Like `buildSet`, for a sorted set. `byScore` and `byHash` hold the same indexes in these two orders. */
+export function* buildSortedSet(
+  x: Execution,
+  members: ScoredMembers,
+  byScore: Uint32Array,
+  byHash: Uint32Array,
+  budget: Budget,
+): Steps<NewCollection> {
+  const { scores, hashes } = members;
+  const made = new NewCollection(x.keyspace, kinds.zset);
+  const prefetch = (index: number): number => members.prefetch(index) ^ scores[index]!;
+  yield* forEachInOrder(byScore, budget, prefetch, (index) => {
+    members.read(index, item.key);
+    setScore(item, scores[index]!);
+    return add(made.elements, item);
+  });
+  yield;
+  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+    members.read(index, item.key);
+    setScore(item, scores[index]!);
+    scoreView.setInt32(0, item.high, true);
+    scoreView.setInt32(4, item.low, true);
+    item.high = hashes[index]!;
+    return add(made.members, item);
+  });
+  return made;
+}
+
+/**
+ * Like `forEachIndex`, for the indexes in `order`. These are scattered in memory, so that each visit would wait
+ * for several cache misses in turn. `prefetch` therefore first reads from the data of a block of indexes, in a
+ * loop that is short enough for the CPU to overlap the misses.
+ */
+function forEachInOrder(
+  order: Uint32Array,
+  budget: Budget,
+  prefetch: (index: number) => number,
+  visit: (index: number) => number,
+): Steps {
+  return forEachIndex(order.length, budget, (i) => {
+    if (i % prefetchedCount === 0) {
+      const end = Math.min(i + prefetchedCount, order.length);
+      for (let ahead = i; ahead < end; ahead++) prefetched[0]! ^= prefetch(order[ahead]!);
+    }
+    return visit(order[i]!);
+  });
+}
+
+const prefetchedCount = 64;
+/** Receives the prefetched data, so that the compiler does not remove the reads. */
+const prefetched: Int32Array = new Int32Array(1);
 
 /** Adds an item to a tree that is being built, and returns the CPU cost in the steps of costs.ts. */
 function add(tree: TreeBuilder, added: Item): number {
@@ -168,7 +229,7 @@ const compactElementBytesMax = 64;
  * Maps each collection type to the encoding ID (storage/trees/head.ts) of its large form, which OBJECT
  * ENCODING reports by name.
  */
-const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
+export const encodings = { list: 0, set: 2, hash: 1, zset: 1 } as const;
 
 // Reusable scratch objects. They hold no state across a yield, when another command may use them.
 const set: MemberSet = new MemberSet();

@@ -38,11 +38,16 @@ export class ScoredMembers extends MemberTable {
     return sortByWords(this.count, new ByScore(this), budget);
   }
 
-  #ensureCapacity(): void {
-    if (this.count < this.scores.length) return;
-    const grown = new Float64Array(this.count * 2);
+  override reserve(count: number): void {
+    super.reserve(count);
+    if (count <= this.scores.length) return;
+    const grown = new Float64Array(count);
     grown.set(this.scores);
     this.scores = grown;
+  }
+
+  #ensureCapacity(): void {
+    if (this.count === this.scores.length) this.reserve(this.count * 2);
   }
 }
 

@@ -10,6 +10,7 @@ import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { syntaxError } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
+import { mergeScoredMembers, shouldMerge } from "../shared/merge-arguments.ts";
 
 /** Sorted set commands that work on individual members, and ZCARD. */
 export const sortedSetCommands: EngineCommands = {
@@ -117,7 +118,10 @@ export function addMembers(
   let updated = 0;
   /** The member's new score, which is the reply of ZINCRBY and ZADD INCR. */
   let result: number | undefined;
-  for (let i = 0, at = first; at < args.count; i++, at += step) {
+  let i = 0;
+  let at = first;
+  for (; at < args.count; i++, at += step) {
+    if ((options & xx) === 0 && shouldMerge(x, zset.elements, at, step)) break;
     readArgument(x, at, member);
     const isNew = !zset.find(member);
     if ((options & (isNew ? xx : nx)) > 0) continue;
@@ -128,8 +132,7 @@ export function addMembers(
         out.error("ERR resulting score is not a number (NaN)");
         return;
       }
-      if ((options & gt) > 0 && score <= zset.score) continue;
-      if ((options & lt) > 0 && score >= zset.score) continue;
+      if (!allowsUpdate(options, zset.score, score)) continue;
     }
     result = score;
     if (isNew) added++;
@@ -138,9 +141,27 @@ export function addMembers(
     zset.put(member, score);
   }
   x.work += stepsOfChanges(added + updated);
+  if (at < args.count) {
+    const merged = mergeScoredMembers(
+      x,
+      zset,
+      scores.subarray(i),
+      at,
+      step,
+      allowsUpdate.bind(null, options),
+    );
+    added += merged.added;
+    updated += merged.updated;
+  }
   if ((options & incr) === 0) out.integer((options & ch) > 0 ? added + updated : added);
   else if (result === undefined) out.null();
   else replyScore(x, result);
+}
+
+/** Whether the options NX, GT and LT allow the score of an existing member to change from `old` to `score`. */
+function allowsUpdate(options: number, old: number, score: number): boolean {
+  if ((options & gt) > 0) return score > old;
+  return (options & lt) > 0 ? score < old : (options & nx) === 0;
 }
 
 /** Writes a score as Redis does. */

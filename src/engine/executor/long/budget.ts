@@ -43,6 +43,11 @@ export class Budget {
     return this.isSpent();
   }
 
+  /** Returns how many operations of `steps` each use up the slice's budget; at least one. */
+  countUntilSpent(steps: number): number {
+    return Math.max(1, Math.ceil((this.#yieldAt - this.#counter.work) / steps));
+  }
+
   /**
    * Like `spend`, for one element. `steps` is its counted cost: `stepsPerElement` plus its bytes. An element
    * really costs about `stepsPerShortElement`, so the difference is charged to the slice only, as in
@@ -66,4 +71,12 @@ export class Budget {
 /** Calls `visit` for each index below `count`, yielding as needed. `visit` returns the steps to charge. */
 export function* forEachIndex(count: number, budget: Budget, visit: (index: number) => number): Steps {
   for (let i = 0; i < count; i++) if (budget.spend(visit(i))) yield;
+}
+
+/** Runs an operation to completion without pausing, and returns its result. */
+export function withoutPauses<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const next = steps.next();
+    if (next.done === true) return next.value;
+  }
 }

@@ -24,6 +24,9 @@ export class DeadlineHeap {
   /** The handles of the heap in fixed-size chunks, so that growing never copies them. */
   readonly #chunks: Int32Array[] = [];
   #size = 0;
+  /** Whether `remove` leaves the heap unordered until `endRemovals`. */
+  #isOrderDeferred = false;
+  #isUnordered = false;
 
   constructor(arena: Arena) {
     this.#arena = arena;
@@ -50,10 +53,32 @@ export class DeadlineHeap {
     const index = heapIndexOf(this.#arena, handle);
     this.#size--;
     const last = this.at(this.#size);
-    if (index !== this.#size) this.#settle(index, last);
+    if (this.#isOrderDeferred) {
+      this.#put(index, last);
+      this.#isUnordered = true;
+    } else if (index !== this.#size) this.#settle(index, last);
     // Keep one spare chunk, so that a heap whose size oscillates around a chunk boundary does not allocate
     // each time.
     if (this.#chunks.length > (this.#size >> chunkBits) + 2) this.#chunks.pop();
+    this.#updateEarliest();
+  }
+
+  /**
+   * Announces up to `count` removals. If they are a large part of the heap, it is cheaper to restore its order
+   * once than after each. Only `remove` may be called until `endRemovals`.
+   */
+  beginRemovals(count: number): void {
+    this.#isOrderDeferred = count * recordsOrderedPerRemoval >= this.#size;
+  }
+
+  endRemovals(): void {
+    this.#isOrderDeferred = false;
+    if (!this.#isUnordered) return;
+    this.#isUnordered = false;
+    for (let index = (this.#size - 2) >> 2; index >= 0; index--) {
+      const handle = this.at(index);
+      this.#siftDown(index, handle, timeOf(this.#arena, handle));
+    }
     this.#updateEarliest();
   }
 
@@ -166,6 +191,8 @@ function timeOf(arena: Arena, handle: number): number {
   return Math.abs(deadlineOf(arena, handle));
 }
 
+/** Ordering the whole heap costs about as much for this many records as one removal from an ordered heap. */
+const recordsOrderedPerRemoval = 4;
 const chunkBits = 14;
 const chunkSlots = 1 << chunkBits;
 const chunkMask = chunkSlots - 1;

@@ -97,6 +97,17 @@ export class Deadlines {
     this.#heapOf(deadlineOf(this.#arena, handle)).remove(handle);
   }
 
+  /** Announces up to `count` removals. Only `remove` may be called until `endRemovals`. */
+  beginRemovals(count: number): void {
+    this.#relative.beginRemovals(count);
+    this.#absolute.beginRemovals(count);
+  }
+
+  endRemovals(): void {
+    this.#relative.endRemovals();
+    this.#absolute.endRemovals();
+  }
+
   /** Changes the deadline of a record that already has one. */
   change(handle: number, deadline: number): void {
     const before = deadlineOf(this.#arena, handle);

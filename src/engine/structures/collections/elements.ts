@@ -3,6 +3,7 @@ import { stepsPerSearchedElement } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
+  dropNodes,
   encodingShift,
   itemBytesAt,
   type Kind,
@@ -21,6 +22,7 @@ import { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import { addWork } from "../added-work.ts";
 import type { CommandContext } from "../command-context.ts";
+import type { NewCollection } from "./new-collection.ts";
 import { SecondTree } from "./second-tree.ts";
 
 /**
@@ -28,6 +30,8 @@ import { SecondTree } from "./second-tree.ts";
  * largest default listpack size.
  */
 const shortPackElements = 512;
+/** The most nodes per element in a large collection: a leaf and an inner node in each of two trees. */
+const nodesPerElementMax = 4;
 
 /**
  * A reusable cursor over the elements of one collection. A small collection is one contiguous `Pack`; a large
@@ -413,6 +417,21 @@ export class Elements {
       this.#enterNew(moving);
     }
     this.#saveTree();
+  }
+
+  /**
+   * Replaces all elements of a large collection with those of `made`, as one more change of the running
+   * command. Not for hashes with field TTLs.
+   */
+  replaceAll(made: NewCollection): void {
+    this.touch();
+    made.end();
+    const { keyspace, count } = this;
+    dropNodes(keyspace, this.#handle);
+    // Free the old nodes now, so that repeated commands do not pile up dropped trees.
+    keyspace.nodes.collectGarbage(nodesPerElementMax * count);
+    writeTrees(keyspace.arena, this.#handle, this.kind, made.elements, made.members, made.elements.bytes);
+    this.openRecord(keyspace, this.#handle);
   }
 
   /** Finds a member of a small sorted set by linear search, since the set is ordered by score. */

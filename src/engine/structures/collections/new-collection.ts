@@ -29,13 +29,18 @@ export class NewCollection {
     this.members = new TreeBuilder(nodes, secondShapes[kind] ?? treeShapes[kind]!);
   }
 
+  /** Finishes the trees. The collection must have at least one element. */
+  end(): void {
+    this.elements.end();
+    if (this.members.count > 0) this.members.end();
+  }
+
   /** Stores the collection at the key in argument `key`. It must have at least one element. */
   put(x: CommandContext, key: number, encoding: number, deadline: number = 0): void {
     const { args, keyspace } = x;
     const { arena } = keyspace;
     const bytes = treeHeadBytes(this.#kind);
-    this.elements.end();
-    if (this.members.count > 0) this.members.end();
+    this.end();
     const handle = keyspace.putCollection(
       args.bytes,
       args.start[key]!,
