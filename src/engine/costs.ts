@@ -75,6 +75,8 @@ export const stepsPerDigest = 3_000;
 export const stepsPerDigestedByte = 2;
 /** Moving a pending entry in the delivery order of its consumer group, for XNACK and XREADGROUP CLAIM. */
 export const stepsPerOrderedDelivery = 8_000;
+/** Adding an older pending entry to that order. */
+export const stepsPerBackfilledEntry = 2_500;
 /** Steps per element that LREM removes, including the seek back to its position. */
 export const stepsPerListRemoval = 250;
 /** Steps to pick one element at random, including the seek to it. */

@@ -22,7 +22,7 @@ import {
 import { addEntry } from "../../structures/streams/entries.ts";
 import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
-import { buildDeliveryOrder, readGroups } from "../../structures/streams/references.ts";
+import { readGroups } from "../../structures/streams/references.ts";
 import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "../shared/errors.ts";
@@ -225,7 +225,7 @@ function addTo(x: Execution, from: StreamValue): void {
         x.work += stepsPerChange;
       }
     }
-    if (each.released.length > 0) buildDeliveryOrder(stream, x);
+    if (each.released.length > 0) facts.hasDeliveryOrder = true;
     for (const { id, deliveries } of each.released) {
       const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
       pending.release();

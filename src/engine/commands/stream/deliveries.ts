@@ -19,7 +19,6 @@ import { Consumer } from "../../structures/streams/consumer.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
-import { buildDeliveryOrder, workOfDeliveryOrder } from "../../structures/streams/references.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { waitFor } from "../internal/waits.ts";
@@ -102,13 +101,7 @@ function xreadgroup(x: Execution): void {
 
 /** Returns the cluster time from which the CLAIM option finds an entry of the open group, or Infinity. */
 function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
-  if (minIdle < 0) return Number.POSITIVE_INFINITY;
-  if (!stream.facts.hasDeliveryOrder) {
-    stream.touch();
-    buildDeliveryOrder(stream, x);
-    stream.save();
-  }
-  return claimableAt(x, stream, group.number, minIdle);
+  return minIdle < 0 ? Number.POSITIVE_INFINITY : claimableAt(x, stream, group.number, minIdle);
 }
 
 /**
@@ -154,8 +147,6 @@ function serve(x: Execution, key: number): boolean {
     out.error("NOGROUP the consumer group this client was blocked on no longer exists");
     return true;
   }
-  // The key may hold another stream by now.
-  if (options.minIdle >= 0 && refusesWork(x, workOfDeliveryOrder(stream))) return true;
   const claimTime = nextClaim(x, options);
   if (claimTime > x.now && !hasNew()) {
     x.state.waiters.servableAt = claimTime;
@@ -184,7 +175,6 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   const { args, out } = x;
   const { firstKey, keys } = options;
   const after: (StreamId | undefined)[] = [];
-  let orderingWork = 0;
   readArgument(x, options.group, groupName);
   for (let i = firstKey; i < firstKey + keys; i++) {
     if (!stream.open(x, i)) {
@@ -207,9 +197,8 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
     if (!args.is(i + keys, ">") && !readId(x, i + keys, from)) return undefined;
     // As in Redis, the maximum ID is equivalent to `>`.
     after.push(from.isGreatest ? undefined : from);
-    if (from.isGreatest && options.minIdle >= 0) orderingWork += workOfDeliveryOrder(stream);
   }
-  return orderingWork > 0 && refusesWork(x, orderingWork) ? undefined : after;
+  return after;
 }
 
 /** Opens a stream and its group, and finds or creates the consumer. */

@@ -2,10 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { stepsPerBackfilledEntry } from "../../costs.ts";
 import { Engine } from "../../engine.ts";
 import { loadChunk } from "../../snapshot/chunk.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
+import { blocksPart } from "../../structures/streams/rows.ts";
+import { Stream } from "../../structures/streams/stream.ts";
 
 /** Returns clients of an engine whose stream `s` has the group `g`. */
 function start(): WaitingClients {
@@ -144,4 +148,74 @@ test("XINFO counts released entries, and DUMP and COPY keep their order", () => 
     const reply = client.run("XREADGROUP", "GROUP", "g", "c", "CLAIM", 0, "STREAMS", key, ">");
     assert.deepEqual(reply.match(/\d-0/g), ["3-0", "1-0", "2-0"]);
   }
+});
+
+/** Lowers the time of one command, so that CLAIM indexes `entries` older pending entries per call. */
+function backfillsPerCall(entries: number): Disposable {
+  return lowerLimits({ atOnceWorkMax: 2 * entries * stepsPerBackfilledEntry });
+}
+
+function claimedIds(client: EngineClient, minIdle: number): number[] {
+  const reply = client.run("XREADGROUP", "GROUP", "g", "c", "CLAIM", minIdle, "STREAMS", "s", ">");
+  assert.doesNotMatch(reply, /^-/);
+  return [...reply.matchAll(/(\d+)-0/g)].map((match) => Number(match[1]));
+}
+
+test("the first CLAIM orders older pending entries by idle time, before those of the same time that follow", () => {
+  const client = start().engine;
+  deliver(client, 2, 3, 4, 5);
+  client.run("XCLAIM", "s", "g", "first", 0, 4, "IDLE", 50);
+  client.run("XNACK", "s", "g", "FAIL", "IDS", 1, 5);
+  client.run("XCLAIM", "s", "g", "first", 0, 2);
+  assert.deepEqual(claimedIds(client, 0), [5, 4, 3, 2]);
+});
+
+test("XNACK and CLAIM work on a group with more pending entries than one command can index", () => {
+  const client = start().engine;
+  const ids = Array.from({ length: 1_000 }, (_, i) => i + 1);
+  deliver(client, ...ids);
+  elapse(client, 100);
+  const found: number[] = [];
+  {
+    using _limits = backfillsPerCall(100);
+    assert.equal(client.run("XNACK", "s", "g", "FAIL", "IDS", 1, 900), "1");
+    found.push(...claimedIds(client, 100));
+    // These change entries on both sides of the backfill's position.
+    client.run("XACK", "s", "g", 99, 800);
+    client.run("XCLAIM", "s", "g", "other", 0, 98, 700);
+    for (let calls = 0; calls < 100; calls++) found.push(...claimedIds(client, 100));
+  }
+  assert.deepEqual(found, [900, ...ids.filter((id) => ![98, 99, 700, 800, 900].includes(id))]);
+  elapse(client, 100);
+  assert.equal(claimedIds(client, 100).length, 998, "each entry is in the order once");
+});
+
+test("a blocked CLAIM continues to index pending entries, also after a snapshot, until it finds an idle one", () => {
+  const clients = start();
+  const { engine: client, replies } = clients;
+  deliver(client, ...Array.from({ length: 350 }, (_, i) => i + 1));
+  client.run("XCLAIM", "s", "g", "first", 0, 350, "IDLE", 5_000, "JUSTID");
+  using _limits = backfillsPerCall(100);
+  clients.call("a", claim("a", 5_000));
+  assert.equal(replies.get("a"), "waits");
+  const other = new WaitingClients(copyOf(client.engine)).engine;
+  for (const each of [client, other]) for (let ms = 0; ms < 3; ms++) elapse(each, 1);
+  assert.match(replies.get("a")!, /^\[\["s", \[\["350-0"/);
+  assert.equal(stateHash(other.engine), stateHash(client.engine));
+});
+
+test("a script keeps its progress in indexing pending entries, and a destroyed group leaves no index", () => {
+  const client = start().engine;
+  deliver(client, ...Array.from({ length: 20_000 }, (_, i) => i + 1));
+  client.run("XCLAIM", "s", "g", "first", 0, 20_000, "IDLE", 5_000, "JUSTID");
+  client.run("KVORUM", "SCRIPTTIME", 20);
+  const script = "return redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'CLAIM', 5000, 'STREAMS', 's', '>')";
+  const replies = Array.from({ length: 10 }, () => client.run("EVAL", script, 0));
+  assert.equal(replies[0], "nil");
+  assert.match(replies.filter((reply) => reply !== "nil").join(), /^\[\["s", \[\["20000-0"[^-]*$/);
+  client.run("XGROUP", "DESTROY", "s", "g");
+  const stream = new Stream();
+  const keyspace = client.engine.keyspaces[0]!;
+  stream.openRecord(keyspace, keyspace.find(Buffer.from("s"), 0, 1));
+  assert.equal(stream.rowsBefore(blocksPart), 0);
 });

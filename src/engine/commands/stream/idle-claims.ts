@@ -1,9 +1,11 @@
 import { addInt64 } from "../../../base/int64.ts";
+import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerChange, stepsPerOrderedDelivery } from "../../costs.ts";
+import { stepsPerBackfilledEntry, stepsPerChange, stepsPerOrderedDelivery } from "../../costs.ts";
 import { isBatchFull } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { isOutOfWork } from "../../executor/work.ts";
+import { backfill, isBackfilled } from "../../structures/streams/backfill.ts";
 import type { Consumer } from "../../structures/streams/consumer.ts";
 import { ranksInOrder, readIdInOrder } from "../../structures/streams/delivery-order.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
@@ -19,12 +21,29 @@ const id = new StreamId();
 /**
  * Returns the earliest cluster time at which XREADGROUP CLAIM finds an entry that has been idle for `minIdle`
  * ms; Infinity if the group has no pending entry. As in Redis, deleted entries stay pending and are ignored.
+ * While the group's delivery order is incomplete, the result is at most the next millisecond, so that a blocked
+ * command continues the backfill.
  */
 export function claimableAt(x: Execution, stream: Stream, group: number, minIdle: number): number {
+  const retryAt = completeOrder(x, stream, group) ? Number.POSITIVE_INFINITY : x.now + 1;
   const [first, end] = ranksInOrder(stream, group, Number.POSITIVE_INFINITY);
   for (let rank = first; rank < end && !isOutOfWork(x); rank++)
-    if (loadPending(x, stream, group, rank)) return x.now - idleOf(x) + minIdle;
-  return Number.POSITIVE_INFINITY;
+    if (loadPending(x, stream, group, rank)) return Math.min(x.now - idleOf(x) + minIdle, retryAt);
+  return retryAt;
+}
+
+/**
+ * Adds the group's older pending entries to its delivery order, and returns whether that is complete. It uses
+ * at most half of the available time, so that the command and its transaction can finish and keep the progress.
+ */
+function completeOrder(x: Execution, stream: Stream, group: number): boolean {
+  if (isBackfilled(stream, group)) return true;
+  const steps = Math.min(limits.atOnceWorkMax, x.workLeft) / 2 - x.work;
+  stream.touch();
+  x.work += backfill(stream, group, Math.max(1, steps / stepsPerBackfilledEntry)) * stepsPerBackfilledEntry;
+  // Waking blocked commands would make them continue the backfill within the same log entry.
+  stream.save(false);
+  return isBackfilled(stream, group);
 }
 
 /**

@@ -8,7 +8,6 @@ import { Span } from "../../storage/trees/item.ts";
 import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
-import { buildDeliveryOrder, workOfDeliveryOrder } from "../../structures/streams/references.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { openToWrite } from "../shared/lookup.ts";
@@ -52,7 +51,7 @@ function xnack(x: Execution): void {
   const release = readRelease(x);
   const ids = release && readIds(x, release.firstId, release.endId);
   if (release === undefined || ids === undefined) return;
-  if (refusesWork(x, workOfDeliveryOrder(stream) + ids.length * stepsPerOrderedDelivery)) return;
+  if (refusesWork(x, ids.length * stepsPerOrderedDelivery)) return;
   let count = 0;
   for (const id of ids) {
     if (isOutOfWork(x)) break;
@@ -60,7 +59,7 @@ function xnack(x: Execution): void {
     if (!pending.find(stream, group.number, id) && !(release.isForced && walk.find(stream, id))) continue;
     count++;
     stream.touch();
-    buildDeliveryOrder(stream, x);
+    stream.facts.hasDeliveryOrder = true;
     const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
     pending.deliveries = release.recount(before === 0 ? 0 : pending.deliveries);
     pending.release();

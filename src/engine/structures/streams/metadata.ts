@@ -16,7 +16,7 @@ export class StreamMetadata {
   readonly deletedId: StreamId = new StreamId();
   added: Int64 = 0;
   lastNumber = 0;
-  /** Whether the pending entries of all groups are indexed by delivery time (delivery-order.ts). */
+  /** Whether pending entries are indexed by delivery time when they are written (delivery-order.ts). */
   hasDeliveryOrder = false;
 
   clear(): void {

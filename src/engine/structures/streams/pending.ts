@@ -2,7 +2,7 @@ import { type Int64, joinInt64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { viewOf } from "../../../base/words.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { addToOrder, releasedAt, removeFromOrder } from "./delivery-order.ts";
+import { addToOrder, backfilled, releasedAt, removeFromOrder } from "./delivery-order.ts";
 import { IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
@@ -13,20 +13,25 @@ import type { Stream } from "./stream.ts";
  *     0  u32  internal number of the consumer (rows.ts), or `nobody`
  *     4  f64  cluster time of the last delivery
  *    12  u32  delivery count; an i64 if it does not fit, or if the next field is present
- *    20  f64  sequence number in the delivery order, if the stream has one (delivery-order.ts)
+ *    20  f64  sequence number in the delivery order, if written since that began (delivery-order.ts)
  */
 export class Pending {
   consumer = 0;
   deliveredAt = 0;
   deliveries: Int64 = 0;
   #group = 0;
-  /** The entry's stored position in the delivery order. The sequence number is -1 if it has none. */
+  /** The entry's stored position in the delivery order. The sequence number is -1 for a new entry. */
   #orderedAt = 0;
   #sequence = -1;
 
   /** Whether XNACK has released the entry, so that no consumer owns it. */
   get isReleased(): boolean {
     return this.consumer === nobody;
+  }
+
+  /** Whether the entry was last written before its stream had a delivery order. */
+  get needsBackfill(): boolean {
+    return this.#sequence === backfilled;
   }
 
   /** Takes the entry from its consumer. The stream must have a delivery order. Call `write` afterwards. */
@@ -54,7 +59,7 @@ export class Pending {
     const low = view.getUint32(from + 12, true);
     this.deliveries = row.length === shortBytes ? low : joinInt64(view.getInt32(from + 16, true), low);
     this.#orderedAt = this.deliveredAt;
-    this.#sequence = row.length === orderedBytes ? view.getFloat64(from + longBytes, true) : -1;
+    this.#sequence = row.length === orderedBytes ? view.getFloat64(from + longBytes, true) : backfilled;
   }
 
   /**
@@ -79,7 +84,7 @@ export class Pending {
 
   /** Moves the entry to its new position in the delivery order, and returns its sequence number. */
   #reorder(stream: Stream): number {
-    if (this.#sequence >= 0) removeFromOrder(stream, this.#group, this.#orderedAt, this.#sequence);
+    if (this.#sequence >= 0) this.#removeFromOrder(stream);
     const sequence = addToOrder(stream, this.#group, this.deliveredAt, entryId.read(key.view, 0));
     stream.seek(this.#group, key);
     return sequence;
@@ -89,7 +94,11 @@ export class Pending {
   remove(stream: Stream): void {
     stream.tree.remove();
     if (!this.isReleased && stream.seek(this.consumer, key)) stream.tree.remove();
-    if (this.#sequence >= 0) removeFromOrder(stream, this.#group, this.#orderedAt, this.#sequence);
+    if (stream.facts.hasDeliveryOrder) this.#removeFromOrder(stream);
+  }
+
+  #removeFromOrder(stream: Stream): void {
+    removeFromOrder(stream, this.#group, this.#orderedAt, this.#sequence, entryId.read(key.view, 0));
   }
 }
 

@@ -1,11 +1,11 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerChange, stepsPerOrderedDelivery } from "../../costs.ts";
+import { stepsPerChange } from "../../costs.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { deleteEntry } from "./entries.ts";
 import { EntryWalk } from "./entry-walk.ts";
 import { Group } from "./group.ts";
 import { Pending } from "./pending.ts";
-import { blocksPart, groupsPart, IdKey } from "./rows.ts";
+import { groupsPart, IdKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 import { countEntriesBefore, type Trim, trimBlocksBefore } from "./trim.ts";
 
@@ -24,37 +24,6 @@ export function readGroups(stream: Stream): readonly Reader[] {
     groups.push(group);
   }
   return groups;
-}
-
-/**
- * Gives a stream its delivery order (delivery-order.ts) unless it has one, and adds the CPU cost to
- * `counter.work`. Call `Stream.touch` before and `Stream.save` afterwards.
- */
-export function buildDeliveryOrder(stream: Stream, counter: { work: number }): void {
-  if (stream.facts.hasDeliveryOrder) return;
-  stream.facts.hasDeliveryOrder = true;
-  const id = new StreamId();
-  for (const { number } of readGroups(stream)) {
-    counter.work += stepsPerChange;
-    for (
-      stream.seek(number, firstKey.of(id.fill(0)));
-      stream.isAt(number);
-      stream.seek(number, firstKey.of(id))
-    ) {
-      const { leaf } = stream.tree;
-      leaf.readKey(leaf.at, key);
-      pending.find(stream, number, id.read(key.view, key.from));
-      pending.write(stream, pending.consumer);
-      counter.work += stepsPerOrderedDelivery;
-      if (!id.forward()) break;
-    }
-  }
-}
-
-/** Estimates the steps of `buildDeliveryOrder`. Each pending entry has two rows. */
-export function workOfDeliveryOrder(stream: Stream): number {
-  if (stream.facts.hasDeliveryOrder) return 0;
-  return Math.ceil(stream.rowsBefore(blocksPart) / 2) * stepsPerOrderedDelivery;
 }
 
 /** Whether any group has the entry pending or has yet to receive it. */

@@ -1,7 +1,7 @@
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Consumer } from "./consumer.ts";
-import { ranksInOrder } from "./delivery-order.ts";
+import { removeOrder } from "./delivery-order.ts";
 import { type Group, pendingOf } from "./group.ts";
 import { Pending } from "./pending.ts";
 import { groupsPart, IdKey } from "./rows.ts";
@@ -15,8 +15,7 @@ export function removeGroup(stream: Stream, group: Group, name: Span): number {
     consumer.read(stream);
     consumers.push(consumer.number);
   }
-  const [first, end] = ranksInOrder(stream, group.number, Number.POSITIVE_INFINITY);
-  if (end > first) stream.tree.removeRange(first, end - first);
+  removeOrder(stream, group.number);
   for (const number of [...consumers, group.number, -group.number]) stream.removePart(number);
   if (stream.seek(groupsPart, name)) stream.tree.remove();
   return consumers.length;

@@ -7,7 +7,8 @@ import { Span } from "../../storage/trees/item.ts";
  * internal number from 1 up, which rows use instead of its name to stay short. The row types:
  *
  *     number       key             value
- *     1 − 2^31     group, time     ID of a pending entry, in delivery order (delivery-order.ts)
+ *     1 − 2^31     group           ID of the next pending entry to add to the delivery order (backfill.ts)
+ *     1 − 2^31     group, time, ID (empty): a pending entry, in delivery order (delivery-order.ts)
  *     −group       consumer name   consumer number, seen and active times (consumer.ts)
  *     0            group name      group number, read position (group.ts)
  *     group        (empty)         group name

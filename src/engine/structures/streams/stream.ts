@@ -112,8 +112,11 @@ export class Stream {
     this.keyspace.observer.ready(this.#handle);
   }
 
-  /** Writes the metadata and the root into the key's record. Must be called after changes. */
-  save(): void {
+  /**
+   * Writes the metadata and the root into the key's record. Must be called after changes. Any change to the
+   * pending entries may affect when a blocked XREADGROUP CLAIM can be served, so it is woken by default.
+   */
+  save(wakesClaimers: boolean = true): void {
     const { arena } = this.keyspace;
     const { tree } = this;
     const view = viewOfPage(arena, this.#handle);
@@ -123,8 +126,7 @@ export class Stream {
     this.facts.write(view, start + metadataAt);
     view.setUint8(height, tree.height);
     view.setUint32(height + 1, tree.root, true);
-    // Any change to the pending entries may affect when a blocked XREADGROUP CLAIM can be served.
-    if (this.facts.hasDeliveryOrder && this.#isTouched) this.wakeWaiters();
+    if (wakesClaimers && this.facts.hasDeliveryOrder && this.#isTouched) this.wakeWaiters();
   }
 
   /** Finds a row. If there is none, moves to where it belongs. */
