@@ -54,6 +54,10 @@ assert(
   limits.passwordBytesMax < limits.unauthenticatedBulkBytesMax,
   "an unauthenticated client must be able to send a password",
 );
+assert(
+  limits.dumpPayloadBytesMax < Math.min(limits.bulkBytesMax, limits.replyBulkBytesMax),
+  "the largest DUMP payload must fit into a request and a reply",
+);
 assert(limits.valueBytesMax < limits.bulkBytesMax, "an oversized bulk string must be skippable");
 assert(
   limits.transactionBytesMax +

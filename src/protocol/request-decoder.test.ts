@@ -126,6 +126,27 @@ test("a value over the limit is skipped as it arrives, and the next command is d
   assert.equal(decoder.args.text(0), "PING");
 });
 
+test("only the payload of RESTORE may be longer than a value", () => {
+  using _limits = lowerLimits({ valueBytesMax: 10, dumpPayloadBytesMax: 20 });
+  const outcome = (line: string): string => {
+    const bytes = encode(line.split(" ").map((word) => Buffer.from(word)));
+    const [whole] = decode([bytes]);
+    assert.deepEqual(decode(cut(bytes, [9, 30, bytes.length - 5])), [whole]);
+    return typeof whole === "string" ? whole : "accepted";
+  };
+  const long = "x".repeat(20);
+  for (const line of [`restore k 0 ${long} REPLACE`, `SESSION ID 1 1 1 RESTORE k 0 ${long}`])
+    assert.equal(outcome(line), "accepted");
+  assert.equal(outcome(`RESTORE k 0 ${long}x`), "TOO_LARGE an argument may have 20 bytes, this one has 21");
+  for (const line of [
+    `RESTORE ${long} 0 x`,
+    `RESTORE k 0 x ${long}`,
+    `HSET k f ${long}`,
+    `RPUSH ID 1 1 1 RESTORE k 0 ${long}`,
+  ])
+    assert.equal(outcome(line), "TOO_LARGE an argument may have 10 bytes, this one has 20");
+});
+
 test("a command with too many arguments is skipped as a whole", () => {
   using _limits = lowerLimits({ argumentsMax: 65_536 });
   const many = Array.from({ length: limits.argumentsMax + 1 }, () => Buffer.from("x"));

@@ -1,5 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { Arguments } from "./arguments.ts";
+import { sessionPrefixLength } from "./commands/families/session.ts";
 import { InlineSplitter } from "./inline.ts";
 
 /** Result of `next`: `args` holds a complete command. */
@@ -126,7 +127,9 @@ export class RequestDecoder {
       const start = numberEnd;
       const stop = start + size;
       if (size > limits.valueBytesMax || stop - at > limits.commandBytesMax) {
-        return this.#refuse(bytes, start, end, size, i);
+        args.bytes = bytes;
+        const refusal = sizeRefusal(args, i, size, stop - at);
+        if (refusal !== "") return this.#refuse(refusal, bytes, start, end, size, i);
       }
       if (stop + 2 > end) {
         this.wanted = stop + 2 - at;
@@ -162,11 +165,16 @@ export class RequestDecoder {
   }
 
   /** Starts skipping a command that exceeds a size limit. */
-  #refuse(bytes: Buffer, start: number, end: number, size: number, parsedCount: number): Found {
-    this.#refusal =
-      size > limits.valueBytesMax
-        ? `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes, this one has ${size}`
-        : `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
+  #refuse(
+    refusal: string,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    size: number,
+    parsedCount: number,
+  ): Found {
+    this.args.clear();
+    this.#refusal = refusal;
     this.#parsedCount = parsedCount + 1;
     this.#skip = size + 2;
     return this.#discard(bytes, start, end);
@@ -231,6 +239,29 @@ export class RequestDecoder {
     return BROKEN;
   }
 }
+
+/** Returns the error for a command whose argument `index` has `size` bytes and ends at `commandBytes`, or "". */
+function sizeRefusal(args: Arguments, index: number, size: number, commandBytes: number): string {
+  const limit = argumentBytesMax(args, index);
+  if (size > limit) return `TOO_LARGE an argument may have ${limit} bytes, this one has ${size}`;
+  return commandBytes > limits.commandBytesMax
+    ? `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`
+    : "";
+}
+
+/**
+ * The maximum length of argument `index`, which depends only on the arguments before it. The payload of RESTORE
+ * may exceed the size of a value, because it holds a whole collection.
+ */
+export function argumentBytesMax(args: Arguments, index: number): number {
+  const name = index - payloadIndex;
+  const isCommandName =
+    name === 0 || (name === sessionPrefixLength && args.is(0, "session") && args.is(1, "id"));
+  return isCommandName && args.is(name, "restore") ? limits.dumpPayloadBytesMax : limits.valueBytesMax;
+}
+
+/** The index of the payload in `RESTORE key ttl payload`. */
+const payloadIndex = 3;
 
 /** Negative status codes that `readNumber` returns instead of a length. */
 const negative = -1;

@@ -8,13 +8,13 @@ import { skipIdempotentIds } from "./skip-value.ts";
 import { Text } from "./text.ts";
 import { type GroupValue, type PendingValue, type StreamSink, valueTypes } from "./value.ts";
 
+/** What `StreamLimits` counts. A node is a listpack of entries, and "pending" is a pending entry. */
+export type StreamPart = "node" | "entry" | "group" | "consumer" | "pending";
+
 /** Size limits for reading a stream. */
-interface StreamLimits {
-  /**
-   * Called with the size of each entry, consumer and pending entry before more are read. It throws if the
-   * total is too large.
-   */
-  readonly count: (bytes: number) => void;
+export interface StreamLimits {
+  /** Called with the uncompressed size of each part before more are read. Throws if the total is too large. */
+  count(part: StreamPart, bytes: number): void;
   /** Maximum number of fields in one entry. */
   readonly fieldsMax: number;
 }
@@ -29,18 +29,21 @@ export function* readStream(
   input: RdbInput,
   type: number,
   sink: StreamSink,
-  { count, fieldsMax }: StreamLimits = unbounded,
+  size: StreamLimits = unbounded,
 ): Steps {
   let length = 0;
   let before = new StreamId();
   const onEntry = (id: StreamId, texts: readonly Buffer[]): void => {
     if (texts.length === 0 || before.compare(id) >= 0) input.refuse("an entry in the wrong order");
-    count(texts.reduce((sum, text) => sum + text.length, 0));
+    size.count(
+      "entry",
+      texts.reduce((sum, text) => sum + text.length, 0),
+    );
     length++;
     before = id;
     sink.entry({ id, texts });
   };
-  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, fieldsMax, onEntry);
+  for (let left = yield* readLength(input); left > 0; left--) yield* readNode(input, size, onEntry);
   if ((yield* readLength(input)) !== length) input.refuse("a wrong number of entries");
   const [lastId, deletedId] = [new StreamId(), new StreamId()];
   yield* readId(input, lastId);
@@ -54,7 +57,7 @@ export function* readStream(
   const groups: GroupValue[] = [];
   const names = new Set<string>();
   for (let left = yield* readLength(input); left > 0; left--) {
-    const group = yield* readGroup(input, type, count);
+    const group = yield* readGroup(input, type, size);
     if (names.size === names.add(group.name.toString("latin1")).size)
       input.refuse("a group that comes twice");
     groups.push(group);
@@ -65,7 +68,7 @@ export function* readStream(
 
 function* readNode(
   input: RdbInput,
-  fieldsMax: number,
+  size: StreamLimits,
   take: (id: StreamId, texts: readonly Buffer[]) => void,
 ): Steps {
   const key = yield* readCopy(input);
@@ -73,6 +76,7 @@ function* readNode(
   const first = new StreamId().read(viewOf(key), 0);
   const offset = input.passed + input.at;
   yield* readText(input, input.packed);
+  size.count("node", input.packed.to - input.packed.from);
   const pack = new Listpack(input.packed, offset);
   const text = new Text();
   text.roundsLargeIntegers = input.first.roundsLargeIntegers;
@@ -87,7 +91,7 @@ function* readNode(
     return parseInt64(text.bytes, text.from, text.to) ?? pack.refuse("has a text in the place of a number");
   };
   // Reject a field count larger than the node's size in bytes before allocating memory for it.
-  const maxFields = Math.min(fieldsMax, input.packed.to - input.packed.from);
+  const maxFields = Math.min(size.fieldsMax, input.packed.to - input.packed.from);
   const fieldCount = (): number => {
     const fields = Number(number());
     return fields >= 0 && fields <= maxFields ? fields : input.refuse("a wrong number of fields");
@@ -108,8 +112,9 @@ function* readNode(
   }
 }
 
-function* readGroup(input: RdbInput, type: number, count: (bytes: number) => void): Steps<GroupValue> {
+function* readGroup(input: RdbInput, type: number, size: StreamLimits): Steps<GroupValue> {
   const name = yield* readCopy(input);
+  size.count("group", name.length);
   const lastId = new StreamId();
   yield* readId(input, lastId);
   const read = type === valueTypes.stream ? -1 : yield* readInt64(input);
@@ -118,7 +123,7 @@ function* readGroup(input: RdbInput, type: number, count: (bytes: number) => voi
     while (!input.hasBytes(streamIdBytes + 8)) yield;
     const id = rawId(input);
     const deliveredAt = input.int64();
-    count(streamIdBytes);
+    size.count("pending", streamIdBytes);
     // XNACK FATAL sets the count to 2^63 − 1. Older encodings keep the rounding that old log entries rely on.
     const deliveries = yield* type >= valueTypes.stream4 ? readInt64(input) : readLength(input);
     pending.set(String(id), { id, deliveredAt, deliveries });
@@ -133,7 +138,7 @@ function* readGroup(input: RdbInput, type: number, count: (bytes: number) => voi
       if (type < valueTypes.stream3 && input.hasBytes(8)) break;
       yield;
     }
-    count(consumer.length);
+    size.count("consumer", consumer.length);
     const seenAt = input.int64();
     const activeAt = type >= valueTypes.stream3 ? input.int64() : seenAt;
     consumers.push({ name: consumer, seenAt, activeAt, pending: yield* takePending(input, pending) });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -44,4 +45,21 @@ test("a largest value survives the death of the leader, a snapshot and a restart
     await cluster.serving(id);
     assert.ok(await holds(await cluster.client(id), "k", held));
   }
+});
+
+test("a DUMP payload that is longer than a value is restored, also when the log is replayed", async () => {
+  await using cluster = await Cluster.start("n1");
+  await cluster.leader("n1");
+  const client = await cluster.client("n1");
+  const element = randomBytes(limits.valueBytesMax / 2);
+  for (let i = 0; i < 2; i++) await client.call("RPUSH", "list", element);
+  const payload = await client.callForBytes("DUMP", "list");
+  assert.ok(payload.length > limits.valueBytesMax);
+  assert.equal(await client.call("RESTORE", "copy", 0, payload), "OK");
+  await cluster.kill("n1");
+  cluster.start("n1");
+  await cluster.serving("n1");
+  const restarted = await cluster.client("n1");
+  assert.equal(await restarted.call("LLEN", "copy"), 2);
+  assert.ok(element.equals(await restarted.callForBytes("LINDEX", "copy", 1)));
 });

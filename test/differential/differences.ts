@@ -272,6 +272,11 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "values that are too large or of an unknown type are rejected with a specific error",
   },
   {
+    title: `\`DUMP\` or \`RESTORE\` of a stream or a hash with field TTLs that has more than ${count(limits.dumpUnslicedElementsMax)} entries or fields`,
+    file: "src/engine/commands/dump/dump-limits.test.ts",
+    test: "DUMP and RESTORE reject the same values",
+  },
+  {
     title: "`CLUSTER` on a member of a cluster",
     file: "test/cluster/discovery.slow.test.ts",
     test: "CLUSTER NODES, SHARDS and INFO tell of one shard, and so do INFO and HELLO",

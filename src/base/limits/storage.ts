@@ -13,16 +13,26 @@ export const storageLimits = {
 
   /**
    * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes a few
-   * seconds, and its payload fits into one bulk string of a reply. These and `restoredRowsMax` are
-   * enforced while applying log entries, so a change needs a new engine version.
+   * seconds. These and the next three limits are enforced while applying log entries, so a change needs a new
+   * engine version.
    */
   dumpElementsMax: 20_000_000,
   dumpBytesMax: 268_435_456, // 256 MiB
   /**
-   * Maximum number of pending entries and consumers in a stream that RESTORE decodes. Each takes about 300
-   * bytes of JavaScript heap until the stream is stored.
+   * Maximum length of a payload that DUMP returns and RESTORE accepts: `dumpBytesMax`, and the lengths, scores
+   * and TTLs of the elements. It fits into one bulk string of a request or reply.
    */
-  restoredRowsMax: 2_000_000,
+  dumpPayloadBytesMax: 524_288_000, // 500 MiB
+  /**
+   * Maximum entries of a stream, or fields of a hash with field TTLs, in one DUMP or RESTORE. These are not
+   * restored in slices, so that many block all clients for 10 to 20 seconds.
+   */
+  dumpUnslicedElementsMax: 5_000_000,
+  /**
+   * Maximum number of groups, consumers and pending entries of a stream in one DUMP or RESTORE. Each takes about
+   * 300 bytes of JavaScript heap until the stream is stored.
+   */
+  dumpGroupRowsMax: 2_000_000,
 
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB

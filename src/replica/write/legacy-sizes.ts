@@ -33,12 +33,15 @@ function fitsLegacy(command: Command, args: Arguments, isInTransaction: boolean)
   if (args.count > legacy.argumentsMax) return false;
   if (args.count > limits.quickArgumentsMax && requestWork(command, args) > legacy.commandWorkMax)
     return false;
-  if (args.lengthOf(args.longest) <= legacy.elementBytesMax) return true;
-  return !isInTransaction && (groupsWithLongValues.includes(command.group) || command.name === "xrestore");
+  const longest = args.lengthOf(args.longest);
+  if (longest <= legacy.elementBytesMax) return true;
+  if (isInTransaction || longest > argumentBytesMax) return false;
+  return groupsWithLongValues.includes(command.group) || command.name === "xrestore";
 }
 
 const legacy = limitsOf(introducedIn.applications);
 const transactionCommandsMax = 10_000;
+const argumentBytesMax = 67_108_864; // 64 MiB
 const itemBytesMax = 25_165_824; // 24 MiB
 /** The command groups that accepted an argument larger than an element. "generic" is listed for RESTORE. */
 const groupsWithLongValues: readonly string[] = ["string", "bitmap", "generic"];

@@ -59,6 +59,15 @@ export class RawClient {
     return this.reply();
   }
 
+  /** Like `call`, for a command that replies with a binary string. */
+  async callForBytes(...args: readonly RequestArgument[]): Promise<Buffer> {
+    this.#decoder.bulkForm = "bytes";
+    const reply = await this.call(...args);
+    this.#decoder.bulkForm = "text";
+    if (!Buffer.isBuffer(reply)) throw new Error(`expected a bulk string, got ${reply}`);
+    return reply;
+  }
+
   /** The next reply of a RESP connection. */
   async reply(): Promise<Reply> {
     await this.until(() => this.#replies.length > 0, "a reply");

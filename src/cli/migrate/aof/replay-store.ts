@@ -11,6 +11,7 @@ import { arityFits, findCommand, findSubcommand } from "../../../protocol/comman
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { REPLY, ReplyDecoder } from "../../../protocol/reply-decoder.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { argumentBytesMax } from "../../../protocol/request-decoder.ts";
 import { encodeRequest, type RequestArgument } from "../../../protocol/request-encoder.ts";
 import { readWholeCommand } from "../../../protocol/whole-command.ts";
 import { isStreamDump } from "../../../rdb/dump.ts";
@@ -138,8 +139,10 @@ export class ReplayStore implements KeySource {
     if (args.to <= limits.keyBytesMax) return "";
     if (this.#keyPositions(command).some((at) => args.lengthOf(at) > limits.keyBytesMax))
       return `TOO_LARGE a key may have ${limits.keyBytesMax} bytes`;
-    if (args.lengthOf(args.longest) > limits.valueBytesMax)
-      return `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
+    for (let i = 1; i < args.count; i++) {
+      const limit = argumentBytesMax(args, i);
+      if (args.lengthOf(i) > limit) return `TOO_LARGE an argument may have ${limit} bytes`;
+    }
     return "";
   }
 

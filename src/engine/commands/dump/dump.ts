@@ -5,7 +5,7 @@ import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { ValueWriter } from "../../../rdb/write-value.ts";
 import { stepsPerChange, stepsPerDumpedElement, stepsPerHashedByte } from "../../costs.ts";
-import { hasProductionSizes, refusesWork } from "../../executor/command-work.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -23,12 +23,12 @@ import { refuseTime } from "../string/options.ts";
 import { continueStream, putStream, takeStream, writeStream } from "./dumped-stream.ts";
 import {
   type Dumped,
-  DumpSize,
   dumpBytesMaxOf,
   emitElements,
   emitString,
   hasFieldDeadlines,
   openDumped,
+  tooLarge,
 } from "./dumped-value.ts";
 import { GatheredValue } from "./gathered-value.ts";
 import { isTooRecent, recentPayloadAt } from "./recent-payloads.ts";
@@ -100,22 +100,24 @@ function* replyPayload(x: Execution, budget: Budget, value: Dumped | number, has
     return;
   }
   writer.end();
-  const payload = finishDump(out, version);
-  x.out.bulk(payload, 0, payload.length);
+  replyDump(x, finishDump(out, version));
 }
 
 function dumpStream(x: Execution): void {
   const out = new Output();
-  size.begins(x);
   try {
-    const payload = finishDump(out, writeStream(x, out, size));
-    x.out.bulk(payload, 0, payload.length);
+    replyDump(x, finishDump(out, writeStream(x, out)));
   } catch (error) {
     replyError(x, error);
   }
 }
 
-const size = new DumpSize();
+/** Replies with a payload, unless the encoding of its elements has made it too long for RESTORE. */
+function replyDump(x: Execution, payload: Buffer): void {
+  if (payload.length <= limits.dumpPayloadBytesMax) x.out.bulk(payload, 0, payload.length);
+  else replyError(x, tooLarge(x, `values that it can encode in ${limits.dumpPayloadBytesMax} bytes`));
+}
+
 const check = new ValueCheck();
 const restored = new RestoredValue();
 
@@ -136,7 +138,6 @@ function restore(x: Execution): void {
     check.begins(x);
     if (x.state.version >= introducedIn.applications && isStreamDump(args.bytes, from, to)) {
       const value = streamAt(x, 3);
-      if (refusesWork(x, value.entries.count * stepsPerChange)) return;
       if (deadline === 0 || !hasPassed(x, deadline)) putStream(x, value, deadline);
       else if (old !== 0) removeRecord(x, old);
       if (x.changed) recordAccess(x);
@@ -168,10 +169,9 @@ function xrestore(x: Execution): void {
 /** Decodes the stream payload in argument `index`. Throws KvorumError if it is corrupt or too large. */
 function streamAt(x: Execution, index: number): ReturnType<typeof takeStream> {
   const { bytes, start, end } = x.args;
-  size.begins(x);
   const input = new RdbInput(bytes, start[index]! + 1, end[index]! - dumpFooterBytes, dumpBytesMaxOf(x));
   input.setRounding(roundsIntegers(x));
-  return takeStream(x, input, bytes[start[index]!]!, size);
+  return takeStream(x, input, bytes[start[index]!]!);
 }
 
 /**
@@ -200,9 +200,7 @@ function putChecked(x: Execution, old: number, deadline: number): void {
       });
       return;
     }
-    const steps = elements * stepsPerChange + bytes * stepsPerHashedByte;
-    if (refusesWork(x, steps)) return;
-    x.work += steps;
+    x.work += elements * stepsPerChange + bytes * stepsPerHashedByte;
     if (abortIfOutOfWork(x)) return;
     restored.begins(x, deadline);
     decodeDump(args.bytes, args.start[3]!, args.end[3]!, restored, undefined, roundsIntegers(x));

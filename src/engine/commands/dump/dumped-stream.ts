@@ -1,5 +1,3 @@
-import { KvorumError } from "../../../base/errors.ts";
-import { limits } from "../../../base/limits.ts";
 import { StreamId, streamIdBytes } from "../../../base/stream-id.ts";
 import type { RdbInput } from "../../../rdb/input.ts";
 import type { Output } from "../../../rdb/output.ts";
@@ -7,11 +5,17 @@ import { readStream } from "../../../rdb/read-stream.ts";
 import { type StreamEntry, type StreamState, valueTypes } from "../../../rdb/value.ts";
 import { type RdbVersion, redis8Version } from "../../../rdb/version.ts";
 import { writeId, writeInt64, writeNoIdempotentIds } from "../../../rdb/write-stream.ts";
-import { stepsPerChange, stepsPerDumpedElement, stepsPerOrderedDelivery } from "../../costs.ts";
-import { workMaxOf, wouldTakeLonger } from "../../executor/command-work.ts";
+import {
+  stepsPerChange,
+  stepsPerDumpedElement,
+  stepsPerElement,
+  stepsPerOrderedDelivery,
+} from "../../costs.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
+import { EntryText } from "../../structures/streams/block.ts";
 import { Consumer, never } from "../../structures/streams/consumer.ts";
 import {
   ranksInOrder,
@@ -20,19 +24,23 @@ import {
   releasedOf,
 } from "../../structures/streams/delivery-order.ts";
 import { addEntry } from "../../structures/streams/entries.ts";
+import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group, pendingOf, readFirstId } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { readGroups } from "../../structures/streams/references.ts";
 import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { wrongType } from "../shared/errors.ts";
-import type { DumpSize } from "./dumped-value.ts";
+import { checkElementBytes, tooLarge } from "./dumped-value.ts";
 import { GatheredEntries } from "./gathered-entries.ts";
+import { StreamSize } from "./stream-size.ts";
 
 const stream = new Stream();
 const group = new Group();
 const consumer = new Consumer();
 const pending = new Pending();
+const walk = new EntryWalk();
+const text = new EntryText();
 const key = new Span();
 const value = new Span();
 
@@ -40,19 +48,23 @@ const value = new Span();
  * Serializes the stream at the first key preceded by its type, and returns the RDB version that this needs.
  * That is the one of Redis 7.0, or of 8.8 if XNACK has released entries. Throws KvorumError if it is too large.
  */
-export function writeStream(x: Execution, out: Output, size: DumpSize): RdbVersion {
+export function writeStream(x: Execution, out: Output): RdbVersion {
+  const size = new StreamSize(x);
+  const isLegacy = !hasProductionSizes(x);
   stream.open(x, 1);
   const hasReleased =
     stream.facts.hasDeliveryOrder && readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
   out.byte(hasReleased ? valueTypes.stream5 : valueTypes.stream2);
   const { facts, tree } = stream;
   const { leaf } = tree;
-  for (let i = 0; i < facts.length; i++) size.add(0);
+  if (isLegacy) size.countLegacy(facts.length, 0);
+  else countEntries(x, size);
   out.length(tree.count - stream.rowsBefore(blocksPart));
   for (let hasBlock = stream.firstBlock(); hasBlock; leaf.forward(), hasBlock = stream.isAt(blocksPart)) {
     leaf.readKey(leaf.at, key);
     leaf.readValue(leaf.at, value);
-    size.addBytes(value.length);
+    if (isLegacy) size.countLegacy(0, value.length);
+    else size.count("node", value.length);
     out.text(key.bytes, key.from, key.to);
     out.text(value.bytes, value.from, value.to);
   }
@@ -66,6 +78,23 @@ export function writeStream(x: Execution, out: Output, size: DumpSize): RdbVersi
   for (const name of names) writeGroup(x, out, name, size, hasReleased);
   if (hasReleased) writeNoIdempotentIds(out);
   return hasReleased ? redis8Version : 10;
+}
+
+/** Counts the open stream's entries as RESTORE does: each with its field names, although nodes share them. */
+function countEntries(x: Execution, size: StreamSize): void {
+  const { block } = walk;
+  for (let isFound = walk.seek(stream, new StreamId()); isFound; isFound = walk.next()) {
+    if (block.fields > size.fieldsMax) throw tooLarge(x, `stream entries of up to ${size.fieldsMax} fields`);
+    let bytes = 0;
+    for (let left = block.fields; left > 0; left--) {
+      block.readField(text);
+      bytes += text.length;
+      block.readValue(text);
+      bytes += text.length;
+    }
+    x.work += block.fields * stepsPerElement;
+    size.count("entry", bytes);
+  }
 }
 
 /**
@@ -83,10 +112,11 @@ function namesAt(part: number): Span[] {
   return names;
 }
 
-function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize, isStream5: boolean): void {
+function writeGroup(x: Execution, out: Output, name: Span, size: StreamSize, isStream5: boolean): void {
   const { wallAheadMs } = x.state;
   const { leaf } = stream.tree;
   group.find(stream, name);
+  size.count("group", name.length);
   out.text(name.bytes, name.from, name.to);
   writeId(out, group.lastId);
   writeInt64(out, group.entriesRead);
@@ -95,7 +125,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize, isStr
   for (leaf.forward(); stream.isAt(group.number); leaf.forward()) {
     leaf.readKey(leaf.at, key);
     pending.read(stream);
-    size.add(streamIdBytes);
+    size.count("pending", streamIdBytes);
     out.raw(key.bytes, key.from, key.to);
     out.int64(pending.isReleased ? 0 : pending.deliveredAt + wallAheadMs);
     writeInt64(out, pending.deliveries);
@@ -104,7 +134,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: DumpSize, isStr
   out.length(consumers.length);
   for (const each of consumers) {
     consumer.find(stream, group.number, each);
-    size.add(each.length);
+    size.count("consumer", each.length);
     out.text(each.bytes, each.from, each.to);
     out.int64(consumer.seenAt + wallAheadMs);
     if (isStream5) out.int64(consumer.activeAt === never ? -1 : consumer.activeAt + wallAheadMs);
@@ -135,27 +165,18 @@ interface StreamValue extends StreamState {
  * Decodes a stream from `input`, which is positioned after the type, and counts its elements. Throws
  * KvorumError if it is corrupt or too large.
  */
-export function takeStream(x: Execution, input: RdbInput, type: number, size: DumpSize): StreamValue {
+export function takeStream(x: Execution, input: RdbInput, type: number): StreamValue {
   const entries = new GatheredEntries();
-  const { restoredRowsMax } = limits;
-  let counted = 0;
   let taken: StreamValue | undefined;
-  const count = (bytes: number): void => {
-    size.add(bytes);
-    if (++counted - entries.count <= restoredRowsMax) return;
-    const most = `${restoredRowsMax} pending entries and consumers`;
-    throw new KvorumError("TOO_LARGE", `a stream payload may have ${most}: copy this one in parts`);
-  };
   const entry = (each: StreamEntry): void => {
+    for (const { length } of each.texts) checkElementBytes(length);
     addWork(x, stepsPerChange + (each.texts.length / 2) * stepsPerDumpedElement);
-    if (x.work > workMaxOf(x)) throw new KvorumError("TOO_LARGE", wouldTakeLonger(x, workMaxOf(x)));
     entries.add(each);
   };
   const end = (state: StreamState): void => {
     taken = { ...state, entries };
   };
-  const fieldsMax = Math.min(x.state.limits.dumpElementsMax, restoredRowsMax / 2);
-  readStream(input, type, { entry, end }, { count, fieldsMax }).next();
+  readStream(input, type, { entry, end }, new StreamSize(x)).next();
   if (taken === undefined) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
   return taken;
@@ -209,8 +230,8 @@ function addTo(x: Execution, from: StreamValue): void {
       group.setEntriesRead(stream, each.read);
       group.write(stream, name);
     } else group.add(stream, name, each.lastId, each.read);
-    for (const { name: text, seenAt, activeAt, pending: own } of each.consumers) {
-      const consumerName = new Span().set(text, 0, text.length);
+    for (const { name: bytes, seenAt, activeAt, pending: own } of each.consumers) {
+      const consumerName = new Span().set(bytes, 0, bytes.length);
       if (!consumer.find(stream, group.number, consumerName))
         consumer.add(stream, group.number, consumerName, 0);
       consumer.seenAt = seenAt - wallAheadMs;

@@ -59,6 +59,7 @@ export function* emitElements(
   size.begins(x);
   size.expects(from.count);
   if (from instanceof Hash) {
+    if (hasDeadlines) checkFieldsWithDeadlines(x, from.count);
     sink.begin("hash", from.count, hasDeadlines);
     for (let hasField = from.first(); hasField; hasField = from.next()) {
       emitField(x, from, size, sink);
@@ -142,10 +143,26 @@ export class DumpSize {
   }
 
   #refuse(): never {
-    const name = this.#x.command.name.toUpperCase();
-    throw new KvorumError(
-      "TOO_LARGE",
-      `${name} takes values of up to ${this.#elementsMax} elements and ${this.#bytesMax} bytes: copy this one in parts`,
-    );
+    throw tooLarge(this.#x, `values of up to ${this.#elementsMax} elements and ${this.#bytesMax} bytes`);
   }
+}
+
+/** The error for a value that exceeds a limit of DUMP and RESTORE. `accepted` describes that limit. */
+export function tooLarge({ command }: Execution, accepted: string): KvorumError {
+  return new KvorumError(
+    "TOO_LARGE",
+    `${command.name.toUpperCase()} takes ${accepted}: copy this one in parts`,
+  );
+}
+
+/** Throws KvorumError if a string in a payload is too long to be stored. */
+export function checkElementBytes(bytes: number, limit: number = limits.elementBytesMax): void {
+  if (bytes > limit)
+    throw new KvorumError("TOO_LARGE", `a value may have ${limit} bytes, this one has ${bytes}`);
+}
+
+/** Throws KvorumError if a hash with field TTLs has too many fields for RESTORE, which stores it without slices. */
+export function checkFieldsWithDeadlines(x: Execution, count: number): void {
+  if (count > limits.dumpUnslicedElementsMax && hasProductionSizes(x))
+    throw tooLarge(x, `hashes with field TTLs of up to ${limits.dumpUnslicedElementsMax} fields`);
 }

@@ -10,7 +10,7 @@ import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { MemberTable } from "../set/member-table.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { putBytes } from "../shared/values.ts";
-import { DumpSize } from "./dumped-value.ts";
+import { checkElementBytes, checkFieldsWithDeadlines, DumpSize } from "./dumped-value.ts";
 
 /**
  * Validates a value for RESTORE: checks its size, and that no field or member is duplicated. Throws
@@ -53,12 +53,14 @@ export class ValueCheck implements ValueSink {
   }
 
   field(bytes: Buffer, from: number, to: number): void {
+    checkElementBytes(to - from);
     this.#fieldBytes = to - from;
     this.#enter(bytes, from, to);
   }
 
   value(_bytes: Buffer, from: number, to: number): void {
     this.#count(to - from, this.#fieldBytes);
+    if (this.hasDeadlines) checkFieldsWithDeadlines(this.#x, this.elements);
   }
 
   member(bytes: Buffer, from: number, to: number): void {
@@ -76,8 +78,7 @@ export class ValueCheck implements ValueSink {
   #count(bytes: number, more: number = 0): void {
     const limit =
       this.#kind === "string" ? this.#x.state.valueBytesMax : this.#x.state.limits.elementBytesMax;
-    if (bytes > limit)
-      throw new KvorumError("TOO_LARGE", `a value may have ${limit} bytes, this one has ${bytes}`);
+    checkElementBytes(bytes, limit);
     this.#size.add(bytes + more);
     this.elements++;
     if (this.#kind !== "string") this.bytes += bytes + more;

@@ -1,0 +1,62 @@
+import { limits } from "../../../base/limits.ts";
+import type { StreamLimits, StreamPart } from "../../../rdb/read-stream.ts";
+import { hasProductionSizes } from "../../executor/command-work.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { checkElementBytes, DumpSize, tooLarge } from "./dumped-value.ts";
+
+/**
+ * Enforces the limits of a stream in DUMP and RESTORE. Both count the same parts, so RESTORE accepts every
+ * stream that DUMP returns.
+ */
+export class StreamSize implements StreamLimits {
+  readonly fieldsMax: number;
+  readonly #x: Execution;
+  readonly #size = new DumpSize();
+  /** Engine versions before 8 did not count groups and nodes. */
+  readonly #countsAll: boolean;
+  #entries = 0;
+  #rows = 0;
+  #nodeBytes = 0;
+
+  constructor(x: Execution) {
+    this.#x = x;
+    this.#size.begins(x);
+    this.#countsAll = hasProductionSizes(x);
+    this.fieldsMax = Math.min(x.state.limits.dumpElementsMax, limits.dumpGroupRowsMax / 2);
+  }
+
+  /** Counts one part of `bytes` bytes. Throws KvorumError if that exceeds a limit. */
+  count(part: StreamPart, bytes: number): void {
+    if (part === "node") this.#countNode(bytes);
+    else if (part === "entry") this.#countEntry(bytes);
+    else if (part !== "group" || this.#countsAll) this.#countRow(bytes);
+  }
+
+  /** Counts a stream for DUMP under engine versions before 8, which used the size of its nodes. */
+  countLegacy(entries: number, nodeBytes: number): void {
+    for (let i = 0; i < entries; i++) this.#size.add(0);
+    this.#size.addBytes(nodeBytes);
+  }
+
+  /** Nodes are counted separately from their entries, because they may consist of deleted ones. */
+  #countNode(bytes: number): void {
+    if (!this.#countsAll) return;
+    this.#x.work += bytes;
+    this.#nodeBytes += bytes;
+    if (this.#nodeBytes > limits.dumpBytesMax)
+      throw tooLarge(this.#x, `streams of up to ${limits.dumpBytesMax} bytes`);
+  }
+
+  #countEntry(bytes: number): void {
+    this.#size.add(bytes);
+    if (++this.#entries > limits.dumpUnslicedElementsMax)
+      throw tooLarge(this.#x, `streams of up to ${limits.dumpUnslicedElementsMax} entries`);
+  }
+
+  #countRow(bytes: number): void {
+    checkElementBytes(bytes);
+    this.#size.add(bytes);
+    if (++this.#rows > limits.dumpGroupRowsMax)
+      throw tooLarge(this.#x, `up to ${limits.dumpGroupRowsMax} groups, consumers and pending entries`);
+  }
+}
