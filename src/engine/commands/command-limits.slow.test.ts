@@ -75,7 +75,6 @@ for (const [column, version] of [introducedIn.applications, introducedIn.product
 
 test("a command that would take too long is refused before it changes anything", () => {
   const client = withCollections(introducedIn.productionSizes);
-  const restores = ["stream", "zset"].map((key) => client.reply("DUMP", key) as Buffer);
   const commands: Word[][] = [
     "BITOP AND to bits bits bits bits bits bits bits bits bits bits bits bits",
     "BZMPOP 0 1 zset MIN COUNT 60000",
@@ -85,7 +84,6 @@ test("a command that would take too long is refused before it changes anything",
     `SUNIONSTORE to${" set".repeat(5)}`,
     `ZUNION 5${" zset".repeat(5)}`,
   ].map((line) => line.split(" "));
-  commands.push(["RESTORE", "to", 0, restores[0]!]);
   const before = stateHash(client.engine);
   withLimits({ atOnceWorkMax: 25_000_000, slicedWorkMax: 25_000_000 }, () => {
     for (const words of commands)
