@@ -272,6 +272,7 @@ async function durable(
           secret: config.place.secret,
           heartbeatMs: raft.heartbeatTicks * tickMs,
           tls: tls?.memberTls,
+          clock,
           logger,
         })
       : undefined;

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { activity } from "../../platform/activity.ts";
+import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Certificates } from "../../platform/net/certificates.ts";
 import type { NodeId } from "../../raft/types.ts";
@@ -21,6 +22,7 @@ export interface LivenessParts {
   readonly secret: string;
   readonly heartbeatMs: number;
   readonly tls: MemberTls | undefined;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -39,17 +41,26 @@ export type Instruction =
   | { readonly type: "disconnect"; readonly id: NodeId }
   | { readonly type: "certificates"; readonly pem: Certificates["options"] };
 
+/** The delay before a failed thread is restarted. It doubles with each consecutive failure, up to the maximum. */
+const restartMsMin = 100;
+const restartMsMax = 30_000;
+
 /**
  * Controls the thread that tells the other members that this one is alive while a command blocks its main
  * thread (liveness-worker.ts). The thread starts with the first connection, so a standalone node has none.
+ * If it fails, it is restarted with exponential backoff.
  */
 export class LivenessThread {
   readonly #parts: LivenessParts;
   readonly #status = new SharedStatus();
   readonly #stopFollowingCertificates: (() => void) | undefined;
   #worker: Worker | undefined;
-  /** Set when the thread was closed or has failed. It is not started again. */
-  #hasEnded = false;
+  /** The instructions that give a new thread its connections. */
+  readonly #connections = new Map<NodeId, Instruction>();
+  /** The pending restart of a failed thread. */
+  #restart: Timer | undefined;
+  #restartMs = restartMsMin;
+  #isClosed = false;
 
   constructor(parts: LivenessParts) {
     const certificates = parts.tls?.certificates;
@@ -61,11 +72,14 @@ export class LivenessThread {
 
   /** Opens a connection to a member, replacing any earlier one. `hello` introduces this node. */
   connect(id: NodeId, address: string, hello: Hello): void {
-    if (this.#worker === undefined && !this.#hasEnded) this.#start();
-    this.#send({ type: "connect", id, address, hello });
+    const instruction: Instruction = { type: "connect", id, address, hello };
+    this.#connections.set(id, instruction);
+    if (this.#worker !== undefined) this.#send(instruction);
+    else if (this.#restart === undefined && !this.#isClosed) this.#start();
   }
 
   disconnect(id: NodeId): void {
+    this.#connections.delete(id);
     this.#send({ type: "disconnect", id });
   }
 
@@ -76,7 +90,8 @@ export class LivenessThread {
 
   /** Resolves when the thread has exited and its connections are closed. */
   async close(): Promise<void> {
-    this.#hasEnded = true;
+    this.#isClosed = true;
+    this.#restart?.cancel();
     this.#stopFollowingCertificates?.();
     await this.#worker?.terminate();
   }
@@ -86,7 +101,9 @@ export class LivenessThread {
   }
 
   #start(): void {
-    const { secret, heartbeatMs, tls } = this.#parts;
+    const { secret, heartbeatMs, tls, clock } = this.#parts;
+    const startMs = clock.monotonicMs();
+    this.#restart = undefined;
     const workerData: WorkerSetup = {
       secret,
       heartbeatMs,
@@ -101,16 +118,30 @@ export class LivenessThread {
         execArgv: [],
         resourceLimits: { maxYoungGenerationSizeMb: 1 },
       });
-      this.#worker.on("error", (error) => this.#failed(error)).unref();
     } catch (error) {
-      this.#failed(error);
+      this.#restartLater(String(error), startMs);
+      return;
     }
+    let failure: string | undefined;
+    this.#worker.on("error", (error) => {
+      failure = String(error);
+    });
+    this.#worker.on("exit", (code) => this.#restartLater(failure ?? `exit code ${code}`, startMs));
+    this.#worker.unref();
+    for (const instruction of this.#connections.values()) this.#send(instruction);
   }
 
-  #failed(error: unknown): void {
-    this.#hasEnded = true;
-    this.#parts.logger.error(
-      `the liveness thread has failed, so a long command may cause an election until this node is restarted: ${String(error)}`,
+  /** Schedules a replacement for the thread that was started at `startMs` and has ended. */
+  #restartLater(reason: string, startMs: number): void {
+    const { clock, logger } = this.#parts;
+    this.#worker = undefined;
+    if (this.#isClosed) return;
+    // A thread that ran for a long time is not in a crash loop.
+    if (clock.monotonicMs() - startMs > restartMsMax) this.#restartMs = restartMsMin;
+    logger.error(
+      `the liveness thread has failed and will be restarted in ${this.#restartMs} ms; until then, a long command may cause an election: ${reason}`,
     );
+    this.#restart = clock.after(this.#restartMs, () => this.#start());
+    this.#restartMs = Math.min(2 * this.#restartMs, restartMsMax);
   }
 }
