@@ -169,3 +169,19 @@ test("a client that moves to another member does not receive again what was buff
   await speaker.call("publish", "news", "second");
   assert.deepEqual(await moved.reply(), ["message", "news", "second"]);
 });
+
+test("a follower invalidates a key that is evicted for a write before the next read", async () => {
+  await using cluster = await Cluster.start(...ids);
+  const leader = await cluster.leader("n1");
+  const follower = ids.find((id) => id !== leader)!;
+  const used = /^used_memory:(\d+)/m.exec(String(await cluster.call(follower, "info", "memory")))![1];
+  const limit = String(Number(used) + 2 ** 24);
+  await cluster.call(follower, "config", "set", "maxmemory", limit, "maxmemory-policy", "volatile-random");
+  await cluster.call(follower, "setex", "cached", "10000", "x");
+  using client = await cluster.client(follower);
+  await client.call("hello", 3);
+  await client.call("client", "tracking", "on");
+  await client.call("get", "cached");
+  assert.equal(await client.call("setrange", "large", 2 ** 25, "x"), 2 ** 25 + 1);
+  assert.deepEqual(await client.call("exists", "other"), ["invalidate", ["cached"]]);
+});

@@ -139,7 +139,7 @@ export class Evictor {
    */
   beforeReplies(): void {
     if (!this.#mayHaveGrown || this.#isExhausted || this.#queue.isWaiting || this.#overBytes <= 0) return;
-    this.#step();
+    this.#step(true);
     this.#isAfterGrowth = true;
   }
 
@@ -285,9 +285,9 @@ export class Evictor {
 
   /**
    * Evicts a little in each event loop iteration while the data is over the limit, and releases writes that
-   * no longer have to wait.
+   * no longer have to wait. `isAfterOwnWrite` means that a client of this member has just caused the excess.
    */
-  #step(): void {
+  #step(isAfterOwnWrite: boolean = false): void {
     const { leads, trouble } = this.#replica;
     const queue = this.#queue;
     if (
@@ -300,8 +300,9 @@ export class Evictor {
     }
     // Followers leave a small excess to the leader; otherwise all members would evict keys for the same
     // excess.
-    const deficitBytes = this.#overBytes - queue.goingBytes - (leads ? 0 : this.#windowBytes);
-    const shouldEvict = leads || this.#held.size > 0;
+    const isResponsible = leads || isAfterOwnWrite;
+    const deficitBytes = this.#overBytes - queue.goingBytes - (isResponsible ? 0 : this.#windowBytes);
+    const shouldEvict = isResponsible || this.#held.size > 0;
     if (shouldEvict && deficitBytes > 0 && queue.goingBytes < this.#windowBytes && !queue.isFull) {
       this.#trimHistory();
       this.#evict(deficitBytes);
