@@ -66,23 +66,26 @@ function set(client: ClientContext, args: Arguments): void {
     out.error(changes);
     return;
   }
-  const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
   const steps = stepsFor(client, changes);
-  if (steps.length === 0) {
-    const replicated = server.replicatedSettings.set(changes);
-    if (replicated !== undefined && mayAnswerLater) late.when(replicated, reply);
-    else reply();
-  } else if (mayAnswerLater) late.when(runStepsAndSet(steps, changes, server), reply);
-  else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
+  if (mayAnswerLater && (steps.length > 0 || server.replicatedSettings.isClusterWide(changes))) {
+    late.when(runStepsAndCommit(steps, changes, server), (error) =>
+      error === undefined ? out.ok() : out.error(error.message),
+    );
+  } else if (steps.length === 0) {
+    const write = server.replicatedSettings.set(changes);
+    out.ok();
+    if (write !== undefined) late.withholdUntil(write);
+  } else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
 }
 
-async function runStepsAndSet(
+async function runStepsAndCommit(
   steps: readonly Step[],
   changes: SettingChanges,
-  server: ServerContext,
+  { replicatedSettings }: ServerContext,
 ): Promise<void> {
+  if (replicatedSettings.isClusterWide(changes)) await replicatedSettings.confirmQuorum();
   for (const step of steps) await step.run();
-  await server.replicatedSettings.set(changes);
+  await replicatedSettings.commit(changes);
 }
 
 /** Parses and validates the arguments of CONFIG SET. Returns the new values, or the error reply for the first invalid one. */
