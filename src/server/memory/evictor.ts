@@ -55,8 +55,8 @@ export class Evictor {
   #isExhausted = false;
   /** Monotonic time at which this member first knew a leader. */
   #leaderKnownMs: number | undefined;
-  /** Whether a write of unpredictable size was admitted since the last tick. */
-  #mayHaveGrown = false;
+  /** For how many more ticks an admitted write of unpredictable size may still be awaiting its reply. */
+  #growthTicks = 0;
   #isAfterGrowth = false;
   #isStepScheduled = false;
   #isOpen = true;
@@ -118,7 +118,7 @@ export class Evictor {
   admits(requestBytes: number, isBounded: boolean): boolean {
     const bytes = requestBytes + recordOverheadBytes;
     const queue = this.#queue;
-    if (!isBounded) this.#mayHaveGrown = true;
+    if (!isBounded) this.#growthTicks = growthTicksMax;
     if (bytes > this.#creditBytes || (!isBounded && this.#isFarOver)) {
       this.#evictForWrites();
       if (this.isFull) {
@@ -138,7 +138,8 @@ export class Evictor {
    * storing more than its request size, rather than at the next write or tick.
    */
   beforeReplies(): void {
-    if (!this.#mayHaveGrown || this.#isExhausted || this.#queue.isWaiting || this.#overBytes <= 0) return;
+    if (this.#growthTicks === 0 || this.#isExhausted || this.#queue.goingBytes > 0 || this.#overBytes <= 0)
+      return;
     this.#step(true);
     this.#isAfterGrowth = true;
   }
@@ -158,7 +159,7 @@ export class Evictor {
    * to the other members for their LRU/LFU data.
    */
   tick(): void {
-    this.#mayHaveGrown = false;
+    if (this.#growthTicks > 0) this.#growthTicks--;
     this.#isAfterGrowth = this.isEvictingAfterGrowth;
     if (this.awaitsLeader && this.#replica.status?.leaderId !== undefined)
       this.#leaderKnownMs ??= this.#clock.monotonicMs();
@@ -351,5 +352,7 @@ const stepBytesMax = 262_144;
  * ms). A leader of release 0.1.0 announces nothing if it does not evict.
  */
 const policyMsMax = 1_000;
+/** The time allowed for replicating a write of unpredictable size, in server ticks of 100 ms. */
+const growthTicksMax = 50;
 /** The fraction of maxmemory above which defragmentation becomes more aggressive. */
 const tightShare = 0.9;
