@@ -1,4 +1,4 @@
-import { type Address, formatAddress } from "../base/address.ts";
+import { type Address, formatAddress, isWildcardHost, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
@@ -139,6 +139,15 @@ export class ClusterLink {
       ...(sentinel && { sentinel: formatAddress(sentinel) }),
       ...(http && { http: formatAddress(http) }),
     };
+  }
+
+  /** Advertises a new client address. A wildcard cannot be advertised, but it includes the previous host. */
+  moveClientAddress({ host, port }: Address): void {
+    const previous = this.#advertised.client;
+    const client = formatAddress({ host: isWildcardHost(host) ? (parseAddress(previous)?.host ?? host) : host, port });
+    if (client === previous) return;
+    this.#advertised = { ...this.#advertised, client };
+    this.network.greetAgain();
   }
 
   /**

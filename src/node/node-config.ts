@@ -68,17 +68,18 @@ export interface NodeConfig {
 }
 
 /**
- * Returns the server's initial settings: `config.server`, overridden by the top-level `loglevel`, `fsync` and
- * `tls`.
+ * Returns the server's initial settings: `config.server`, overridden by the top-level `loglevel`, `fsync`,
+ * `insecure` and `tls`.
  */
-export function serverSettingsOf({ server, loglevel, fsync, tls }: NodeConfig): ServerSettings {
+export function serverSettingsOf({ server, loglevel, fsync, insecure, tls }: NodeConfig): ServerSettings {
   const tlsSettings = tls && {
     tlsCertFile: tls.files.cert,
     tlsKeyFile: tls.files.key,
     tlsCaCertFile: tls.files.ca,
     tlsAuthClients: tls.clients,
+    tlsPlain: tls.plain,
     tlsCluster: tls.cluster,
     tlsMemberNames: tls.memberNames.join(","),
   };
-  return { ...server, loglevel, fsync, ...tlsSettings };
+  return { ...server, loglevel, fsync, insecure, ...tlsSettings };
 }

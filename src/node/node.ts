@@ -1,3 +1,4 @@
+import type { Address } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { Engine } from "../engine/engine.ts";
@@ -151,6 +152,9 @@ export async function startNode(
     tls?.close();
     throw error;
   }
+  server.settings.onChange(({ bind, port }) => {
+    if ((bind ?? port) !== undefined && config.announce === undefined) storage.advertise(server);
+  });
   health.start(server, storage.network);
   let isStopping = false;
   async function stop(saves: boolean, ending?: Ending): Promise<void> {
@@ -191,9 +195,10 @@ export async function startNode(
       throw error;
     },
   );
-  const { address } = server;
   return {
-    address,
+    get address() {
+      return server.address;
+    },
     replica: publicReplica(storage.replica),
     ready,
     stopped: stopped.promise,
@@ -209,6 +214,8 @@ interface Storage {
   readonly clusterId: () => string;
   /** Opens the peer port, and advertises this node's client addresses to the other members. */
   listen(clientPort: number, others: OtherPorts): Promise<void>;
+  /** Tells the other members that the client port has moved. */
+  advertise(client: Address): void;
   /** Returns whether this node has a connection to the member with this ID. */
   readonly reaches: (id: string) => boolean;
   /**
@@ -231,6 +238,7 @@ function inMemory({ random, clock }: Platform, logger: Logger): Storage {
   const replica = new MemoryReplica(engine, clock);
   const ports = {
     listen: async () => {},
+    advertise: () => {},
     reaches: () => true,
     changes: () => undefined,
     start: async () => {},
@@ -314,6 +322,7 @@ async function durable(
     network: link.network,
     clusterId: () => (directory.identity.isUnbound ? "" : directory.identity.clusterId),
     listen: (clientPort, others) => listen(link, config, clientPort, others),
+    advertise: (client) => link.moveClientAddress(client),
     reaches: (id) => link.network.isUp(id),
     changes: () => link.changes,
     async start() {

@@ -113,7 +113,11 @@ export class PeerLane {
    */
   reconnectNow(): void {
     const isElsewhere = this.#handshake !== undefined && this.#address !== this.#parts.addresses()[0];
-    if (this.#timer === undefined && !isElsewhere) return;
+    if (this.#timer !== undefined || isElsewhere) this.restartHandshake();
+  }
+
+  /** Cancels the current connection attempt or backoff, and dials now. The lane must not be open. */
+  restartHandshake(): void {
     this.#timer?.cancel();
     this.#handshake?.cancel();
     this.#handshake = undefined;
@@ -121,10 +125,10 @@ export class PeerLane {
     this.#dial();
   }
 
-  /** Closes the connection and reconnects, because the member reads too slowly. */
-  reset(): void {
+  /** Closes the connection and reconnects. */
+  reset(reason: string): void {
     this.#stream?.destroy();
-    this.#ended("it reads too slowly");
+    this.#ended(reason);
   }
 
   close(): void {

@@ -66,7 +66,7 @@ export class Link {
   relay(payload: Buffer): boolean {
     if (!this.#relay?.isOpen) return false;
     if (sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
-    this.#relay.reset();
+    this.#relay.reset("it reads too slowly");
     return false;
   }
 
@@ -105,6 +105,14 @@ export class Link {
   reconnectNow(hasMoved: boolean): void {
     if (hasMoved) this.#activeAddress = undefined;
     for (const lane of this.#all) lane.reconnectNow();
+  }
+
+  /** Reconnects the snapshot channel, which is usually idle, so that the member receives a new greeting. */
+  greetAgain(): void {
+    // A handshake in progress carries the outdated greeting, so it is restarted too.
+    for (const lane of this.#all) if (!lane.isOpen) lane.restartHandshake();
+    const snapshot = this.#lanes.get("snapshot")!;
+    if (snapshot.isOpen) snapshot.reset("this node's addresses have changed");
   }
 
   close(): void {

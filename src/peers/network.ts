@@ -128,6 +128,11 @@ export class PeerNetwork implements Peers, Relay {
     for (const id of this.#members.keys()) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
   }
 
+  /** Repeats the handshake with every member, which is how they learn that this node's addresses have changed. */
+  greetAgain(): void {
+    for (const link of this.#links.values()) link.greetAgain();
+  }
+
   send(message: PeerMessage): void {
     this.#links.get(message.to)?.send(message);
   }

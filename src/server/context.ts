@@ -18,6 +18,7 @@ import type { Watches } from "../watches/contract.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import type { Admission } from "./admission.ts";
 import type { Backups } from "./backups.ts";
+import type { ClientPort } from "./client-port.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
@@ -108,6 +109,7 @@ export interface ServerContext {
   readonly address: string;
   readonly host: string;
   readonly port: number;
+  readonly clientPort: ClientPort;
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number;

@@ -19,6 +19,7 @@ import { AccessControl } from "./access/access-control.ts";
 import { ConnectionLimits } from "./access/connection-limits.ts";
 import { Admission } from "./admission.ts";
 import { Backups } from "./backups.ts";
+import { ClientPort } from "./client-port.ts";
 import { topologyOf } from "./cluster/topology.ts";
 import { endTracking } from "./commands/client/tracking.ts";
 import { localHandlers, promptHandlers } from "./commands/index.ts";
@@ -61,10 +62,7 @@ export class Server implements ServerContext {
   readonly clients: Map<number, Connection> = new Map();
   /** A cached monotonic time in ms, refreshed every 100 ms. */
   coarseMs: number;
-  /** HOST:PORT where clients reach this node; "" until it listens. */
-  address = "";
-  host = "";
-  port = 0;
+  readonly clientPort: ClientPort;
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;
@@ -94,7 +92,6 @@ export class Server implements ServerContext {
   readonly #subscribersToFlush: Connection[] = [];
   readonly #ticks: Timer;
   #hasSkippedTimeouts = false;
-  #listener: Listener | undefined;
   #unixListener: Pick<Listener, "close"> | undefined;
   #nextId = 1;
   #isOpen = true;
@@ -112,6 +109,10 @@ export class Server implements ServerContext {
         `maxclients has been reduced from ${settings.maxclients} to ${this.settings.maxclients}: this process may have ${openFilesMax} open files; for more clients increase 'ulimit -n'`,
       );
     }
+    this.clientPort = new ClientPort(parts.net, {
+      ...this.settings.keepAliveOptions(),
+      accept: (stream) => this.#acceptFromAnywhere(stream),
+    });
     this.stats = new Stats(parts.clock);
     this.budget = new MemoryBudget(this.replica, this.settings, this.stats);
     this.evictor = new Evictor(this.replica, this.clock, this.settings, this.budget);
@@ -173,16 +174,21 @@ export class Server implements ServerContext {
     return commands[0]!;
   }
 
+  /** HOST:PORT where clients reach this node; "" until it listens. */
+  get address(): string {
+    return this.host === "" ? "" : formatAddress(this);
+  }
+
+  get host(): string {
+    return this.clientPort.host;
+  }
+
+  get port(): number {
+    return this.clientPort.binding.port;
+  }
+
   async listen(host: string, port: number): Promise<void> {
-    this.#listener = await this.parts.net.listen({
-      host,
-      port,
-      ...this.settings.keepAliveOptions(),
-      accept: (stream) => this.#acceptFromAnywhere(stream),
-    });
-    this.host = host;
-    this.port = this.#listener.port;
-    this.address = formatAddress(this);
+    await this.clientPort.open(host, port);
     await this.#listenOnUnixSocket();
     // No client was waiting during startup, so its event loop delays do not count.
     this.loop.reset();
@@ -208,7 +214,7 @@ export class Server implements ServerContext {
   async close(): Promise<void> {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    await this.#listener?.close();
+    await this.clientPort.close();
     await this.#unixListener?.close();
     this.watches.close();
     this.pause.end();

@@ -4,6 +4,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { oldRelease, requireRelease, secondRelease } from "../support/old-release.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 const gb = 2 ** 30;
@@ -146,3 +148,28 @@ test(
     await hasAllValues();
   },
 );
+
+test("members advertise the address to which CONFIG SET has moved their client port", async () => {
+  await using cluster = new Cluster(ids);
+  const announced = `${cluster.hostOf("n3")}:9`;
+  for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...(id === "n3" ? ["--announce", announced] : []));
+  await cluster.call("n1", "SET", "a", "1");
+  for (const id of ids) await cluster.serving(id);
+  const clients = await Promise.all(ids.map((id) => cluster.client(id)));
+  const { port } = cluster.addressOf("n1");
+  const newHost = cluster.hostOf("n12");
+  assert.equal(await clients[0]!.call("CONFIG", "SET", "port", port + 1), "OK");
+  assert.equal(await clients[1]!.call("CONFIG", "SET", "bind", newHost), "OK");
+  assert.equal(await clients[2]!.call("CONFIG", "SET", "port", port + 1), "OK");
+
+  const expected = [`${cluster.hostOf("n1")}:${port + 1}`, `${newHost}:${port}`, announced];
+  for (const client of clients) {
+    await until(async () => {
+      const nodes = String(await client.call("CLUSTER", "NODES"));
+      return expected.every((address) => nodes.includes(` ${address}@`));
+    }, 50);
+    client[Symbol.dispose]();
+  }
+  using moved = await RawClient.connect(port, newHost);
+  assert.equal(await moved.call("PING"), "PONG");
+});

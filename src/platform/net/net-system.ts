@@ -45,7 +45,11 @@ async function listen(options: ListenOptions): Promise<Listener> {
   }
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(error, options)));
-    server.listen({ host: options.host, port: options.port, backlog: 1024 }, resolve);
+    const { host, port, isIpv6Only = false } = options;
+    server.listen({ host, port, ipv6Only: isIpv6Only && net.isIPv6(host), backlog: 1024 }, resolve);
+  }).catch((error: unknown) => {
+    tlsPort?.close();
+    throw error;
   });
   // Ignore accept errors, such as a lack of memory. They affect only one connection.
   server.on("error", () => {});

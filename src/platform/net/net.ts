@@ -55,6 +55,8 @@ export interface Listener {
 export interface ListenOptions {
   readonly host: string;
   readonly port: number;
+  /** Whether the IPv6 wildcard address excludes IPv4 connections, so that another listener can accept them. */
+  readonly isIpv6Only?: boolean;
   /** Idle time before TCP keepalive probes start; 0 disables them. */
   readonly keepAliveMs: number;
   /** If present, this is called for each new connection, and its result replaces `keepAliveMs`. */

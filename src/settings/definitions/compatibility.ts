@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { defaultEncodingLimits, type FormLimits } from "../../engine/structures/collections/encodings.ts";
 import { nodeBytesMax, nodeEntriesMax } from "../../rdb/packed/stream-node.ts";
+import { bindAddresses } from "../bind-addresses.ts";
 import { type Definition, Invalid, type SettingType } from "../definition.ts";
 import * as types from "../types.ts";
 
@@ -25,13 +26,20 @@ export class CompatibilitySettings {
     scope: "node",
     help: "reports whether the node has a data directory; setting it has no effect",
   };
-  readonly port: Definition<number> = readOnly("port", count, "6379", "the port of listen");
-  readonly bind: Definition<string> = readOnly(
-    "bind",
-    types.text(/^/, "a host"),
-    "127.0.0.1",
-    "the host of listen",
-  );
+  readonly port: Definition<number> = {
+    name: "port",
+    type: types.integer(1, 65_535),
+    default: "6379",
+    scope: "node",
+    help: "port for clients; initially that of listen",
+  };
+  readonly bind: Definition<string> = {
+    name: "bind",
+    type: bindAddresses,
+    default: "127.0.0.1",
+    scope: "node",
+    help: "addresses for clients, separated by spaces; initially the host of listen",
+  };
   readonly isClusterEnabled: Definition<boolean> = readOnly(
     "cluster-enabled",
     types.yesOrNo,

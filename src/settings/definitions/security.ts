@@ -53,6 +53,7 @@ export class SecuritySettings {
     type: types.oneOf(["no", "optional", "yes"]),
     default: "no",
     scope: "start",
+    howToChange: "restart the members one at a time with tls-cluster optional, then again with the new value",
     help: "whether members connect to each other with mutual TLS: no, optional (if the other member supports it) or yes",
   };
   readonly tlsMemberNames: Definition<string> = {

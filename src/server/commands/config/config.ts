@@ -6,6 +6,7 @@ import type { SettingChanges } from "../../../settings/settings.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { syntaxError } from "../parsing.ts";
 import {
+  bindRejectionOf,
   type Parameter,
   parameterNamed,
   parameters,
@@ -84,8 +85,17 @@ async function runStepsAndCommit(
   { replicatedSettings }: ServerContext,
 ): Promise<void> {
   if (replicatedSettings.isClusterWide(changes)) await replicatedSettings.confirmQuorum();
-  for (const step of steps) await step.run();
-  await replicatedSettings.commit(changes);
+  const done: Step[] = [];
+  try {
+    for (const step of steps) {
+      await step.run();
+      done.unshift(step);
+    }
+    await replicatedSettings.commit(changes);
+  } catch (error) {
+    for (const step of done) await step.undo?.();
+    throw error;
+  }
 }
 
 /** Parses and validates the arguments of CONFIG SET. Returns the new values, or the error reply for the first invalid one. */
@@ -96,7 +106,8 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
     const parameter = parameterNamed(name);
     if (parameter === undefined)
       return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
-    if (parameter.setting.scope === "start") return setFailure(name, "can't set immutable config");
+    const { scope, howToChange } = parameter.setting;
+    if (scope === "start") return setFailure(name, `can't set immutable config${howToChange ? `: ${howToChange}` : ""}`);
     if (named.includes(parameter)) return setFailure(name, "duplicate parameter");
     named.push(parameter);
   }
@@ -110,6 +121,8 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
     if (reason !== undefined) return setFailure(name, reason);
     changes[setting.key] = value;
   }
+  const exposure = bindRejectionOf(changes, server);
+  if (exposure !== undefined) return setFailure("bind", exposure);
   // A certificate and its key are valid only together.
   const tls = named.find(({ name }) => name.startsWith("tls-"));
   const reason = tls && tlsRejectionOf(changes, server);

@@ -1,3 +1,5 @@
+import { isLoopback } from "../../../base/address.ts";
+import { bindAddressesOf } from "../../../settings/bind-addresses.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
 import {
   allSettings,
@@ -39,7 +41,7 @@ export function parameterNamed(name: string): Parameter | undefined {
 const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerContext) => SettingValues[Key] } =
   {
     port: ({ port }) => port,
-    bind: ({ host }) => host,
+    bind: ({ clientPort }) => clientPort.binding.bind,
     isClusterEnabled: (server) => redisTopologyOf(server)?.isCluster === true,
     appendonly: ({ replica }) => (replica.persistence === undefined ? "no" : "yes"),
     fsync: ({ replica, settings: current }) => replica.persistence?.fsync ?? current.fsync,
@@ -71,6 +73,19 @@ export function rejectionOf(
   if (loglevel !== current.loglevel && parts.logger.setLevel === undefined)
     return "the program that embeds this node controls its logger";
   return undefined;
+}
+
+/**
+ * Returns the reason if `bind` in `changes` would expose the node without authentication. The new address is
+ * opened before the other changes apply, so the protection must hold both before and after them.
+ */
+export function bindRejectionOf(changes: SettingChanges, { settings: current, access }: ServerContext): string | undefined {
+  const exposed = bindAddressesOf(changes.bind ?? "").find(({ host }) => !isLoopback(host));
+  const hasPassword = access.needsPassword && changes.requirepass !== "";
+  const needsCertificate =
+    current.tlsAuthClients === "yes" && (changes.tlsAuthClients ?? "yes") === "yes" && current.tlsPlain !== "yes";
+  if (exposed === undefined || hasPassword || needsCertificate || current.insecure) return undefined;
+  return `${exposed.host} can be reached from other machines; set requirepass first, or restart with --insecure`;
 }
 
 /** Returns the reason if the node cannot use the TLS settings that would result from `changes`. */

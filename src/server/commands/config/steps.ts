@@ -2,7 +2,8 @@ import { defaultUser } from "../../../engine/state/users/users.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { Persistence, Replica } from "../../../replica/contract.ts";
 import type { SettingChanges } from "../../../settings/settings.ts";
-import type { ClientContext } from "../../context.ts";
+import type { Binding } from "../../client-port.ts";
+import type { ClientContext, ServerContext } from "../../context.ts";
 import { changeUser } from "../acl.ts";
 import { setFailure } from "./parameters.ts";
 
@@ -12,16 +13,19 @@ export interface Step {
   readonly name: string;
   /** Rejects with the error reply for the client. */
   run(): Promise<void>;
+  /** Reverts `run`, if a later part of the command fails. */
+  undo?(): Promise<void>;
 }
 
 /**
  * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit is replicated
  * state, and so is `requirepass` once the user "default" has ACL rules, so these need a quorum write.
- * Changing `fsync` waits for the disk.
+ * Changing `fsync` waits for the disk, and changing `bind` or `port` for the new listener.
  */
-export function stepsFor(client: ClientContext, { scriptMsMax, requirepass, fsync }: SettingChanges): Step[] {
+export function stepsFor(client: ClientContext, changes: SettingChanges): Step[] {
   const { server } = client;
-  const steps: Step[] = [];
+  const { scriptMsMax, requirepass, fsync } = changes;
+  const steps = listenerSteps(server, changes);
   if (scriptMsMax !== undefined)
     steps.push({ name: "busy-reply-threshold", run: () => setScriptTime(client, scriptMsMax) });
   if (requirepass !== undefined && server.access.isDefaultChanged) {
@@ -38,6 +42,26 @@ export function stepsFor(client: ClientContext, { scriptMsMax, requirepass, fsyn
   )
     steps.push({ name: "appendfsync", run: () => setFsync(server.replica, fsync) });
   return steps;
+}
+
+/** Returns the step that moves the client port, if `bind` or `port` changes. */
+function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingChanges): Step[] {
+  const previous = clientPort.binding;
+  const { bind = previous.bind, port = previous.port } = changes;
+  if (bind === previous.bind && port === previous.port) return [];
+  const [name, reason] =
+    bind === previous.bind
+      ? ["port", "Unable to listen on this port. Check server logs."]
+      : ["bind", "Failed to bind to specified addresses."];
+  const moveTo = async (binding: Binding): Promise<void> => {
+    const where = `port ${binding.port} of ${binding.bind}`;
+    await clientPort.move(binding).catch((error: Error) => {
+      parts.logger.error(`CONFIG SET cannot listen on ${where}: ${error.message}`);
+      throw new Error(setFailure(name, reason));
+    });
+    parts.logger.info(`listening for clients on ${where}`);
+  };
+  return [{ name, run: () => moveTo({ bind, port }), undo: () => moveTo(previous) }];
 }
 
 async function setFsync(
