@@ -52,12 +52,15 @@ export class Tracking {
   #deferredBytes = 0;
   readonly prefixes: Prefixes = new Prefixes();
   #isFlushScheduled = false;
+  /** Whether the next `flush` invalidates all keys. */
+  #invalidatesAll = false;
   #hadLeader = true;
   #stop: (() => void) | undefined;
 
   constructor(parts: TrackingParts) {
     this.#parts = parts;
     parts.events.onDrop = () => this.#takeDeferred();
+    parts.events.onEmptyFlush = () => this.#emptyFlushed();
   }
 
   /** Number of tracked keys. */
@@ -97,8 +100,9 @@ export class Tracking {
     this.#evictExcess();
   }
 
-  /** Sends the pending BCAST invalidations. The server calls this before it sends replies. */
+  /** Sends the pending invalidations, such as those of BCAST. The server calls this before it sends replies. */
   flush(): void {
+    if (this.#invalidatesAll) this.#invalidateAll();
     for (const { trackers, changed } of this.prefixes.takeChanged()) {
       const all = new Invalidation([...changed.keys()].sort());
       for (const tracker of trackers) {
@@ -165,14 +169,27 @@ export class Tracking {
   }
 
   #changed(key: string, by: ReplyWriter | undefined): void {
-    if (this.prefixes.changed(key, by) && !this.#isFlushScheduled) {
-      this.#isFlushScheduled = true;
-      this.#parts.clock.nextTurn(() => {
-        this.#isFlushScheduled = false;
-        this.flush();
-      });
-    }
+    if (this.prefixes.changed(key, by)) this.#flushSoon();
     this.#invalidate(key, by);
+  }
+
+  /**
+   * Redis invalidates all keys even if FLUSHALL removes none. That is deferred here, because a script could repeat
+   * the command many times at almost no cost.
+   */
+  #emptyFlushed(): void {
+    if (this.trackers.size === 0) return;
+    this.#invalidatesAll = true;
+    this.#flushSoon();
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#parts.clock.nextTurn(() => {
+      this.#isFlushScheduled = false;
+      this.flush();
+    });
   }
 
   /** Sends an invalidation to every client that tracks the key, and stops tracking it. */
@@ -212,6 +229,7 @@ export class Tracking {
   }
 
   #clear(): void {
+    this.#invalidatesAll = false;
     this.#readers.clear();
     this.copies = 0;
     this.#readersBytes = 0;

@@ -112,3 +112,20 @@ test("a key that is evicted for a write is invalidated before the next reply", a
   assert.equal(await client.call("setrange", "large", 2 ** 23, "x"), 2 ** 23 + 1);
   assert.deepEqual(await client.call("ping"), ["invalidate", ["cached"]]);
 });
+
+test("FLUSHALL and FLUSHDB invalidate all keys even if there are none", redis, async () => {
+  await using theirs = await startRedis();
+  await using ours = await LiveServer.start();
+  for (const port of [theirs.port, ours.port]) {
+    using client = await RawClient.connect(port);
+    using writer = await RawClient.connect(port);
+    await client.call("hello", 3);
+    await client.call("client", "tracking", "on");
+    for (const command of ["flushall", "flushdb"]) {
+      await client.call("get", "missing");
+      await writer.call(command);
+      assert.match(String(await writer.call("info", "stats")), /^tracking_total_keys:0\r$/m);
+      assert.deepEqual(await client.reply(), ["invalidate", null]);
+    }
+  }
+});

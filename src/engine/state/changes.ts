@@ -62,6 +62,8 @@ export class Changes {
   onMiss: ((miss: Miss) => void) | undefined;
   /** Called when the pending changes are discarded, because their transaction was rolled back. */
   onDrop: (() => void) | undefined;
+  /** Called when FLUSHDB or FLUSHALL finds no keys, and therefore reports no change. */
+  onEmptyFlush: (() => void) | undefined;
   /**
    * Whether the entry being applied was already in this member's log at startup, so that it may have been
    * applied before. One-time effects, such as Pub/Sub messages, are skipped for such an entry.

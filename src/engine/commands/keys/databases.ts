@@ -162,6 +162,7 @@ function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += stepsPerFlush;
   for (let db = 0; db < limits.databases; db++) clear(x, db);
+  if (!x.changed) x.state.changes.onEmptyFlush?.();
   x.out.ok();
 }
 
@@ -169,6 +170,7 @@ function flushdb(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += stepsPerFlush;
   clear(x, x.db);
+  if (!x.changed) x.state.changes.onEmptyFlush?.();
   x.out.ok();
 }
 
