@@ -144,7 +144,10 @@ export class ClusterLink {
   /** Advertises a new client address. A wildcard cannot be advertised, but it includes the previous host. */
   moveClientAddress({ host, port }: Address): void {
     const previous = this.#advertised.client;
-    const client = formatAddress({ host: isWildcardHost(host) ? (parseAddress(previous)?.host ?? host) : host, port });
+    const client = formatAddress({
+      host: isWildcardHost(host) ? (parseAddress(previous)?.host ?? host) : host,
+      port,
+    });
     if (client === previous) return;
     this.#advertised = { ...this.#advertised, client };
     this.network.greetAgain();

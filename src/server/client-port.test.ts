@@ -29,13 +29,23 @@ test("CONFIG SET moves the port, keeps connections, and keeps the old port on fa
   assert.equal(await client.call("CONFIG", "SET", "bind", `${first} ${second}`), "OK");
   assert.deepEqual([await ping(port, first), await ping(port, second)], ["PONG", "PONG"]);
 
-  const other = await systemNet.listen({ host: second, port: 0, keepAliveMs: 0, accept: () => assert.fail() });
+  const other = await systemNet.listen({
+    host: second,
+    port: 0,
+    keepAliveMs: 0,
+    accept: () => assert.fail(),
+  });
   t.after(() => other.close());
   assert.equal(
     await client.call("CONFIG", "SET", "timeout", "700", "port", other.port),
     failure("port", "Unable to listen on this port. Check server logs."),
   );
-  assert.deepEqual(await client.call("CONFIG", "GET", "port", "timeout"), ["port", `${port}`, "timeout", "0"]);
+  assert.deepEqual(await client.call("CONFIG", "GET", "port", "timeout"), [
+    "port",
+    `${port}`,
+    "timeout",
+    "0",
+  ]);
   assert.equal(await ping(port, second), "PONG");
   await assert.rejects(ping(other.port, first), /ECONNREFUSED/);
 

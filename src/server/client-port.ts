@@ -85,11 +85,18 @@ export class ClientPort {
   }
 
   /** Opens a listener unless it is open. Returns false for an optional address that this machine does not have. */
-  async #ensureListener({ host, isOptional }: BindAddress, port: number, isIpv6Only: boolean): Promise<boolean> {
+  async #ensureListener(
+    { host, isOptional }: BindAddress,
+    port: number,
+    isIpv6Only: boolean,
+  ): Promise<boolean> {
     const key = formatAddress({ host, port });
     try {
       if (!this.#listeners.has(key))
-        this.#listeners.set(key, await this.#net.listen({ ...this.#options, host, port, isIpv6Only, flag: "bind" }));
+        this.#listeners.set(
+          key,
+          await this.#net.listen({ ...this.#options, host, port, isIpv6Only, flag: "bind" }),
+        );
       return true;
     } catch (error) {
       if (isOptional && !isInUse(error)) return false;

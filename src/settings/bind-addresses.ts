@@ -33,7 +33,9 @@ export const bindAddresses: SettingType<string> = {
     const addresses = bindAddressesOf(text);
     if (addresses.length === 0) return new Invalid("at least one address is required");
     if (addresses.length > addressesMax) return new Invalid("Too many bind addresses specified.");
-    const areHosts = addresses.every(({ host }) => parseAddress(formatAddress({ host, port: 0 })) !== undefined);
+    const areHosts = addresses.every(
+      ({ host }) => parseAddress(formatAddress({ host, port: 0 })) !== undefined,
+    );
     return areHosts ? text : new Invalid("Failed to bind to specified addresses.");
   },
 };

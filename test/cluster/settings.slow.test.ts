@@ -152,7 +152,8 @@ test(
 test("members advertise the address to which CONFIG SET has moved their client port", async () => {
   await using cluster = new Cluster(ids);
   const announced = `${cluster.hostOf("n3")}:9`;
-  for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...(id === "n3" ? ["--announce", announced] : []));
+  for (const id of ids)
+    cluster.start(id, "--cluster", cluster.list, ...(id === "n3" ? ["--announce", announced] : []));
   await cluster.call("n1", "SET", "a", "1");
   for (const id of ids) await cluster.serving(id);
   const clients = await Promise.all(ids.map((id) => cluster.client(id)));

@@ -76,6 +76,20 @@ export class ClientState {
     return this.subscriptions !== undefined && this.subscriptions.size > 0;
   }
 
+  /** Whether CLIENT REPLY or CLIENT CACHING affects the next command. */
+  get hasCommandOptions(): boolean {
+    return this.replyMode !== "on" || this.tracker?.isNextChosen === true;
+  }
+
+  /** Advances CLIENT REPLY SKIP and resets CLIENT CACHING after a command. */
+  advanceCommandOptions(out: { muted: boolean }): void {
+    const keepsCaching = this.transaction !== undefined || this.lastCommand.startsWith("client|");
+    if (this.tracker !== undefined && !keepsCaching) this.tracker.isNextChosen = false;
+    if (this.replyMode === "on" || this.replyMode === "off") return;
+    this.replyMode = this.replyMode === "skip" ? "skipping" : "on";
+    out.muted = this.replyMode === "skipping";
+  }
+
   endKeyWatches(): void {
     this.keyWatches?.close();
     this.keyWatches = undefined;

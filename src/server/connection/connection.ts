@@ -17,7 +17,7 @@ import { refreshFastPath } from "./dispatch.ts";
 import { HeldMemory } from "./held-memory.ts";
 import { Input } from "./input.ts";
 import { LocalCommands } from "./local-commands.ts";
-import { OutputWatch } from "./output-watch.ts";
+import { OutputLimiter } from "./output-limiter.ts";
 import { ClientReplies } from "./replies.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import { TextProtocol } from "./text-protocol.ts";
@@ -104,7 +104,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   /** The text protocol handler; undefined unless the client uses that protocol. */
   #text: TextProtocol | undefined;
   readonly #replies: ReplyQueue;
-  readonly #outputWatch = new OutputWatch();
+  readonly #outputLimiter: OutputLimiter = new OutputLimiter(this);
   #waitsFor: Wait = "nothing";
   /** A protocol error that is held until the earlier commands are answered. */
   #heldError: ProtocolError | undefined;
@@ -332,23 +332,8 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * above the high-water mark.
    */
   checkOutput(): void {
-    const { server, out } = this;
     const { waitingBytes } = this.memory;
-    const watch = this.#outputWatch;
-    if (waitingBytes === 0 && !out.overflowed && !watch.isRunning) return;
-    const { normal, pubsub } = server.settings.outputLimits;
-    const limit = this.state.isSubscribed || this.state.isMonitor ? pubsub : normal;
-    const wasRunning = watch.isRunning;
-    const isOver = watch.isOver(waitingBytes, limit, server.coarseMs);
-    if (isOver || out.overflowed || waitingBytes > limits.outputBytesMax) {
-      server.stats.overflowedClients++;
-      this.cutOff("it takes its replies or messages too slowly: see client-output-buffer-limit");
-      return;
-    }
-    if (watch.isRunning !== wasRunning) {
-      if (wasRunning) server.slowClients.delete(this);
-      else server.slowClients.add(this);
-    }
+    if (!this.#outputLimiter.allows(waitingBytes)) return;
     if (waitingBytes > limits.outputHighWaterBytes && this.#waitsFor === "nothing") {
       this.#waitsFor = "client";
       this.stream.pause();
@@ -510,7 +495,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
           return p;
         }
         p = decoder.position;
-        if (!this.canUseFastPath && this.#affectsNextCommand) this.#endCommand();
+        if (!this.canUseFastPath) this.#endCommand();
         if (this.out.length > limits.outputFlushBytes) {
           this.sendReplies();
           // Yield after each large chunk of output, so that many clients with large replies do not block the
@@ -527,7 +512,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
         continue;
       }
       this.#reject({ isBroken: found === BROKEN, error: decoder.error });
-      if (this.#affectsNextCommand) this.#endCommand();
+      this.#endCommand();
     }
     return this.isClosing ? end : p;
   }
@@ -537,27 +522,11 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     return args.count === 0 || this.#port.dispatch(this, args);
   }
 
-  /** Whether CLIENT REPLY or CLIENT CACHING affects the next command. */
-  get #affectsNextCommand(): boolean {
-    return this.state.replyMode !== "on" || this.state.tracker?.isNextChosen === true;
-  }
-
-  /**
-   * Advances CLIENT REPLY SKIP and resets CLIENT CACHING after a command. If that command replies later, the
-   * next one waits for it.
-   */
+  /** Ends the effect of CLIENT REPLY SKIP and CLIENT CACHING. If the command replies later, the next one waits for it. */
   #endCommand(): void {
-    const { state, out } = this;
-    if (!this.#affectsNextCommand) return;
-    if (this.isWaiting) {
-      this.waitForReplies();
-      return;
-    }
-    const isChoice = state.transaction !== undefined || state.lastCommand.startsWith("client|");
-    if (state.tracker !== undefined && !isChoice) state.tracker.isNextChosen = false;
-    if (state.replyMode === "on" || state.replyMode === "off") return;
-    state.replyMode = state.replyMode === "skip" ? "skipping" : "on";
-    out.muted = state.replyMode === "skipping";
+    if (!this.state.hasCommandOptions) return;
+    if (this.isWaiting) this.waitForReplies();
+    else this.state.advanceCommandOptions(this.out);
   }
 
   /** Reports a protocol error, after the replies to earlier commands. */

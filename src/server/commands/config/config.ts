@@ -107,7 +107,8 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
     if (parameter === undefined)
       return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
     const { scope, howToChange } = parameter.setting;
-    if (scope === "start") return setFailure(name, `can't set immutable config${howToChange ? `: ${howToChange}` : ""}`);
+    if (scope === "start")
+      return setFailure(name, `can't set immutable config${howToChange ? `: ${howToChange}` : ""}`);
     if (named.includes(parameter)) return setFailure(name, "duplicate parameter");
     named.push(parameter);
   }

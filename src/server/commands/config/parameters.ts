@@ -79,11 +79,16 @@ export function rejectionOf(
  * Returns the reason if `bind` in `changes` would expose the node without authentication. The new address is
  * opened before the other changes apply, so the protection must hold both before and after them.
  */
-export function bindRejectionOf(changes: SettingChanges, { settings: current, access }: ServerContext): string | undefined {
+export function bindRejectionOf(
+  changes: SettingChanges,
+  { settings: current, access }: ServerContext,
+): string | undefined {
   const exposed = bindAddressesOf(changes.bind ?? "").find(({ host }) => !isLoopback(host));
   const hasPassword = access.needsPassword && changes.requirepass !== "";
   const needsCertificate =
-    current.tlsAuthClients === "yes" && (changes.tlsAuthClients ?? "yes") === "yes" && current.tlsPlain !== "yes";
+    current.tlsAuthClients === "yes" &&
+    (changes.tlsAuthClients ?? "yes") === "yes" &&
+    current.tlsPlain !== "yes";
   if (exposed === undefined || hasPassword || needsCertificate || current.insecure) return undefined;
   return `${exposed.host} can be reached from other machines; set requirepass first, or restart with --insecure`;
 }
