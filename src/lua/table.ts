@@ -50,6 +50,11 @@ export class Table implements Container {
     return this.#find(key)?.value;
   }
 
+  /** Whether the table has no hash part, and so no keys but those of `list`. */
+  get isList(): boolean {
+    return this.#nodes.length === 0;
+  }
+
   /** Fast path of `get` for a string key with a precomputed hash. */
   getText(key: string, hash: number): Value {
     const nodes = this.#nodes;

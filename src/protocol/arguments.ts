@@ -1,5 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
+import { readText } from "./text-bytes.ts";
 
 /**
  * A parsed command: its RESP bytes and the offsets of each argument, without copies or strings. A connection
@@ -98,7 +99,7 @@ export class Arguments {
 
   /** Returns an argument as a latin1 string. It allocates, so avoid it on hot paths. */
   text(index: number): string {
-    return this.bytes.toString("latin1", this.start[index]!, this.end[index]!);
+    return readText(this.bytes, this.start[index]!, this.end[index]!);
   }
 
   /**

@@ -5,6 +5,7 @@ import { library, makeGlobals } from "../../lua/libraries.ts";
 import type { Rules } from "../../lua/rules.ts";
 import { Table } from "../../lua/table.ts";
 import type { LuaFunction } from "../../lua/value.ts";
+import type { Arguments } from "../../protocol/arguments.ts";
 import { flagsOf, noFlags, type ScriptFlags } from "../state/scripts/flags.ts";
 import { byRedisVersion, scriptApi, sha1Of } from "./redis-library.ts";
 import { TextCache } from "./text-cache.ts";
@@ -109,5 +110,27 @@ export function nameOfScript(text: string): string {
   if (known !== undefined) return known;
   const name = sha1Of(text);
   names.set(text, name, text.length);
+  return name;
+}
+
+const digestLength = 40;
+/** Recently requested digests, indexed by a hash of their first characters. */
+const recentNames: string[] = new Array(256).fill("");
+
+/**
+ * Returns an argument that names a script, in lower case. A repeated name yields the same string object, which
+ * saves creating it and hashing it for each Map lookup.
+ */
+export function nameAt(args: Arguments, index: number): string {
+  if (args.lengthOf(index) !== digestLength) return args.text(index).toLowerCase();
+  const { bytes } = args;
+  const from = args.start[index]!;
+  const slot = (bytes[from]! * 49 + bytes[from + 1]! * 7 + bytes[from + 2]!) % recentNames.length;
+  const recent = recentNames[slot]!;
+  let equal = 0;
+  while (equal < recent.length && recent.charCodeAt(equal) === bytes[from + equal]) equal++;
+  if (equal === digestLength) return recent;
+  const name = args.text(index).toLowerCase();
+  recentNames[slot] = name;
   return name;
 }

@@ -2,7 +2,7 @@ import { allocate, spendExtra, stringHeaderBytes } from "../../lua/budget.ts";
 import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-
+import { readText } from "../../protocol/text-bytes.ts";
 import { stepsPerConvertedElement } from "../costs.ts";
 
 const CR = 13;
@@ -69,12 +69,13 @@ export class ReplyReader {
     if (size < 0) return false;
     const start = this.#at;
     this.#at = start + size + 2;
-    return this.#bytes.toString("latin1", start, start + size);
+    return readText(this.#bytes, start, start + size);
   }
 
   #line(): string {
-    const end = this.#bytes.indexOf(CR, this.#at);
-    const text = this.#bytes.toString("latin1", this.#at, end);
+    let end = this.#at;
+    while (this.#bytes[end] !== CR) end++;
+    const text = readText(this.#bytes, this.#at, end);
     this.#at = end + 2;
     return text;
   }

@@ -43,6 +43,10 @@ function writeBoolean(out: ReplyWriter, value: boolean, protocol: number): void 
  */
 function writeTable(out: ReplyWriter, table: Table, protocol: number, depth: number): void {
   spend(100);
+  if (table.isList) {
+    writeArray(out, table, protocol, depth);
+    return;
+  }
   const error = textOf(table, "err");
   if (typeof error === "string") {
     client.writeError(out, table, error);

@@ -3,7 +3,7 @@ import { LuaError } from "../../../lua/error.ts";
 import { stepsPerCompiledByte, stepsPerGeneratedByte } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
-import { nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
+import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
 import { readKeyCount } from "../shared/key-count.ts";
@@ -48,7 +48,7 @@ function evaluate(x: Execution, mayWrite: boolean): void {
 function evaluateKnown(x: Execution, mayWrite: boolean): void {
   const keys = readKeyCount(x);
   if (keys < 0) return;
-  const name = x.args.text(1).toLowerCase();
+  const name = nameAt(x.args, 1);
   const { scripts, isInTransaction } = x.state;
   if (!scripts.has(name)) {
     x.out.error("NOSCRIPT No matching script. Please use EVAL.");
@@ -143,7 +143,7 @@ function setTime({ args, state, out }: Execution): void {
 function exists(x: Execution): void {
   const { args, out, state } = x;
   out.array(args.count - 2);
-  for (let i = 2; i < args.count; i++) out.integer(state.scripts.has(args.text(i).toLowerCase()) ? 1 : 0);
+  for (let i = 2; i < args.count; i++) out.integer(state.scripts.has(nameAt(args, i)) ? 1 : 0);
 }
 
 function flush(x: Execution): void {

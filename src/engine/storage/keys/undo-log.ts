@@ -68,7 +68,13 @@ export class UndoLog {
   }
 
   clear(): void {
-    this.#replaced.length = 0;
-    this.#added.length = 0;
+    empty(this.#replaced);
+    empty(this.#added);
   }
+}
+
+/** Empties a list. A short one keeps its memory, which `length = 0` would free in a slow native call. */
+function empty(list: number[]): void {
+  if (list.length > 16) list.length = 0;
+  while (list.length > 0) list.pop();
 }
