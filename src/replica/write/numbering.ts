@@ -6,6 +6,8 @@ import type { Batch } from "./batch.ts";
 
 /** Time after which a message that the leader has not acknowledged is sent again. */
 const resendMs = 150;
+/** Time within which a batch is normally applied, even under load, if the leader is in the same region. */
+const nearbyCommitMs = 50;
 /** Default idle timeout of a node's session. */
 export const nodeSessionMs = 60_000;
 /**
@@ -45,6 +47,8 @@ export class Numbering {
   /** When the unacknowledged message to the leader was sent; 0 if there is none. */
   #sentMs = 0;
   #usedMs = 0;
+  /** When the newest in-flight batch was first sent. */
+  #begunMs = 0;
 
   constructor(label: string, ttlMs: number, clock: Clock) {
     this.label = label;
@@ -60,6 +64,11 @@ export class Numbering {
   /** Whether a message to the leader is unacknowledged and not yet due to be resent. */
   get isWaiting(): boolean {
     return this.#sentMs > 0 && this.#clock.monotonicMs() - this.#sentMs < resendMs;
+  }
+
+  /** Whether a batch is in flight, and was sent so recently that it may be applied at any moment. */
+  get expectsCommit(): boolean {
+    return !this.isIdle && this.#clock.monotonicMs() - this.#begunMs < nearbyCommitMs;
   }
 
   /** Whether the next batch has to wait for a new session: there is none, or it may expire soon. */
@@ -96,6 +105,7 @@ export class Numbering {
   begin(batch: Batch): void {
     this.#next++;
     this.#inFlight.push(batch);
+    this.#begunMs = this.#clock.monotonicMs();
   }
 
   /** Records that this node, as the leader, has appended the batch that `next` returned. */

@@ -8,7 +8,9 @@ import { entryKinds } from "../../log/entry.ts";
 import type { Forward, PeerMessage } from "../../peers/message.ts";
 import type { EntryKind, LogIndex, Refusal } from "../../raft/types.ts";
 import { ClusterTime } from "../apply/cluster-time.ts";
+import { encodeCall } from "../caller.ts";
 import type { Consensus } from "../consensus/consensus.ts";
+import type { Origin } from "../contract.ts";
 import type { Batch } from "./batch.ts";
 import { Numbering } from "./numbering.ts";
 import { Proposer } from "./proposer.ts";
@@ -31,7 +33,8 @@ class Node {
   term = 1;
   propose: (kind: EntryKind, payload: Buffer) => LogIndex | Refusal = () => 1;
 
-  constructor() {
+  /** With `hasQueue`, the proposer seals batches itself, instead of getting them from `offer`. */
+  constructor(hasQueue = false) {
     this.clock.move(1_000);
     const engine = new Engine([1, 2]);
     const consensus = {
@@ -51,7 +54,7 @@ class Node {
       clock: this.clock,
       engine,
       time: new ClusterTime(this.clock, engine, false),
-      queue: queue as unknown as WriteQueue,
+      queue: hasQueue ? this.#line : (queue as unknown as WriteQueue),
       numbering: new Numbering("n1:i:3", 60_000, this.clock),
       consensus: consensus as unknown as Consensus,
       condition: { isLoading: false },
@@ -82,10 +85,18 @@ class Node {
   }
 
   /** With a session to forward under. */
-  static withSession(): Node {
-    const node = new Node();
+  static withSession(hasQueue = false): Node {
+    const node = new Node(hasQueue);
     node.numbering.opened(session, "n1:i:3");
     return node;
+  }
+
+  /** Queues a write and runs the proposer. Returns the batch that the write has joined. */
+  write(value = "v"): Batch {
+    const { open } = this.#line;
+    this.#line.addWrite(encodeCall(["SET", "k", value]), 0, {} as Origin, 0);
+    this.goOn();
+    return open;
   }
 
   batch(): Batch {
@@ -362,4 +373,32 @@ test("an entry forwarded by another node is proposed with this node's time, and 
   node.forwarded({ type: "forward", ...forward });
   assert.equal(node.proposed.length, 1);
   assert.deepEqual(payload, before);
+});
+
+test("a follower forwards a write at once, and collects later ones until it is applied", () => {
+  const node = Node.withSession(true);
+  const first = node.write();
+  assert.deepEqual(node.numbers, [1]);
+  node.reply(1);
+  const second = node.write();
+  node.write();
+  assert.deepEqual(node.numbers, [1]);
+  node.numbering.settled(first);
+  node.goOn();
+  assert.deepEqual(node.numbers, [1, 2]);
+  assert.equal(second.writes, 2);
+});
+
+test("a follower does not hold back a large batch, or wait for a slow commit", () => {
+  const node = Node.withSession(true);
+  node.write();
+  node.reply(1);
+  node.write("v".repeat(20_000));
+  assert.deepEqual(node.numbers, [1, 2]);
+  node.reply(2);
+  node.write();
+  assert.deepEqual(node.numbers, [1, 2]);
+  node.clock.move(50);
+  node.goOn();
+  assert.deepEqual(node.numbers, [1, 2, 3]);
 });

@@ -43,14 +43,17 @@ export interface ProposerParts {
 /** An entry for the leader's log. This node appends it if it is the leader, and forwards it otherwise. */
 type Proposal = Omit<Forward, "type" | "from" | "to">;
 
+/** A batch of this size is forwarded without delay, since the fixed cost of its entry no longer matters. */
+const forwardAtOnceBytes = 16_384;
+
 /**
  * Moves batches from the queue into the log of the leader, which may be this node or another one:
  *
  *     queue.open ──seal, after the current I/O──► sealed batches ──number──► local consensus, or Forward to the leader
  *
- * The open batch collects writes while the disk is busy, and while the previous batch cannot be proposed. It
- * is delayed by a few more event loop iterations if that makes entries larger (gathering.ts). So no timer is
- * involved, and at most one entry of this node is being written to its disk.
+ * The open batch collects writes while the previous batch cannot be proposed. On the leader it also does so
+ * while the disk is busy, and for a few more event loop iterations if that makes entries larger (gathering.ts).
+ * On a follower it does so while the previous batch is being committed. A single client therefore never waits.
  */
 export class Proposer {
   /** Set when consensus has stopped. Nothing is proposed afterwards. */
@@ -98,8 +101,7 @@ export class Proposer {
       open.isTick = true;
     }
     if (open.isReadOnly) this.#parts.host.readsSealed(this.#seal());
-    else if (!this.#consensus.leads || (this.#consensus.isLogIdle && !this.#delaysForGroupCommit(open)))
-      this.#seal();
+    else if (!this.#waitsForWrites(open)) this.#seal();
   }
 
   /** Records that a batch with `writes` writes was answered. */
@@ -119,6 +121,12 @@ export class Proposer {
 
   get #isOverdue(): boolean {
     return this.#parts.engine.isDue(this.#parts.time.estimate());
+  }
+
+  /** Whether the open batch should stay open to collect more writes. */
+  #waitsForWrites(open: Batch): boolean {
+    if (this.#consensus.leads) return !this.#consensus.isLogIdle || this.#delaysForGroupCommit(open);
+    return this.numbering.expectsCommit && open.bytes < forwardAtOnceBytes;
   }
 
   /** Whether to delay the open batch by another event loop iteration. If so, `run` is called again then. */
