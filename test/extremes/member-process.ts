@@ -59,8 +59,8 @@ export class MemberProcess {
   }
 }
 
-/** Detects endless loops. It is wall time, so it leaves room for a busy machine. */
-const timeoutMs = 60_000;
+/** Detects endless loops. It is wall time, so it leaves room for a command with 30 s of work on a busy machine. */
+const timeoutMs = 300_000;
 /** The engine keeps its data outside the JavaScript heap, so only a single command can fill this. */
 const heapMiB = 512;
 
