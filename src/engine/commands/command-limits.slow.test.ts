@@ -120,6 +120,16 @@ test("a difference is refused if it would hash a long member for too many sets",
   assert.equal(client.run("SDIFFSTORE", "to", "long", ...others.slice(0, 10)), "1");
 });
 
+test("a merge of many sets is refused up front if it would exceed the time limit", () => {
+  const client = newestClient();
+  const members = Array.from({ length: 28_000 }, (_, i) => String(i).padStart(150, "0"));
+  client.run("SADD", "set", ...members);
+  for (const command of [["SUNION"], ["ZUNION", 4_000]]) {
+    assert.match(client.run(...command, ...Array(4_000).fill("set")), /^-TOO_LARGE .UNION would take longer/);
+    assert.equal(client.turns, 1);
+  }
+});
+
 test("a stored set may be larger than a reply", () => {
   const client = newestClient();
   client.run("SADD", "set", ...Array.from({ length: 2_000 }, (_, i) => `member:${i}`));

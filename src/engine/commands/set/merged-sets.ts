@@ -46,7 +46,7 @@ export function walkedByDifference(counts: readonly number[]): number {
 
 /**
  * Estimates the steps to read the sets in the records `handles`. `walked` is the index of the set whose members
- * are hashed again for each of the others, or -1.
+ * are hashed again for each of the others, or -1 for a merge. There, each member passes through a heap of all sets.
  */
 export function stepsToCombine(
   { keyspace: { arena } }: Execution,
@@ -54,7 +54,9 @@ export function stepsToCombine(
   walked: number,
   { lookups, bytes }: { readonly lookups: number; readonly bytes: number },
 ): number {
-  const handle = walked < 0 ? 0 : handles[walked]!;
+  if (walked < 0)
+    return (lookups * stepsPerLookup + bytes) * Math.max(1, Math.ceil(Math.log2(handles.length)));
+  const handle = handles[walked]!;
   const hashedBytes = handle === 0 ? 0 : itemBytesOf(arena, handle) * (handles.length - 1);
   return lookups * stepsPerLookup + bytes + hashedBytes * stepsPerHashedByte;
 }
