@@ -105,10 +105,11 @@ export const dataLimits = {
    */
   smallCollectionBytesMax: 4_096,
   /**
-   * Number of elements from which SADD, HSET and ZADD may sort their arguments and build new trees. For fewer,
-   * a search per element is as fast. It decides the counted work, so a change needs a new engine version.
+   * Number of elements that one command must add to a set, hash or sorted set, or remove from a sorted set,
+   * before it may build new trees. For fewer, a search per element is as fast. It decides the counted work, so
+   * a change needs a new engine version.
    */
-  mergedElementsMin: 1_000,
+  rebuildChangesMin: 1_000,
   /**
    * Maximum size of a reply that lists a whole collection, such as HGETALL or HKEYS. It is half of a
    * connection's output buffer limit.

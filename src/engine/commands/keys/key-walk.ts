@@ -7,7 +7,7 @@ import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
+import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
 
 /**
@@ -96,7 +96,7 @@ export class KeyWalk {
     const bytes = bytesOf(arena, handle);
     if (this.#glob !== undefined && (this.#glob.gaveUp || !this.#glob.matches(bytes, start, end))) return;
     const before = this.#writer.length;
-    this.#writer.bulk(bytes, start, end);
+    this.#writer.bulk(bytes, start, end, viewOfPage(arena, handle));
     this.count++;
     this.bytes += this.#writer.length - before;
     if (this.#writer.length >= limits.outputHighWaterBytes) this.#endChunk();

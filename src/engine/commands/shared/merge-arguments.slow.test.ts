@@ -26,9 +26,18 @@ function randomAdd(chance: Chance, name: Name, count: number): Word[] {
   return words;
 }
 
+/** Returns a command that removes a large range from the sorted set "k". */
+function randomRemoval(chance: Chance): Word[] {
+  return chance.pick([
+    ["ZREMRANGEBYRANK", "k", chance.below(60), -1 - chance.below(60)],
+    ["ZREMRANGEBYSCORE", "k", chance.pick(["-inf", "-0", "(0"]), chance.pick(["0", "(inf", "inf"])],
+    [chance.pick(["ZPOPMIN", "ZPOPMAX"]), "k", 50 + chance.below(400)],
+  ]);
+}
+
 /** Runs `action` with the merge disabled, so that every element is added with a search of its own. */
 function oneByOne<Result>(action: () => Result): Result {
-  return withLimits({ mergedElementsMin: Number.POSITIVE_INFINITY }, action);
+  return withLimits({ rebuildChangesMin: Number.POSITIVE_INFINITY }, action);
 }
 
 /** Executes a command directly, in a transaction, or in a transaction that is rolled back. */
@@ -66,21 +75,26 @@ function describe(client: EngineClient, name: Name): string[] {
 }
 
 for (const name of commands)
-  test(`${name} of many elements has the same result as adding them one by one`, () => {
+  test(`${name} of many elements has the same result as a search for each`, () => {
     for (let seed = 0; seed < testSize(8, 200); seed++) {
       const chance = new Chance(seed);
       const [merging, searching] = [newestClient(), newestClient()];
       const onBoth = (action: (client: EngineClient) => string): void => {
         assert.equal(
-          withLimits({ mergedElementsMin: 50 }, () => action(merging)),
+          withLimits({ rebuildChangesMin: 50, elementsAtOnce: 100, elementsPerSlice: 20 }, () =>
+            action(merging),
+          ),
           oneByOne(() => action(searching)),
           `seed ${seed}`,
         );
         assert.deepEqual(describe(merging, name), describe(searching, name), `seed ${seed}`);
       };
       onBoth((client) => client.run("SET", "other", "value"));
-      for (let round = 0; round < 5; round++) {
-        const words = randomAdd(chance, name, chance.pick([3, 300, 900, 900]));
+      for (let round = 0; round < 6; round++) {
+        const isRemoval = name === "ZADD" && round % 2 === 1;
+        const words = isRemoval
+          ? randomRemoval(chance)
+          : randomAdd(chance, name, chance.pick([3, 300, 900, 900]));
         const mode = chance.pick(["direct", "direct", "committed", "rolled back"]);
         const finishSnapshot = chance.percent(40) ? startSnapshot(merging.engine) : undefined;
         onBoth((client) => execute(client, mode, words));
@@ -89,5 +103,9 @@ for (const name of commands)
         if (name === "HSET" && chance.percent(15))
           onBoth((client) => client.run("HEXPIRE", "k", 50, "FIELDS", 2, words[2]!, words[4]!));
       }
+      merging.run("DEL", "k");
+      const { nodes } = merging.engine.keyspaces[0]!;
+      nodes.collectGarbage(Number.POSITIVE_INFINITY);
+      assert.equal(nodes.usedBytes, 0, `seed ${seed} leaks nodes`);
     }
   });

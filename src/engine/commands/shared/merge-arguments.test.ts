@@ -45,7 +45,7 @@ test("engine version 8 merges, which fills the nodes; older log entries replay w
     client.run("SADD", "k", ...range(3_000));
     return client.engine.keyspaces[0]!.nodes.usedBytes;
   };
-  const unmergedBytes = withLimits({ mergedElementsMin: Number.POSITIVE_INFINITY }, () =>
+  const unmergedBytes = withLimits({ rebuildChangesMin: Number.POSITIVE_INFINITY }, () =>
     bytesAfterAdding(newestClient()),
   );
   assert.ok(bytesAfterAdding(newestClient()) < unmergedBytes);

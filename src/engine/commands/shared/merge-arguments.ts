@@ -22,25 +22,31 @@ import { buildHash, buildSet, buildSortedSet, encodings } from "./stored-members
  * and settles its encoding. A command that changes nothing never merges.
  */
 export function shouldMerge(x: Execution, elements: Elements, first: number, step: number): boolean {
-  const remaining = (x.args.count - first) / step;
   return (
-    remaining >= limits.mergedElementsMin &&
+    shouldRebuild(x, elements, (x.args.count - first) / step) &&
     x.changed &&
-    elements.isTree &&
     // A hash that has had field TTLs has another encoding.
-    elements.encoding === encodings[kindNames[elements.kind] as keyof typeof encodings] &&
-    elements.count <= remaining * copiedElementsPerArgument &&
-    elements.bytes <= remaining * copiedBytesPerArgument &&
+    elements.encoding === encodings[kindNames[elements.kind] as keyof typeof encodings]
+  );
+}
+
+/** Whether building a new tree for a collection is cheaper than `changes` searches in the old one. */
+export function shouldRebuild(x: Execution, { isTree, count, bytes }: Elements, changes: number): boolean {
+  return (
+    changes >= limits.rebuildChangesMin &&
+    isTree &&
+    count <= changes * copiedElementsPerChange &&
+    bytes <= changes * copiedBytesPerChange &&
     hasProductionSizes(x)
   );
 }
 
 /**
- * A merge copies the stored elements. These are the most per added element for which that is worthwhile. They
- * decide the counted work, so changing them requires a new engine version.
+ * A rebuild copies the stored elements. These are the most per change for which that is worthwhile. They decide
+ * the counted work, so changing them requires a new engine version.
  */
-const copiedElementsPerArgument = 2;
-const copiedBytesPerArgument = 256;
+const copiedElementsPerChange = 3;
+const copiedBytesPerChange = 256;
 
 /** Adds the members in the arguments from `first` on to a set, and returns how many are new. */
 export function mergeMembers(x: Execution, elements: Elements, first: number): number {

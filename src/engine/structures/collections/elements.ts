@@ -20,6 +20,7 @@ import {
 import { Item, type Span } from "../../storage/trees/item.ts";
 import { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
+import type { TreeBuilder } from "../../storage/trees/tree-builder.ts";
 import { addWork } from "../added-work.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { NewCollection } from "./new-collection.ts";
@@ -432,6 +433,19 @@ export class Elements {
     keyspace.nodes.collectGarbage(nodesPerElementMax * count);
     writeTrees(keyspace.arena, this.#handle, this.kind, made.elements, made.members, made.elements.bytes);
     this.openRecord(keyspace, this.#handle);
+  }
+
+  /**
+   * Replaces the member index of a large sorted set. The caller must then remove the elements that the new
+   * index lacks, without calling `removeMember`.
+   */
+  replaceMembers(index: TreeBuilder): void {
+    this.touch();
+    index.end();
+    const { nodes } = this.keyspace;
+    const shape = secondShapes[this.kind]!;
+    nodes.drop(this.members.root, this.members.height, shape);
+    this.members.open(nodes, shape, index.root, index.height, index.count);
   }
 
   /** Finds a member of a small sorted set by linear search, since the set is ordered by score. */
