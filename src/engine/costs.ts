@@ -71,8 +71,8 @@ export const stepsPerSearchedElement = 4;
 /** Steps to add, remove or move one element in a large hash or sorted set. */
 export const stepsPerChange = 1_000;
 /** Computing the XXH3 digest of a value: the fixed part, and each byte. */
-export const stepsPerDigest = 3_000;
-export const stepsPerDigestedByte = 2;
+export const stepsPerDigest = 1_000;
+export const stepsPerDigestedByte = 1;
 /** Moving a pending entry in the delivery order of its consumer group, for XNACK and XREADGROUP CLAIM. */
 export const stepsPerOrderedDelivery = 8_000;
 /** Adding an older pending entry to that order. */
@@ -126,7 +126,7 @@ export const stepsPerRadixBucket = 4;
 /** The part of `stepsPerCommand` that a read in a script does not need, since it is neither decoded nor queued. */
 export const stepsSavedByScript = 550;
 /** Steps to convert one element of a reply to a Lua value. */
-export const stepsPerConvertedElement = 60;
+export const stepsPerConvertedElement = 100;
 /** Steps to compile one byte of a script. */
 export const stepsPerCompiledByte = 100;
 /** Steps to generate one byte of JavaScript for a script. */
@@ -174,6 +174,34 @@ export const stepsPerComparedValue = 300;
  * deletes.
  */
 export const stepsPerLegacyOperation = 20_000;
+
+// Extra work (`Execution.extraWork`), which engine versions before 8 ignore
+
+/** Steps to search a large collection, per doubling of its size. */
+const stepsPerSearchLevel = 55;
+/** Steps per element that a push adds to a list or a pop with a count removes. */
+export const stepsPerListEnd = 150;
+/** Steps per field, value, member or score in the reply of HSCAN, SSCAN or ZSCAN. */
+export const stepsPerScannedItem = 80;
+/** Steps to find the position of an entry in a stream. */
+export const stepsPerStreamSearch = 1_500;
+/** Steps to decode a stream entry and format its ID. */
+export const stepsPerListedEntry = 150;
+/** Steps to find and update a consumer group and one of its consumers. */
+export const stepsPerConsumerUpdate = 6_000;
+/** Steps to compute the cells that cover the area of a geospatial search, and to find them in the index. */
+export const stepsPerGeoSearch = 50_000;
+/** Steps to convert between a score and the coordinates of a member. */
+export const stepsPerGeoPoint = 500;
+/** Steps for one pass over all registers of a HyperLogLog, to decode, encode or evaluate them. */
+export const stepsPerRegisterPass = 30_000;
+/** Steps to set up the encoder of DUMP and to write the footer. */
+export const stepsPerDump = 1_200;
+
+/** Returns the steps to find one element among `count` in a large collection. */
+export function stepsOfSearch(count: number): number {
+  return stepsPerSearchLevel * (32 - Math.clz32(count));
+}
 
 /**
  * Returns the steps to change `count` elements. The first is covered by the cost of the command and its key.

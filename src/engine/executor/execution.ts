@@ -45,6 +45,11 @@ export interface Execution {
    */
   work: number;
   /**
+   * Further steps of CPU time, which engine versions before 8 ignore. They count towards the time limit of a
+   * transaction or script when the command ends, but not towards the memory that it holds (`heldWork`).
+   */
+  extraWork: number;
+  /**
    * Maximum steps that the command may use in a transaction or as a read. Scripts and key scans stop beyond
    * it.
    */

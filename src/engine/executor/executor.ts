@@ -123,7 +123,7 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
-      const hasTime = budget.spend(steps, isScript);
+      const hasTime = budget.spend(steps, this.#extraWork, isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);
       return hasTime && (isScript || this.#hold(command, args, steps));
@@ -228,9 +228,11 @@ export class Executor implements NestedExecutor {
       !this.#hold(command, args, stepsUsed)
     )
       stepsUsed = Number.POSITIVE_INFINITY;
+    stepsUsed += this.#extraWork;
     x.bind(outerCommand, outerArgs, outerDb, outerOut);
     x.changed ||= changed;
     x.work = work;
+    x.extraWork = 0;
     x.workLeft = workLeft;
     return stepsUsed;
   }
@@ -303,6 +305,11 @@ export class Executor implements NestedExecutor {
     return demand.pages === 0 || pages.leastLeft - promised - reserved >= demand.pages;
   }
 
+  /** The `Execution.extraWork` of the last command, if the engine version counts it. */
+  get #extraWork(): number {
+    return this.state.version >= introducedIn.productionSizes ? this.#execution.extraWork : 0;
+  }
+
   /** Charges the running transaction for the memory of a write that took `steps`. Returns false if it holds too much. */
   #hold(command: Command, args: Arguments, steps: number): boolean {
     const { state } = this;
@@ -333,6 +340,7 @@ export class Executor implements NestedExecutor {
     x.changed = false;
     x.slice = undefined;
     x.work = 0;
+    x.extraWork = 0;
     out.bulkBytes = 0;
     if (changes.isHeard) changes.namedBy(this.table.changeNamesById[command.id]!);
     accesses.isShared = !command.isWrite;
@@ -378,6 +386,7 @@ class ReusedExecution implements Execution {
   maySlice = true;
   draws = 0;
   work = 0;
+  extraWork = 0;
   workLeft: number = limits.transactionWorkMax;
   changed = false;
   slice: Slice | undefined = undefined;

@@ -1,4 +1,3 @@
-import { limits } from "../../base/limits.ts";
 import { introducedIn } from "../version.ts";
 import type { CommandContext } from "./command-context.ts";
 
@@ -10,11 +9,7 @@ export function isContained({ state }: Pick<CommandContext, "state">): boolean {
   return state.version >= introducedIn.containment;
 }
 
-/**
- * Charges `steps` (deterministic units of CPU cost) for work that engine versions before 8 did not count. One
- * call charges at most a quarter of a transaction's default limit, so a transaction can still contain such a
- * command at any data size, but cannot repeat it without bound.
- */
+/** Charges `steps` (deterministic units of CPU cost) for work that engine versions before 8 did not count. */
 export function addWork(x: Pick<CommandContext, "state" | "work">, steps: number): void {
-  if (isContained(x)) x.work += Math.min(steps, limits.transactionWorkMax / 4);
+  if (isContained(x)) x.work += steps;
 }

@@ -10,6 +10,8 @@ export interface CommandContext {
   readonly keyspace: Keyspace;
   /** The command's CPU cost so far, in steps: deterministic units of about one nanosecond (../costs.ts). */
   work: number;
+  /** Further steps that count only towards the time limit of a transaction or script. */
+  extraWork: number;
   /** Set when the command changes something. */
   changed: boolean;
 }

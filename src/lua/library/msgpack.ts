@@ -1,4 +1,4 @@
-import { allocate, budget, spend, spendBytes } from "../budget.ts";
+import { allocate, budget, spend, spendBytes, spendExtra } from "../budget.ts";
 import { badArgument, fail } from "../error.ts";
 import { rawSet } from "../run/access.ts";
 import { StringBuilder, substring } from "../string-builder.ts";
@@ -34,6 +34,7 @@ const mapCodes = [
 
 function pack(text: StringBuilder, value: Value, depth: number): void {
   spend(40);
+  spendExtra(40);
   if (typeof value === "string") {
     const { length } = value;
     spendBytes(length);

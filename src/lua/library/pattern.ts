@@ -1,4 +1,4 @@
-import { allocate, budget, spend, spendReduced } from "../budget.ts";
+import { allocate, budget, spend, spendExtra, spendReduced } from "../budget.ts";
 import { exhausted, fail } from "../error.ts";
 import type { Container } from "../memory.ts";
 import { substring } from "../string-builder.ts";
@@ -119,6 +119,7 @@ export class LuaPattern implements Container {
 
   /** Returns the captures of the last match, or the whole match [from, to) if the pattern has none. */
   captures(from: number, to: number): Value[] {
+    spendExtra(60 + 60 * this.#starts.length);
     return this.hasCaptures
       ? this.#starts.map((_, i) => this.#capture(i))
       : [substring(this.#subject, from, to)];

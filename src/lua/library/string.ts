@@ -65,6 +65,7 @@ function changeCase(name: string, letters: RegExp, change: (text: string) => str
     const text = textAt(args, 0, name);
     const { isLegacy } = budget.rules;
     chargeForString(isLegacy ? 2 * text.length : text.length);
+    spendExtra(text.length >>> 2);
     // JavaScript would also change the case of bytes above 127.
     if (!isLegacy && !notAscii.test(text)) return detached(change(text));
     const result = new StringBuilder();
@@ -165,7 +166,7 @@ function gsub(...args: Value[]): Values {
       const { length } = result;
       if (isLiteral && !pattern.hasCaptures) result.add(by);
       else addReplacement(result, text.slice(at, end), pattern.captures(at, end), by);
-      spendReduced((isLiteral ? 40 : 150) + result.length - length, 150 + result.length - length);
+      spendReduced((isLiteral ? 60 : 150) + result.length - length, 150 + result.length - length);
     }
     if (end > at) at = end;
     else if (at < text.length) at++;

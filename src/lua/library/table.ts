@@ -1,4 +1,4 @@
-import { budget, spend } from "../budget.ts";
+import { budget, spend, spendExtra } from "../budget.ts";
 import { fail, LuaError } from "../error.ts";
 import { isTrue, none, one, typeOf } from "../kinds.ts";
 import { textOfNumber } from "../numbers/format.ts";
@@ -50,6 +50,7 @@ function concat(...args: Value[]): string {
       fail(`invalid value (${typeOf(value)}) at index ${i} in table for 'concat'`);
     const piece = typeof value === "string" ? value : textOfNumber(value);
     spend(30 + piece.length + separator.length);
+    spendExtra(20);
     text.add(piece);
     if (i < last) text.add(separator);
   }

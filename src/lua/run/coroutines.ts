@@ -1,4 +1,4 @@
-import { allocate, budget, spend } from "../budget.ts";
+import { allocate, budget, spendReduced } from "../budget.ts";
 import { exhausted } from "../error.ts";
 import { many } from "../kinds.ts";
 import type { Coroutine, LuaFunction, Value } from "../value.ts";
@@ -21,7 +21,7 @@ export function currentCoroutine(): Coroutine | undefined {
  * Runs a coroutine until it yields or returns, and returns those values. Its errors propagate to the caller.
  */
 export function resume(coroutine: Coroutine, args: Value[]): Value[] {
-  spend(500 + 10 * args.length);
+  spendReduced(100 + 10 * args.length, 500 + 10 * args.length);
   const outer = current;
   const { depth } = budget;
   budget.depth -= wordsToResume + coroutine.words;

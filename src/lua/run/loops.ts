@@ -92,6 +92,7 @@ export class Walk implements Container {
   #nextEntry(table: Table): boolean {
     const position = table.entryFrom(this.#slot);
     if (position < 0) return false;
+    spendExtra(12);
     this.#slot = position + 1;
     this.key = table.keyAt(position);
     this.value = table.valueAt(position);

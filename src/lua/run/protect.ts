@@ -1,4 +1,4 @@
-import { allocateString, budget, spend, spendExtra } from "../budget.ts";
+import { allocateString, budget, spendExtra, spendReduced } from "../budget.ts";
 import { LuaError } from "../error.ts";
 import { many } from "../kinds.ts";
 import type { Value, Values } from "../value.ts";
@@ -17,7 +17,7 @@ export function protect(body: () => Values, handle: (error: Value) => Values): V
     budget.stack = stack;
     budget.heapBelow = heapBelow;
     tailCalls.depth = tailDepth;
-    spend(4_000);
+    spendReduced(2_000, 4_000);
     return [false, ...many(handle(caught(error)))];
   }
 }

@@ -10,7 +10,7 @@ import { workedMs } from "./work.ts";
 
 /**
  * A command with its arguments. This file builds the longest transactions that a client can queue, for every
- * kind of cost. work.slow.test.ts and the command-cost benchmark execute them.
+ * kind of cost. work.slow.test.ts executes them.
  */
 export type Words = readonly Word[];
 

@@ -119,6 +119,8 @@ function scanBits(
   bit: number,
 ): number {
   const { arena } = x.keyspace;
-  x.work += Math.ceil((last - first) / bitsPerStep);
+  const steps = Math.ceil((last - first) / bitsPerStep);
+  x.work += steps;
+  if (over === countBits) x.extraWork += steps;
   return over(bytesOf(arena, handle), wordsOf(arena, handle), valueStart(arena, handle), first, last, bit);
 }

@@ -4,7 +4,7 @@ import { decodeDump, dumpFooterBytes, finishDump, isStreamDump, wrongFooter } fr
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { ValueWriter } from "../../../rdb/write-value.ts";
-import { stepsPerChange, stepsPerDumpedElement, stepsPerHashedByte } from "../../costs.ts";
+import { stepsPerChange, stepsPerDump, stepsPerDumpedElement, stepsPerHashedByte } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -63,6 +63,7 @@ const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
 
 function dump(x: Execution): void {
+  x.extraWork += stepsPerDump;
   const handle = readKey(x, 1);
   if (handle === 0) {
     x.out.null();

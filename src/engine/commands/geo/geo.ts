@@ -1,3 +1,4 @@
+import { stepsPerGeoPoint } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -58,6 +59,7 @@ function geodist(x: Execution): void {
   }
   const meters = args.count === 5 ? readUnit(x, 4) : 1;
   if (meters === undefined || !openToRead(x, zset)) return;
+  countPoints(x, 2);
   if (!zset.find(readArgument(x, 2, member))) {
     out.null();
     return;
@@ -72,6 +74,7 @@ function geodist(x: Execution): void {
 function geopos(x: Execution): void {
   const { args, out } = x;
   if (!openToRead(x, zset)) return;
+  countPoints(x, args.count - 2);
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
     if (zset.find(readArgument(x, i, member))) replyPoint(out, pointOf(zset.score));
@@ -83,11 +86,17 @@ function geopos(x: Execution): void {
 function geohash(x: Execution): void {
   const { args, out } = x;
   if (!openToRead(x, zset)) return;
+  countPoints(x, args.count - 2);
   out.array(args.count - 2);
   for (let i = 2; i < args.count; i++) {
     if (zset.find(readArgument(x, i, member))) out.bulkText(standardHashOf(zset.score));
     else out.null();
   }
+}
+
+/** Counts the work of finding `count` members of the open index and computing their coordinates. */
+function countPoints(x: Execution, count: number): void {
+  x.extraWork += count * (zset.elements.searchSteps + stepsPerGeoPoint);
 }
 
 const alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";

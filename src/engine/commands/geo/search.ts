@@ -1,4 +1,4 @@
-import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber } from "../../costs.ts";
+import { stepsPerElement, stepsPerGeoMember, stepsPerGeoNumber, stepsPerGeoSearch } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
 import { type Budget, forEachIndex, type Steps } from "../../executor/long/budget.ts";
@@ -50,6 +50,7 @@ function search(x: Execution, form: SearchForm): void {
   else out.hits++;
   const request = new Search(x, form, opened);
   if (!request.read(form)) return;
+  if (opened.count > 0) x.extraWork += stepsPerGeoSearch;
   runJob(x, new SearchTask(x, (again) => search(again, form), key, request));
 }
 

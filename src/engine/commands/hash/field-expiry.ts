@@ -58,6 +58,7 @@ function expire(x: Execution, unit: TimeUnit): void {
   if (isExpired) reportDeletion(x);
   x.out.array(end - first);
   x.work += (end - first) * stepsPerDeadline;
+  x.extraWork += (end - first) * hash.elements.searchSteps;
   hash.hold();
   for (let i = first; i < end; i++) x.out.integer(expireField(x, i, condition, deadline, isExpired));
   hash.release();

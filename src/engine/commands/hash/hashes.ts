@@ -125,6 +125,7 @@ function hmget(x: Execution): void {
   const { count } = x.args;
   const start = x.out.length;
   x.out.array(count - 2);
+  x.extraWork += (count - 3) * hash.elements.searchSteps;
   for (let i = 2; i < count; i++) {
     replyValueOf(x, i);
     if (isTooLong(x, start, "ask for fewer fields")) return;

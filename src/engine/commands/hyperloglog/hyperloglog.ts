@@ -1,6 +1,6 @@
 import { type Int64, joinInt64 } from "../../../base/int64.ts";
 import { viewOf } from "../../../base/words.ts";
-import { stepsPerSketch, stepsPerSparseRegister } from "../../costs.ts";
+import { stepsPerRegisterPass, stepsPerSketch, stepsPerSparseRegister } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
@@ -90,6 +90,7 @@ function addToSparse(x: Execution, handle: number): void {
   // Finding a register means scanning all runs before it. With many elements, decode the registers into
   // `highest` once, and skip the elements that change nothing.
   const isMany = args.count > manyElements;
+  if (isMany) x.extraWork += stepsPerRegisterPass;
   if (isMany && !raiseAll(highest.fill(0), sketch.bytes, 0, sketch.length)) {
     refuseCorrupted(x);
     return;
@@ -184,6 +185,7 @@ function countOne(x: Execution): Int64 | undefined {
 }
 
 function countTogether(x: Execution): Int64 | undefined {
+  x.extraWork += stepsPerRegisterPass;
   return gather(x) < 0 ? undefined : estimateOfRanks(highest);
 }
 
@@ -227,6 +229,7 @@ function pfmerge(x: Execution): void {
   const handle = findString(x, 1) ?? 0;
   if (!loadSketch(x, handle, sketch)) return;
   if (denseCount > 0) {
+    x.extraWork += 2 * stepsPerRegisterPass;
     sketch.setAll(highest);
   } else {
     for (let i = 0; i < registerCount; i++) {

@@ -1,3 +1,4 @@
+import { stepsPerListEnd } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -45,8 +46,9 @@ function push(x: Execution, end: End, creates: boolean): void {
   const { args } = x;
   if (creates || list.count > 0) {
     if (args.count > 3) list.elements.expect(args.to - args.start[2]!);
-    for (let i = 2; i < args.count; i++)
-      list.insert(end === "left" ? 0 : list.count, readArgument(x, i, element));
+    list.insert(end === "left" ? 0 : list.count, readArgument(x, 2, element));
+    for (let i = 3; i < args.count; i++) list.insertBeside(readArgument(x, i, element), end === "right");
+    x.extraWork += (args.count - 3) * stepsPerListEnd;
   }
   x.out.integer(list.count);
 }
@@ -83,6 +85,7 @@ function rankAt(end: End): number {
  */
 function take(x: Execution, end: End, most: number, key: number): void {
   const count = Math.min(most, list.count);
+  x.extraWork += count * stepsPerListEnd;
   runJob(x, {
     isolation: "write",
     collection: list,

@@ -44,6 +44,8 @@ function sadd(x: Execution): void {
 
 function srem(x: Execution): void {
   if (!openToWrite(x, set)) return;
+  // Removing a member takes as long as finding it.
+  x.extraWork += 2 * (x.args.count - 3) * set.elements.searchSteps;
   let removed = 0;
   for (let i = 2; i < x.args.count && set.count > 0; i++)
     if (set.remove(readArgument(x, i, member))) removed++;
@@ -57,6 +59,7 @@ function sismember(x: Execution): void {
 function smismember(x: Execution): void {
   if (!openToRead(x, set)) return;
   x.out.array(x.args.count - 2);
+  x.extraWork += (x.args.count - 3) * set.elements.searchSteps;
   for (let i = 2; i < x.args.count; i++) x.out.integer(set.has(readArgument(x, i, member)) ? 1 : 0);
 }
 

@@ -1,5 +1,5 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerElement, stepsPerPatternStep } from "../../costs.ts";
+import { stepsPerElement, stepsPerPatternStep, stepsPerScannedItem } from "../../costs.ts";
 import { hasProductionSizes, isBatchFull } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
@@ -54,6 +54,7 @@ export function scanElements(
     if (glob === undefined || glob.matches(key.bytes, key.from, key.to)) bulks += write(scratch);
   }
   countWork();
+  x.extraWork += bulks * stepsPerScannedItem;
   if (glob?.gaveUp) {
     out.error(patternTooCostly);
     return;

@@ -48,8 +48,10 @@ export function readScores(x: Execution, minIndex: number, maxIndex: number): Bo
     x.out.error("ERR min or max is not a float");
     return undefined;
   }
-  return (zset) =>
-    partOf(zset.rankOfScore(min.score, min.isExcluded), zset.rankOfScore(max.score, !max.isExcluded));
+  return (zset) => {
+    x.extraWork += 2 * zset.elements.searchSteps;
+    return partOf(zset.rankOfScore(min.score, min.isExcluded), zset.rankOfScore(max.score, !max.isExcluded));
+  };
 }
 
 interface ScoreBound {
@@ -89,11 +91,13 @@ function isMemberBound({ args }: Execution, index: number): boolean {
  * Returns the rank of the first member within the lower bound in argument `index`. With `isEnd` it is an
  * upper bound, and the result is the rank after the last member.
  */
-function rankOfBound({ args }: Execution, zset: SortedSet, index: number, isEnd: boolean): number {
+function rankOfBound(x: Execution, zset: SortedSet, index: number, isEnd: boolean): number {
+  const { args } = x;
   const start = args.start[index]!;
   const sign = String.fromCharCode(args.bytes[start]!);
   if (sign === "-") return 0;
   if (sign === "+") return zset.count;
+  x.extraWork += zset.elements.searchSteps;
   bound.set(args.bytes, start + 1, args.end[index]!);
   return zset.rankOfMember(bound, (sign === "(") !== isEnd, !isEnd);
 }

@@ -172,11 +172,13 @@ function replyScore({ out }: Execution, score: number): void {
 function zrem(x: Execution): void {
   const { args, out } = x;
   if (!openToWrite(x, zset)) return;
+  const { searchSteps } = zset.elements;
   let removed = 0;
   for (let i = 2; i < args.count && zset.count > 0; i++) {
     if (zset.remove(readArgument(x, i, member))) removed++;
   }
   x.work += stepsOfChanges(removed);
+  x.extraWork += Math.max(args.count - 3 - removed, 0) * searchSteps;
   out.integer(removed);
 }
 
@@ -188,6 +190,7 @@ function zmscore(x: Execution): void {
   const { args, out } = x;
   if (!openToRead(x, zset)) return;
   out.array(args.count - 2);
+  x.extraWork += (args.count - 3) * zset.elements.searchSteps;
   for (let i = 2; i < args.count; i++) replyScoreOf(x, i);
 }
 
@@ -213,6 +216,7 @@ function rank(x: Execution, isReversed: boolean): void {
       else out.null();
       return;
     }
+    x.extraWork += 2 * zset.elements.searchSteps;
     const before = zset.rankOf(member);
     if (hasScore) out.array(2);
     out.integer(isReversed ? zset.count - 1 - before : before);

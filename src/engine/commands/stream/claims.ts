@@ -2,7 +2,7 @@ import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange, stepsPerClaim } from "../../costs.ts";
+import { stepsPerChange, stepsPerClaim, stepsPerConsumerUpdate } from "../../costs.ts";
 import { isBatchFull, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -153,6 +153,7 @@ function openGroup(x: Execution): boolean {
 
 /** Finds or creates the claiming consumer. */
 function beginClaim(x: Execution): void {
+  x.extraWork += stepsPerConsumerUpdate;
   stream.touch();
   if (!consumer.find(stream, group.number, readArgument(x, 3, consumerName))) {
     consumer.add(stream, group.number, consumerName, x.now);

@@ -5,7 +5,12 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { hasClaimOption } from "../../../protocol/commands/keys.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange, stepsPerListedPending, stepsPerPendingEntry } from "../../costs.ts";
+import {
+  stepsPerChange,
+  stepsPerConsumerUpdate,
+  stepsPerListedPending,
+  stepsPerPendingEntry,
+} from "../../costs.ts";
 import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -211,6 +216,7 @@ function openConsumer(x: Execution, key: number): void {
 
 /** Finds or creates the consumer of the open group, and updates its seen time. */
 function findConsumer(x: Execution): void {
+  x.extraWork += stepsPerConsumerUpdate;
   if (!consumer.find(stream, group.number, consumerName)) {
     consumer.add(stream, group.number, consumerName, x.now);
     if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");

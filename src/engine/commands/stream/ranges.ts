@@ -1,5 +1,5 @@
 import { StreamId } from "../../../base/stream-id.ts";
-import { stepsPerElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerListedEntry } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
@@ -83,6 +83,7 @@ function replySome(x: Execution, rest: Rest, fields: number): boolean {
     const order = entries.id.compare(end);
     if (most === 0 || (isReversed ? order < 0 : order > 0)) return true;
     x.work += replyEntry(x.out, entries.block) + (3 + entries.block.fields) * stepsPerElement;
+    x.extraWork += stepsPerListedEntry;
     left -= entries.block.fields;
     if (isOutOfWork(x)) return true;
     if (++rest.count === most || !(isReversed ? entries.back() : entries.next())) return true;

@@ -1,6 +1,6 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
-import { stepsPerElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerListedEntry } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
@@ -97,6 +97,7 @@ function replyEntries(x: Execution, most: number, start: number): boolean {
   let count = 0;
   do {
     x.work += replyEntry(out, walk.block) + (3 + walk.block.fields) * stepsPerElement;
+    x.extraWork += stepsPerListedEntry;
     if (isTooLong(x, start, "use COUNT")) return false;
   } while (++count < most && !isOutOfWork(x) && walk.next());
   out.enclose(begin, count);

@@ -123,6 +123,7 @@ class SlicedExecution implements Execution {
   keyspace: Keyspace;
   draws = 0;
   work = 0;
+  extraWork = 0;
   changed = false;
   slice: Slice | undefined;
   elementsPerSlice: number = limits.elementsPerSlice;

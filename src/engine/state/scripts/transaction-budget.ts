@@ -29,6 +29,11 @@ export class TransactionBudget {
   #limitMs = 0;
   /** Steps left for all commands. Under engine version 7, scripts do not count towards it. */
   #stepsLeft = 0;
+  /**
+   * What is left of `limits.transactionWorkMin`. Extra steps do not count towards it, so a transaction that
+   * release 0.1.0 accepts fits however low the time limit is.
+   */
+  #minStepsLeft = 0;
   #scriptStepsLeft = 0;
   #writeStepsLeft = 0;
   /** The name and the budget of the script that was aborted. */
@@ -59,6 +64,7 @@ export class TransactionBudget {
     this.#aborted = undefined;
     this.#limitMs = limitMs ?? time.limitMsAt(now, isRead);
     this.#scriptStepsLeft = this.#limitMs * stepsPerMs;
+    this.#minStepsLeft = this.#stepsMin;
     this.#stepsLeft = isBounded ? this.#transactionSteps : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
     if (this.#compiledBytes === 0) return;
@@ -78,10 +84,16 @@ export class TransactionBudget {
     return isPenalized ? Math.min(left, penaltyLimitMs * stepsPerMs) : left;
   }
 
-  /** Charges for an executed command. Returns false if the budget is exceeded. */
-  spend(steps: number, isScript: boolean): boolean {
+  /**
+   * Charges for an executed command. `extraSteps` is its `Execution.extraWork`. Returns false if the budget is
+   * exceeded.
+   */
+  spend(steps: number, extraSteps: number, isScript: boolean): boolean {
     if (isScript) this.#scriptStepsLeft -= steps;
-    if (!isScript || !this.#time.isLegacy) this.#stepsLeft -= steps;
+    if (!isScript || !this.#time.isLegacy) {
+      this.#minStepsLeft -= steps;
+      this.#stepsLeft = Math.max(this.#stepsLeft - steps - extraSteps, this.#minStepsLeft);
+    }
     if (!(this.#scriptStepsLeft >= 0)) this.error ||= this.#timeError("script", this.#limitMs);
     else if (!(this.#stepsLeft >= 0))
       this.error ||= this.#time.isLegacy
@@ -148,11 +160,15 @@ export class TransactionBudget {
     }
   }
 
-  /** The steps of a whole transaction. A low limit that is meant for scripts does not break small ones. */
+  /** The steps of a whole transaction. */
   get #transactionSteps(): number {
     if (this.#time.isLegacy) return legacyTransactionSteps;
-    const stepsMin = this.#limitMs < this.#time.limitMs ? 0 : limits.transactionWorkMin;
-    return Math.max(this.#limitMs * stepsPerMs, stepsMin);
+    return Math.max(this.#limitMs * stepsPerMs, this.#stepsMin);
+  }
+
+  /** The steps that a transaction gets even if a low limit is set for scripts. 0 while the limit is reduced. */
+  get #stepsMin(): number {
+    return this.#time.isLegacy || this.#limitMs < this.#time.limitMs ? 0 : limits.transactionWorkMin;
   }
 
   #timeError(subject: "script" | "transaction", ms: number): string {

@@ -1,5 +1,5 @@
 import { limits } from "../../../base/limits.ts";
-import { stepsPerSearchedElement } from "../../costs.ts";
+import { stepsOfSearch, stepsPerSearchedElement } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, isCollection, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import {
@@ -33,6 +33,13 @@ import { SecondTree } from "./second-tree.ts";
 const shortPackElements = 512;
 /** The most nodes per element in a large collection: a leaf and an inner node in each of two trees. */
 const nodesPerElementMax = 4;
+/** The cost of a write to a large collection, as a number of searches. A sorted set has two trees to update. */
+const searchesPerWrite: Readonly<Record<number, number>> = {
+  [kinds.list]: 0,
+  [kinds.hash]: 1,
+  [kinds.set]: 1,
+  [kinds.zset]: 3,
+};
 
 /**
  * A reusable cursor over the elements of one collection. A small collection is one contiguous `Pack`; a large
@@ -91,7 +98,14 @@ export class Elements {
     const { args, keyspace } = x;
     const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
     if (this.count > shortPackElements && !this.isTree) this.#countSearches(x);
+    if (this.isTree && x.command.isWrite) x.extraWork += searchesPerWrite[this.kind]! * this.searchSteps;
     return isOpen;
+  }
+
+  /** The steps (costs.ts) to find one element. */
+  get searchSteps(): number {
+    if (this.isTree) return stepsOfSearch(this.count);
+    return (Math.min(this.count, shortPackElements) * stepsPerSearchedElement) / 2;
   }
 
   /**

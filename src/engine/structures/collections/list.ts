@@ -24,6 +24,14 @@ export class List {
     elements.insert();
   }
 
+  /** Inserts an element before or after the one that was inserted last, without searching for its rank. */
+  insertBeside(element: Span, isAfter: boolean): void {
+    const { elements } = this;
+    if (isAfter) elements.forward();
+    elements.item.key.assign(element);
+    elements.insert();
+  }
+
   /** Reads the element at `rank`. */
   readAt(rank: number, into: Span): Span {
     this.elements.seekRank(rank);

@@ -1,4 +1,5 @@
 import type { StreamId } from "../../../base/stream-id.ts";
+import { stepsPerStreamSearch } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isCollection, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kinds, savedTreeBytes, treeBit, treeHeadBytes, treeShapes } from "../../storage/trees/head.ts";
@@ -38,6 +39,8 @@ export class Stream {
   open(x: CommandContext, key: number): boolean {
     const { args, keyspace } = x;
     this.openNew(x, key);
+    // XLEN, the only command without further arguments, does not search.
+    if (args.count > 2) x.extraWork += stepsPerStreamSearch;
     return this.openRecord(keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!));
   }
 
