@@ -129,8 +129,8 @@ export const stepsSavedByScript = 550;
 export const stepsPerConvertedElement = 100;
 /** Steps to compile one byte of a script. */
 export const stepsPerCompiledByte = 100;
-/** Steps to generate one byte of JavaScript for a script. */
-export const stepsPerGeneratedByte = 10;
+/** Steps to generate one byte of JavaScript for a script, and for V8 to compile it. */
+export const stepsPerGeneratedByte = 60;
 /** Steps to compress or decompress one byte of a function library. */
 export const stepsPerPackedByte = 4;
 /** Steps to copy a message that a script publishes and to find its subscribers. */

@@ -42,7 +42,7 @@ export function compile(chunk: Chunk, pay: (codeLength: number) => void = () => 
   const checkLength = (length: number): void => {
     if (length <= codeLengthMax || rules.isLegacy) return;
     pay(codeLengthMax);
-    fail(`${chunkName(source)}:1: script is too complex`, 0);
+    fail(`${chunkName(source)}:1: script is too complex: split it, or pass its data as arguments`, 0);
   };
   const hasCoroutines = rules.isLegacy ? coroutineWord.test(text) : mentionsCoroutine;
   const writer = new NativeWriter(globals, rules, hasCoroutines, checkLength);

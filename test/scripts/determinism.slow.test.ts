@@ -135,6 +135,13 @@ test("the functions of math give the same bits as on Node.js 20, 22 and 24", () 
   assert.equal(newestClient().run("EVAL", script, 0), '"15d91c333fa295d2885e4a7e22dd11d0a05801ff"');
 });
 
+test("a script with too many operators is refused", () => {
+  const sum = (terms: number): string => `local x = #KEYS + 1 return 0${"+x".repeat(terms)}`;
+  assert.equal(newestClient().run("EVAL", sum(10_000), 0), "10000");
+  // Its code would be just within the limit.
+  assert.match(newestClient().run("EVAL", sum(600_000), 0), /script is too complex: split it/);
+});
+
 test("a script whose generated code is too long is refused, and that counts as work", () => {
   const names = Array.from({ length: 190 }, (_, i) => `a${i}`).join();
   // Each loop lists all variables and temporaries, and the first function makes their names long.

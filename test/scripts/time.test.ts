@@ -176,7 +176,7 @@ test("a transaction pays again for scripts that cannot all be cached, and for ea
   const { budget } = newestClient().engine;
   const stepsOfRound = (scripts: number, bytes: number): number => {
     let steps = 0;
-    for (let i = 0; i < scripts; i++) steps += budget.stepsToCompile(`script ${i}`, bytes);
+    for (let i = 0; i < scripts; i++) steps += budget.stepsToCompile(`script ${i}`, bytes, 0);
     return steps;
   };
   for (const [scripts, bytes, isPaid] of [

@@ -51,6 +51,8 @@ export class LibraryProgram {
   readonly keptBytes: number;
   /** The size for which compilation is charged. */
   readonly bytes: number;
+  /** The length of the generated code. */
+  readonly codeLength: number;
   readonly #load: LuaFunction;
   readonly #isStateless: boolean;
   #functions: ReadonlyMap<string, RegisteredFunction> | undefined;
@@ -69,6 +71,7 @@ export class LibraryProgram {
     );
     this.keptBytes = keptBytes;
     this.bytes = chargedBytesOf(code.length, keptBytes);
+    this.codeLength = keptBytes - code.length;
     this.#isStateless = outsideBudget(() => isStateless(text, source, rules));
   }
 

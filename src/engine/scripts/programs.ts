@@ -19,6 +19,8 @@ export interface Program {
    * generated code if that is more.
    */
   readonly bytes: number;
+  /** The length of the generated code. */
+  readonly codeLength: number;
   readonly flags: ScriptFlags;
   /**
    * Whether the script declares flags in a shebang line. If so, it is rejected up front in cases where a
@@ -85,6 +87,7 @@ export class Programs {
       run,
       rules,
       bytes: chargedBytesOf(script.length, keptBytes),
+      codeLength: keptBytes - script.length,
       flags: flags ?? noFlags,
       hasFlags: flags !== undefined,
     };

@@ -43,6 +43,8 @@ export interface ScriptWriter {
   nameOf(constant: Value): string;
   /** Counts and returns code that lists variables. It can be hundreds of times as long as its source. */
   countList(code: string): string;
+  /** Counts an operation, so that a script with too many is refused before all of its code is generated. */
+  countOperation(): void;
   /** The generated name of the `Scope` that holds each captured variable. */
   readonly scopes: Map<Variable, string>;
   /** Generates a function expression. `scope` is the code for the innermost `Scope` around it. */

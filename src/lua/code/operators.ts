@@ -19,6 +19,7 @@ export function writeBinary(
   write: (expression: Expression) => Code,
 ): Code {
   writer.cost.steps += costs.operation;
+  writer.script.countOperation();
   if (operator === "and" || operator === "or")
     return writeLogical(writer, operator, first, () => write(right));
   const names = (a: Code, b: Code) => {

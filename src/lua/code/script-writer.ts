@@ -50,8 +50,13 @@ abstract class BaseWriter implements ScriptWriter {
     return code;
   }
 
+  countOperation(): void {}
+
   abstract writeFunction(tree: FunctionTree, scope: string): string;
 }
+
+/** The typical length of the code of an operator, with its fast path and its slow path. */
+const operationLength = 96;
 
 /**
  * Generates the native versions of a script's functions: ordinary JavaScript functions, nested as in the
@@ -64,18 +69,26 @@ export class NativeWriter extends BaseWriter {
    */
   readonly depthWords: number[] = [];
   readonly #checkLength: (length: number) => void;
-  #listedLength = 0;
+  #estimatedLength = 0;
 
-  /** `checkLength` is called with a growing lower bound of the code's length, and throws if that is too long. */
+  /** `checkLength` is called with a growing estimate of the code's length, and throws if that is too long. */
   constructor(globals: Globals, rules: Rules, hasCoroutines: boolean, checkLength: (length: number) => void) {
     super(globals, rules, hasCoroutines);
     this.#checkLength = checkLength;
   }
 
   override countList(code: string): string {
-    this.#listedLength += code.length;
-    this.#checkLength(this.#listedLength);
+    this.#count(code.length);
     return code;
+  }
+
+  override countOperation(): void {
+    this.#count(operationLength);
+  }
+
+  #count(length: number): void {
+    this.#estimatedLength += length;
+    this.#checkLength(this.#estimatedLength);
   }
 
   writeFunction(tree: FunctionTree, scope: string): string {

@@ -13,12 +13,9 @@ import { textAt, wrongType } from "./arguments.ts";
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 
-/**
- * Charges for the generated code. `stepsPerCharacter` already covers code up to five times as long as the
- * source, which is typical.
- */
+/** Charges for the generated code. Old log entries pay only for code beyond five times the length of the source. */
 function payForCode(length: number, textLength: number): void {
-  spendExtra(20 * Math.max(length - 5 * textLength, 0));
+  spendExtra(budget.rules.isLegacy ? 20 * Math.max(length - 5 * textLength, 0) : 60 * length);
   allocateForever(2_000 + 4 * length + textLength);
 }
 

@@ -72,7 +72,7 @@ function call(x: Execution, mayWrite: boolean): void {
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
   const name = known.facts.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
-  chargeCompilation(x, `#${known.library.name}`, program.bytes);
+  chargeCompilation(x, `#${known.library.name}`, program);
   // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
   // slices.
   x.maySlice = false;

@@ -56,7 +56,7 @@ function evaluateKnown(x: Execution, mayWrite: boolean): void {
   }
   const rules = rulesOf(x.state);
   const program = scriptPrograms.find(name, rules) ?? scriptPrograms.make(name, scripts.textOf(name)!, rules);
-  chargeCompilation(x, name, program.bytes);
+  chargeCompilation(x, name, program);
   if (isInTransaction) scripts.use(name);
   run(x, name, program, keys, mayWrite);
 }
@@ -82,9 +82,14 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
  * Counts the work of compiling a script or a library, so that the work limit caps how many a transaction can
  * compile.
  */
-export function chargeCompilation(x: Execution, name: string, bytes: number): void {
+export function chargeCompilation(
+  x: Execution,
+  name: string,
+  { bytes, codeLength }: Pick<Program, "bytes" | "codeLength">,
+): void {
   const { state } = x;
-  if (state.isInTransaction && !rulesOf(state).isLegacy) x.work += state.budget.stepsToCompile(name, bytes);
+  if (state.isInTransaction && !rulesOf(state).isLegacy)
+    x.work += state.budget.stepsToCompile(name, bytes, codeLength);
 }
 
 /**
@@ -103,7 +108,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
       scriptPrograms.make(name, text, rules, (length) => {
         codeLength = length;
       });
-    chargeCompilation(x, name, program.bytes);
+    chargeCompilation(x, name, program);
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;

@@ -1,6 +1,6 @@
 import { limits } from "../../../base/limits.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerCompiledByte, stepsPerMs } from "../../costs.ts";
+import { stepsPerCompiledByte, stepsPerGeneratedByte, stepsPerMs } from "../../costs.ts";
 import { limitsOf } from "../../replicated-limits.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
@@ -117,7 +117,7 @@ export class TransactionBudget {
    * Returns the steps to charge for compiling a script or library. Whether or not this member has it cached,
    * each is charged once per transaction, and again if other scripts may have evicted it from the cache.
    */
-  stepsToCompile(name: string, bytes: number): number {
+  stepsToCompile(name: string, bytes: number, codeLength: number): number {
     if (this.#firstCompiled !== undefined && (name === this.#firstCompiled || this.#compiled.has(name)))
       return 0;
     if (this.#compiled.size + 1 === cachedScriptsMax || this.#cachedBytes + bytes > cachedBytesMax)
@@ -127,7 +127,8 @@ export class TransactionBudget {
     this.#cachedBytes += bytes;
     const charged = bytes + bytesPerCompilation;
     this.#compiledBytes += charged;
-    return this.#compiledBytes > freeCompiledBytes ? stepsPerCompiledByte * charged : 0;
+    if (this.#compiledBytes <= freeCompiledBytes) return 0;
+    return stepsPerCompiledByte * charged + stepsPerGeneratedByte * codeLength;
   }
 
   #forgetCompiled(): void {
