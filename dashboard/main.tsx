@@ -21,7 +21,7 @@ const views = {
 } as const;
 
 function Dashboard() {
-  const { failure, facts, members } = useSignal(cluster);
+  const { failure, info, members } = useSignal(cluster);
   const { user, isAsking } = useSignal(login);
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
@@ -35,7 +35,7 @@ function Dashboard() {
   // Only the cluster overview needs the INFO permission. The other views need only the permissions for their
   // own commands.
   const lacksMetrics = failure?.needsLogin === true && !isUnauthenticated;
-  const health = facts && healthOf(members, facts);
+  const health = info && healthOf(members, info);
   const isUnreachable = failure !== undefined && !failure.needsLogin && !isUnauthenticated;
   const headline = health ? headlineOf(health) : isUnreachable ? "No member is reachable" : undefined;
   // The title keeps a background tab up to date, whichever view it shows.
@@ -63,7 +63,7 @@ function Dashboard() {
       </header>
       <main>
         {health?.severity === "critical" && View !== OverviewPage && <HealthBanner health={health} />}
-        {facts !== undefined || (lacksMetrics && View !== OverviewPage) ? (
+        {info !== undefined || (lacksMetrics && View !== OverviewPage) ? (
           <View />
         ) : isUnauthenticated ? (
           <LoginPage />

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterFacts, MemberFacts, Overview, Sample } from "../../src/http/api.ts";
+import type { ClusterEvent, ClusterInfo, MemberDetails, Overview, Sample } from "../../src/http/api.ts";
 import { Signal } from "../parts/signal.ts";
 import { ask, Failure } from "./ask.ts";
 import { login } from "./login.ts";
@@ -11,7 +11,7 @@ export interface MemberState {
   /** The member's latest overview. Undefined while it is not responding. */
   readonly overview: Overview | undefined;
   /** The member's state as reported by the leader, or by another member if the leader is unreachable. */
-  readonly facts: MemberFacts | undefined;
+  readonly info: MemberDetails | undefined;
   readonly samples: readonly Sample[];
 }
 
@@ -102,12 +102,12 @@ class Cluster extends Signal {
 
   /** The most authoritative overview: the one with the highest term, preferring the leader's. */
   get bestOverview(): Overview | undefined {
-    const heard = this.#fresh.map(({ overview }) => overview!);
+    const overviews = this.#fresh.map(({ overview }) => overview!);
     const rank = ({ role, cluster }: Overview): number => cluster.term * 2 + (role === "leader" ? 1 : 0);
-    return heard.sort((a, b) => rank(b) - rank(a))[0];
+    return overviews.sort((a, b) => rank(b) - rank(a))[0];
   }
 
-  get facts(): ClusterFacts | undefined {
+  get info(): ClusterInfo | undefined {
     return this.bestOverview?.cluster;
   }
 
@@ -119,15 +119,15 @@ class Cluster extends Signal {
   }
 
   get members(): readonly MemberState[] {
-    const facts = this.facts?.members ?? [];
+    const info = this.info?.members ?? [];
     const self = this.bestOverview;
-    const ids = facts.length > 0 ? facts.map(({ id }) => id) : self === undefined ? [] : [self.id];
+    const ids = info.length > 0 ? info.map(({ id }) => id) : self === undefined ? [] : [self.id];
     return ids.map((id) => {
-      const about = facts.find((one) => one.id === id);
+      const about = info.find((one) => one.id === id);
       const answering = this.#fresh.find(({ overview }) => overview!.id === id);
       const last = answering ?? [...this.#sources.values()].find(({ overview }) => overview?.id === id);
       return {
-        ...{ id, facts: about, overview: answering?.overview, samples: last?.samples ?? [] },
+        ...{ id, info: about, overview: answering?.overview, samples: last?.samples ?? [] },
         base: answering?.base ?? (about?.http && baseOf(about.http)),
       };
     });
@@ -151,7 +151,7 @@ class Cluster extends Signal {
    */
   get base(): string {
     const leader = this.members.find(
-      ({ id, overview }) => id === this.facts?.leader && overview !== undefined,
+      ({ id, overview }) => id === this.info?.leader && overview !== undefined,
     );
     return leader?.base ?? this.#fresh[0]?.base ?? "";
   }
@@ -175,7 +175,7 @@ class Cluster extends Signal {
   /** Starts polling any other members that advertise an HTTP address. */
   #discoverMembers(): void {
     const own = this.#sources.get("")!.overview?.id;
-    for (const { id, http } of this.facts?.members ?? []) {
+    for (const { id, http } of this.info?.members ?? []) {
       if (http === undefined || id === own) continue;
       const base = baseOf(http);
       if (!this.#sources.has(base)) this.#sources.set(base, new Source(base));

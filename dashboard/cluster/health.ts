@@ -7,7 +7,7 @@ import {
   refusalAlarm,
   type VoterCounts,
 } from "../../src/base/health.ts";
-import type { ClusterFacts } from "../../src/http/api.ts";
+import type { ClusterInfo } from "../../src/http/api.ts";
 import type { MemberState } from "./cluster.ts";
 
 /** The quorum sizes: N (voters), W (write quorum) and R (read quorum). */
@@ -22,34 +22,34 @@ const silentMsMax = 2_000;
  * responding node.
  */
 export function isMemberUp(member: MemberState, leader: string | undefined): boolean {
-  const { id, facts, overview } = member;
-  if (facts?.isAwaited) return false;
-  if (facts?.link !== undefined) return facts.link !== "lost" && (facts.silentMs ?? 0) <= silentMsMax;
-  return overview !== undefined || (facts?.isConnected ?? id === leader);
+  const { id, info, overview } = member;
+  if (info?.isAwaited) return false;
+  if (info?.link !== undefined) return info.link !== "lost" && (info.silentMs ?? 0) <= silentMsMax;
+  return overview !== undefined || (info?.isConnected ?? id === leader);
 }
 
-export function quorumsOf(members: readonly MemberState[], facts: ClusterFacts): Quorums {
-  const counts = countVoters(memberHealthOf(members, facts), facts.writeQuorum);
-  return { ...counts, reads: Math.max(facts.readQuorum, counts.majority) };
+export function quorumsOf(members: readonly MemberState[], info: ClusterInfo): Quorums {
+  const counts = countVoters(memberHealthOf(members, info), info.writeQuorum);
+  return { ...counts, reads: Math.max(info.readQuorum, counts.majority) };
 }
 
-export function healthOf(members: readonly MemberState[], facts: ClusterFacts): Health {
-  return assessHealth(memberHealthOf(members, facts), facts.leader, facts.writeQuorum);
+export function healthOf(members: readonly MemberState[], info: ClusterInfo): Health {
+  return assessHealth(memberHealthOf(members, info), info.leader, info.writeQuorum);
 }
 
-function memberHealthOf(members: readonly MemberState[], { leader }: ClusterFacts): MemberHealth[] {
+function memberHealthOf(members: readonly MemberState[], { leader }: ClusterInfo): MemberHealth[] {
   return members
-    .filter(({ facts }) => facts?.isAwaited !== true)
+    .filter(({ info }) => info?.isAwaited !== true)
     .map((member) => ({
       id: member.id,
-      isVoter: member.facts?.isVoter !== false,
+      isVoter: member.info?.isVoter !== false,
       isUp: isMemberUp(member, leader),
       alarms: alarmsOf(member),
     }));
 }
 
-function alarmsOf({ overview, facts }: MemberState): readonly Alarm[] {
-  if (overview === undefined) return facts?.alarms ?? [];
+function alarmsOf({ overview, info }: MemberState): readonly Alarm[] {
+  if (overview === undefined) return info?.alarms ?? [];
   // Releases before 0.2.0 report no alarms, only the error with which they refuse commands.
   return overview.alarms ?? (overview.trouble === "" ? [] : [refusalAlarm(overview.trouble)]);
 }

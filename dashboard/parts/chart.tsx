@@ -34,7 +34,7 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
 
   useEffect(() => {
     const element = container.current!;
-    const tell = (chart: uPlot): void => {
+    const reportCursor = (chart: uPlot): void => {
       const { idx } = chart.cursor;
       const { lines, format, remark } = shown.current;
       const values = lines.flatMap(({ name, values }) => {
@@ -75,7 +75,7 @@ export function Chart({ title, now, remark, times, lines, format }: ChartProps) 
             stroke: () => color(`--member-${line.colorIndex}`),
           })),
         ],
-        hooks: { setCursor: [tell] },
+        hooks: { setCursor: [reportCursor] },
       },
       [[], ...shown.current.lines.map(() => [])],
       element,

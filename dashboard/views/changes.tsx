@@ -24,7 +24,7 @@ const keptChanges = 200;
  */
 export function ChangesPage() {
   const { credentials } = useSignal(login);
-  const hasLeader = useSignal(cluster).facts?.leader !== undefined;
+  const hasLeader = useSignal(cluster).info?.leader !== undefined;
   const [prefix, setPrefix] = useState("");
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);

@@ -1,13 +1,13 @@
-import type { ClusterFacts } from "../../src/http/api.ts";
+import type { ClusterInfo } from "../../src/http/api.ts";
 import type { Quorums } from "../cluster/health.ts";
 
 interface GuaranteesProps {
-  readonly facts: ClusterFacts;
+  readonly info: ClusterInfo;
   readonly quorums: Quorums;
 }
 
 /** Explains what the current quorum sizes (N voters, write quorum W, read quorum R) guarantee. */
-export function Guarantees({ facts, quorums }: GuaranteesProps) {
+export function Guarantees({ info, quorums }: GuaranteesProps) {
   const { voters, writes, reads, alive, spare } = quorums;
   return (
     <section>
@@ -27,10 +27,10 @@ export function Guarantees({ facts, quorums }: GuaranteesProps) {
         </div>
       </dl>
       <ul class="promises">
-        <li>{writeText(facts, quorums)}</li>
-        <li>{readTexts[facts.readMode]}</li>
+        <li>{writeText(info, quorums)}</li>
+        <li>{readTexts[info.readMode]}</li>
         <li>
-          {facts.leader === undefined || spare < 0
+          {info.leader === undefined || spare < 0
             ? `${alive} of ${voters} voters are available. Writes are rejected, but stale reads still work.`
             : voters === 1
               ? "There is only one voter: if it goes down, the cluster is unavailable."
@@ -41,7 +41,7 @@ export function Guarantees({ facts, quorums }: GuaranteesProps) {
   );
 }
 
-function writeText({ isDurable }: ClusterFacts, { voters, writes }: Quorums): string {
+function writeText({ isDurable }: ClusterInfo, { voters, writes }: Quorums): string {
   if (!isDurable) return "Acknowledged writes are kept in memory only and are lost on restart.";
   if (voters === 1)
     return "A write is acknowledged once it is on disk. It does not survive the loss of that disk.";

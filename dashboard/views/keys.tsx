@@ -45,7 +45,7 @@ export function KeysPage() {
   const [isAdding, setAdding] = useState(false);
   const [refreshCount, setRefreshCount] = useState(0);
   const [isSearching, setSearching] = useState(true);
-  const hasLeader = useSignal(cluster).facts?.leader !== undefined;
+  const hasLeader = useSignal(cluster).info?.leader !== undefined;
 
   async function find(from: string, before: readonly KeyRow[], isWanted: () => boolean): Promise<void> {
     try {
@@ -188,7 +188,7 @@ async function scan({ db, words, type }: Search, from: string): Promise<{ rows: 
   }
   if (keys.length === 0) return { rows: [], cursor };
   const shownKeys = keys.slice(0, 300);
-  const facts = await callAll(
+  const info = await callAll(
     ...[base, db],
     shownKeys.flatMap((key) => [
       ["TYPE", key],
@@ -197,10 +197,10 @@ async function scan({ db, words, type }: Search, from: string): Promise<{ rows: 
     ]),
   );
   // A user may lack permission for a key. Any other error means that the list would be wrong.
-  const failed = facts.filter(isError).find(({ error }) => !error.startsWith("NOPERM"));
+  const failed = info.filter(isError).find(({ error }) => !error.startsWith("NOPERM"));
   if (failed !== undefined) throw new Failure(failed.error);
   const rows = shownKeys.map((key, i) => {
-    const [type, ttl, size] = facts.slice(3 * i, 3 * i + 3);
+    const [type, ttl, size] = info.slice(3 * i, 3 * i + 3);
     return {
       key,
       type: textOf(type),

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { ClusterFacts, Overview } from "../../src/http/api.ts";
+import type { ClusterInfo, Overview } from "../../src/http/api.ts";
 import { call, Failure } from "../cluster/ask.ts";
 import { cluster, type MemberState } from "../cluster/cluster.ts";
 import { isMemberUp, type Quorums } from "../cluster/health.ts";
@@ -9,7 +9,7 @@ import { colors } from "./overview.tsx";
 
 interface MembersProps {
   readonly members: readonly MemberState[];
-  readonly facts: ClusterFacts;
+  readonly info: ClusterInfo;
   readonly quorums: Quorums;
 }
 
@@ -18,14 +18,14 @@ type Change =
   | { readonly what: "add" };
 
 /** Shows each member's role and replication progress, with controls for membership changes. */
-export function Members({ members, facts, quorums }: MembersProps) {
+export function Members({ members, info, quorums }: MembersProps) {
   const [change, setChange] = useState<Change>();
   const close = (): void => setChange(undefined);
   return (
     <section>
       <div class="title">
         <h2>Members</h2>
-        {facts.isDurable && (
+        {info.isDurable && (
           <button type="button" onClick={() => setChange({ what: "add" })}>
             Add a member
           </button>
@@ -33,40 +33,40 @@ export function Members({ members, facts, quorums }: MembersProps) {
       </div>
       <ul class="members">
         {members.map((member, colorIndex) => (
-          <Member key={member.id} {...{ member, facts, colorIndex, choose: setChange }} />
+          <Member key={member.id} {...{ member, info, colorIndex, choose: setChange }} />
         ))}
       </ul>
-      {change?.what === "add" && <Add facts={facts} close={close} />}
-      {change?.what === "lead" && <TransferLeadership id={change.id} facts={facts} close={close} />}
+      {change?.what === "add" && <Add info={info} close={close} />}
+      {change?.what === "lead" && <TransferLeadership id={change.id} info={info} close={close} />}
       {change?.what === "promote" && <Promote id={change.id} quorums={quorums} close={close} />}
-      {change?.what === "remove" && <Remove id={change.id} {...{ members, facts, quorums, close }} />}
+      {change?.what === "remove" && <Remove id={change.id} {...{ members, info, quorums, close }} />}
     </section>
   );
 }
 
 interface MemberProps {
   readonly member: MemberState;
-  readonly facts: ClusterFacts;
+  readonly info: ClusterInfo;
   readonly colorIndex: number;
   readonly choose: (change: Change) => void;
 }
 
-function Member({ member, facts, colorIndex, choose }: MemberProps) {
-  const { id, overview, facts: about } = member;
-  const leads = id === facts.leader;
+function Member({ member, info, colorIndex, choose }: MemberProps) {
+  const { id, overview, info: about } = member;
+  const leads = id === info.leader;
   const isVoter = about?.isVoter !== false;
-  const isUp = isMemberUp(member, facts.leader);
+  const isUp = isMemberUp(member, info.leader);
   const figures = overview?.figures;
   return (
     <li class={`member ${leads ? "leads" : ""} ${isUp ? "" : "away"}`}>
       <header>
         <i class="mark" style={{ background: `var(--member-${colorIndex % colors})` }} />
         <h3>{id}</h3>
-        <span class="role">{roleText(member, leads, isUp, facts.leader !== undefined)}</span>
+        <span class="role">{roleText(member, leads, isUp, info.leader !== undefined)}</span>
       </header>
       <dl>
         <dt>Replication</dt>
-        <dd>{progressText(member, facts)}</dd>
+        <dd>{progressText(member, info)}</dd>
         <dt>Clients</dt>
         <dd>
           {about?.client ?? "address unknown"}
@@ -75,7 +75,7 @@ function Member({ member, facts, colorIndex, choose }: MemberProps) {
         {figures && (
           <>
             <dt>Data</dt>
-            <dd>{dataText(overview!, facts)}</dd>
+            <dd>{dataText(overview!, info)}</dd>
             <dt>Memory</dt>
             <dd>
               {bytes(figures.usedBytes)}
@@ -89,7 +89,7 @@ function Member({ member, facts, colorIndex, choose }: MemberProps) {
       {isUp && figures === undefined && (
         <p class="remark">No metrics: this browser cannot reach the member's HTTP port. Try reloading.</p>
       )}
-      {facts.isDurable && facts.members.length > 1 && (
+      {info.isDurable && info.members.length > 1 && (
         <div class="buttons">
           {isVoter && !leads && isUp && (
             <button type="button" onClick={() => choose({ what: "lead", id })}>
@@ -111,26 +111,26 @@ function Member({ member, facts, colorIndex, choose }: MemberProps) {
 }
 
 function roleText(
-  { facts, overview }: MemberState,
+  { info, overview }: MemberState,
   leads: boolean,
   isUp: boolean,
   hasLeader: boolean,
 ): string {
-  if (facts?.isAwaited) return "waiting to join";
+  if (info?.isAwaited) return "waiting to join";
   if (!isUp) return "unreachable";
   if (leads) return "leader";
-  if (facts?.link === "loading") return "receiving a snapshot";
+  if (info?.link === "loading") return "receiving a snapshot";
   if (overview?.role === "loading") return "loading data";
   if (!hasLeader) return "waiting for a leader";
-  return facts?.isVoter === false ? "learner" : "follower";
+  return info?.isVoter === false ? "learner" : "follower";
 }
 
-function progressText({ id, facts, overview }: MemberState, { leader }: ClusterFacts): string {
+function progressText({ id, info, overview }: MemberState, { leader }: ClusterInfo): string {
   const entry = overview && `index ${number(overview.figures.appliedIndex)}`;
   if (id === leader) return entry ?? "complete log";
-  const { lagEntries, lagBytes = 0, lagMs = 0 } = facts ?? {};
+  const { lagEntries, lagBytes = 0, lagMs = 0 } = info ?? {};
   if (lagEntries === undefined) return entry ?? "unknown";
-  if (facts?.link === "lost" && lagEntries === 0) return "unknown";
+  if (info?.link === "lost" && lagEntries === 0) return "unknown";
   // While writes are in flight, followers always trail slightly, so a small lag counts as up to date.
   if (lagEntries === 0 || lagMs < lagThresholdMs) return `${entry ?? "complete log"}, up to date`;
   return `lag of ${count(lagEntries, "entry", "entries")} (${bytes(lagBytes)}, ${duration(lagMs)})`;
@@ -139,7 +139,7 @@ function progressText({ id, facts, overview }: MemberState, { leader }: ClusterF
 const lagThresholdMs = 250;
 
 /** A member that is loading, or that restarted during an outage, has not applied all of its data: its key count would mislead. */
-function dataText({ figures, role, trouble }: Overview, { leader }: ClusterFacts): string {
+function dataText({ figures, role, trouble }: Overview, { leader }: ClusterInfo): string {
   if (role === "loading" || trouble.startsWith("LOADING")) return "loading";
   if (leader === undefined) return "unknown until a leader is elected";
   return `${count(figures.keys, "key")}, ${bytes(figures.dataBytes)}`;
@@ -155,7 +155,7 @@ function diskText(disk: string, logBytes: number): string {
  * error reply names the new one.
  */
 async function atLeader(...words: readonly string[]): Promise<void> {
-  const leader = cluster.members.find(({ id }) => id === cluster.facts?.leader);
+  const leader = cluster.members.find(({ id }) => id === cluster.info?.leader);
   if (leader === undefined) throw new Failure("There is currently no leader. Try again.");
   if (leader.overview === undefined || leader.base === undefined)
     throw new Failure(
@@ -169,7 +169,7 @@ interface ChangeProps {
   readonly close: () => void;
 }
 
-function TransferLeadership({ id, facts, close }: ChangeProps & { readonly facts: ClusterFacts }) {
+function TransferLeadership({ id, info, close }: ChangeProps & { readonly info: ClusterInfo }) {
   return (
     <Dialog
       title={`Transfer leadership to ${id}?`}
@@ -178,7 +178,7 @@ function TransferLeadership({ id, facts, close }: ChangeProps & { readonly facts
       act={() => atLeader("KVORUM", "TRANSFER", id)}
     >
       <p>
-        {facts.leader} transfers leadership once {id} has caught up. Requests are delayed by a few
+        {info.leader} transfers leadership once {id} has caught up. Requests are delayed by a few
         milliseconds, and none are lost.
       </p>
     </Dialog>
@@ -211,12 +211,12 @@ function Promote({ id, quorums, close }: ChangeProps & { readonly quorums: Quoru
   );
 }
 
-function Remove({ id, members, facts, quorums, close }: ChangeProps & MembersProps) {
+function Remove({ id, members, info, quorums, close }: ChangeProps & MembersProps) {
   const [typed, setTyped] = useState("");
   const member = members.find((one) => one.id === id);
-  const isVoter = member?.facts?.isVoter !== false;
+  const isVoter = member?.info?.isVoter !== false;
   const voters = quorums.voters - (isVoter ? 1 : 0);
-  const alive = quorums.alive - (isVoter && member !== undefined && isMemberUp(member, facts.leader) ? 1 : 0);
+  const alive = quorums.alive - (isVoter && member !== undefined && isMemberUp(member, info.leader) ? 1 : 0);
   const majority = Math.floor(voters / 2) + 1;
   const stops = isVoter && alive < majority;
   return (
@@ -224,7 +224,7 @@ function Remove({ id, members, facts, quorums, close }: ChangeProps & MembersPro
       {...{ title: `Remove ${id}?`, action: "Remove", isDangerous: true, close }}
       isBlocked={typed !== id || stops}
       act={async () => {
-        if (id === facts.leader) await atLeader("KVORUM", "TRANSFER");
+        if (id === info.leader) await atLeader("KVORUM", "TRANSFER");
         await removeAfterTransfer(id);
       }}
     >
@@ -239,7 +239,7 @@ function Remove({ id, members, facts, quorums, close }: ChangeProps & MembersPro
             {isVoter
               ? `The cluster will have ${voters} voters, of which ${voters - majority === 0 ? "none" : voters - majority} can fail.`
               : "This member is a learner, so the quorum does not change."}{" "}
-            {id === facts.leader && "Leadership is transferred first. "}
+            {id === info.leader && "Leadership is transferred first. "}
             The member shuts down, and its data directory cannot be reused in any cluster.
           </p>
           <label>
@@ -261,16 +261,16 @@ function Remove({ id, members, facts, quorums, close }: ChangeProps & MembersPro
  * of the new leader.
  */
 async function removeAfterTransfer(id: string): Promise<void> {
-  for (let tries = 0; cluster.facts?.leader === id && tries < 50; tries++)
+  for (let tries = 0; cluster.info?.leader === id && tries < 50; tries++)
     await new Promise((resolve) => setTimeout(resolve, 100));
   await atLeader("KVORUM", "REMOVE", id);
 }
 
-function Add({ facts, close }: { readonly facts: ClusterFacts; readonly close: () => void }) {
-  const [id, setId] = useState(nextId(facts));
+function Add({ info, close }: { readonly info: ClusterInfo; readonly close: () => void }) {
+  const [id, setId] = useState(nextId(info));
   const [address, setAddress] = useState("");
   const [votes, setVotes] = useState(true);
-  const at = facts.members.find((one) => one.id === facts.leader)?.client ?? "HOST:PORT";
+  const at = info.members.find((one) => one.id === info.leader)?.client ?? "HOST:PORT";
   const flag = votes ? "--join" : "--replica-of";
   return (
     <Dialog
@@ -302,7 +302,7 @@ function Add({ facts, close }: { readonly facts: ClusterFacts; readonly close: (
 }
 
 /** Suggests the next member ID, such as "n4" if n1 to n3 exist. */
-function nextId({ members }: ClusterFacts): string {
+function nextId({ members }: ClusterInfo): string {
   const numbers = members.map(({ id }) => Number(/^n(\d+)$/.exec(id)?.[1] ?? 0));
   return `n${Math.max(0, ...numbers) + 1}`;
 }

@@ -1,4 +1,4 @@
-import type { ClusterFacts, Sample } from "../../src/http/api.ts";
+import type { ClusterInfo, Sample } from "../../src/http/api.ts";
 import { cluster, type MemberState } from "../cluster/cluster.ts";
 import { healthOf, quorumsOf } from "../cluster/health.ts";
 import { Chart, type Line } from "../parts/chart.tsx";
@@ -14,31 +14,31 @@ const shownSecondsMin = 60;
 
 /** The default view: cluster health, members, charts, events and guarantees. */
 export function OverviewPage() {
-  const { members, facts } = cluster;
-  return facts === undefined ? null : <Overview members={members} facts={facts} />;
+  const { members, info } = cluster;
+  return info === undefined ? null : <Overview members={members} info={info} />;
 }
 
 function Overview({
   members,
-  facts,
+  info,
 }: {
   readonly members: readonly MemberState[];
-  readonly facts: ClusterFacts;
+  readonly info: ClusterInfo;
 }) {
-  const quorums = quorumsOf(members, facts);
+  const quorums = quorumsOf(members, info);
   const { voters, spare } = quorums;
   const summary =
     voters === 1
-      ? `${facts.leader} is the only voter.`
-      : `${facts.leader} is the leader, and all ${voters} voters are available. ${spare === 0 ? "None" : spare === 1 ? "Any one" : `Any ${spare}`} of them can fail.`;
+      ? `${info.leader} is the only voter.`
+      : `${info.leader} is the leader, and all ${voters} voters are available. ${spare === 0 ? "None" : spare === 1 ? "Any one" : `Any ${spare}`} of them can fail.`;
   return (
     <>
-      <HealthBanner health={healthOf(members, facts)} summary={summary} />
-      <Members members={members} facts={facts} quorums={quorums} />
+      <HealthBanner health={healthOf(members, info)} summary={summary} />
+      <Members members={members} info={info} quorums={quorums} />
       <Charts members={members} />
       <div class="columns">
         <Events />
-        <Guarantees facts={facts} quorums={quorums} />
+        <Guarantees info={info} quorums={quorums} />
       </div>
     </>
   );

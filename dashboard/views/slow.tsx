@@ -24,7 +24,7 @@ export function SlowPage() {
   const { credentials } = useSignal(login);
   const [commands, setCommands] = useState<readonly SlowCommand[]>();
   const missing = useSignal(cluster)
-    .members.filter(({ overview, facts }) => overview === undefined && !facts?.isAwaited)
+    .members.filter(({ overview, info }) => overview === undefined && !info?.isAwaited)
     .map(({ id }) => id);
   const [limitMs, setLimit] = useState<number>();
   const [error, setError] = useState<unknown>();

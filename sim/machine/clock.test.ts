@@ -117,7 +117,7 @@ test("suspend: the process never learns that time has passed", async () => {
   process.pause();
   time.stop();
   await scheduler.run(1_015);
-  time.goOn();
+  time.resume();
   process.resume();
   assert.deepEqual([clock.monotonicMs(), clock.wallMs()], [15, 1_015]);
   await scheduler.run(1_100);
@@ -130,7 +130,7 @@ test("sleep: the process finds out how long it was", async () => {
   process.pause();
   time.sleep();
   await scheduler.run(5_015);
-  time.goOn();
+  time.resume();
   process.resume();
   assert.equal(clock.wallMs(), 6_015);
   await scheduler.run(5_020);

@@ -94,7 +94,7 @@ export class MachineTime {
     this.#asleepSinceMs = this.#scheduler.nowMs;
   }
 
-  goOn(): void {
+  resume(): void {
     this.#settle();
     this.#isStopped = false;
     if (this.#asleepSinceMs === undefined) return;

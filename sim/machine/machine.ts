@@ -151,7 +151,7 @@ export class SimMachine {
   resume(): void {
     this.#world.trace.note(`${this.id} goes on`);
     this.#command++;
-    this.time.goOn();
+    this.time.resume();
     this.process!.resume();
   }
 

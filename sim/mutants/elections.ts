@@ -229,7 +229,7 @@ export const elections: readonly Mutant[] = [
     rule: "A leader remains leader only while a majority of the voters replies (thesis 6.2).",
     foundBy: ["paper"],
     file: "raft/leader.js",
-    right: "peer.heardAt = this.#raft.now;",
-    wrong: "for (const each of this.peers.all) each.heardAt = this.#raft.now;",
+    right: "peer.lastContactAt = this.#raft.now;",
+    wrong: "for (const each of this.peers.all) each.lastContactAt = this.#raft.now;",
   },
 ];

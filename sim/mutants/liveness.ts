@@ -17,7 +17,7 @@ export const liveness: readonly Mutant[] = [
     rule: "A busy follower counts toward the leader's quorum check.",
     foundBy: ["paper"],
     file: "raft/raft.js",
-    right: "follower.heardAt = this.now;",
+    right: "follower.lastContactAt = this.now;",
     wrong: "",
   },
   {
@@ -44,7 +44,7 @@ export const liveness: readonly Mutant[] = [
     rule: "A busy message acknowledges and confirms nothing.",
     foundBy: ["paper"],
     file: "raft/raft.js",
-    right: "follower.heardAt = this.now;",
-    wrong: "follower.heardAt = this.now; follower.round++;",
+    right: "follower.lastContactAt = this.now;",
+    wrong: "follower.lastContactAt = this.now; follower.round++;",
   },
 ];

@@ -148,7 +148,7 @@ export const membership: readonly Mutant[] = [
     rule: "A learner is promoted only while it is responding (thesis 4.2.1).",
     foundBy: ["paper"],
     file: "raft/peers.js",
-    right: "now - peer.heardAt >= config.checkQuorumTicks",
+    right: "now - peer.lastContactAt >= config.checkQuorumTicks",
     wrong: "false",
   },
   {

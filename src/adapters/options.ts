@@ -6,17 +6,17 @@ import type { Keyspace } from "../client/api/keyspace.ts";
  * adapter.
  */
 export function checkOptions(
-  taker: string,
+  adapterName: string,
   options: object,
   takes: { readonly keys: string; readonly [name: string]: string },
 ): void {
   const list = Object.entries(takes).map(([name, meaning]) => `\`${name}\` (${meaning})`);
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value !== undefined && !Object.hasOwn(takes, name))
-      throw new TypeError(`${taker} has no option \`${name}\`; there are ${list.join(", ")}`);
+      throw new TypeError(`${adapterName} has no option \`${name}\`; there are ${list.join(", ")}`);
   }
   if (!isKeyspace((options as { keys?: unknown } | undefined)?.keys))
-    throw new TypeError(`${taker} needs the option \`keys\`: ${takes.keys}`);
+    throw new TypeError(`${adapterName} needs the option \`keys\`: ${takes.keys}`);
 }
 
 /** Whether the value is a kvorum client or a prefixed keyspace. Redis clients have no `prefix` method. */

@@ -16,16 +16,16 @@ test("a number of any width is read and written at any bit, and no other bit cha
   const given = fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n);
   fc.assert(
     fc.property(bits, given, fc.integer({ min: 1, max: 64 }), fc.nat(100), (bytes, number, width, offset) => {
-      const behind = BigInt(size * 8 - offset - width);
+      const after = BigInt(size * 8 - offset - width);
       const before = whole(bytes);
-      const field = BigInt.asUintN(width, before >> behind);
+      const field = BigInt.asUintN(width, before >> after);
       if (width < 64) {
         assert.equal(readField(bytes, 0, size, offset, width, false), toInt64(field));
       }
       assert.equal(readField(bytes, 0, size, offset, width, true), toInt64(BigInt.asIntN(width, field)));
       writeField(bytes, 0, offset, width, toInt64(number));
       const written = BigInt.asUintN(width, number);
-      assert.equal(whole(bytes), before + ((written - field) << behind));
+      assert.equal(whole(bytes), before + ((written - field) << after));
       assert.equal(readField(bytes, 0, size, offset, width, true), toInt64(BigInt.asIntN(width, number)));
     }),
     { numRuns: 2_000 },

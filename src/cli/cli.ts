@@ -15,7 +15,9 @@ export function addCliCommand(program: Command): void {
       "Open an interactive shell, execute commands from a pipe (one per line), or execute one command",
     )
     .addHelpText("after", examples)
-    .action((words: string[], _options: unknown, command: Command) => talk(words, command.optsWithGlobals()));
+    .action((words: string[], _options: unknown, command: Command) =>
+      runShellOrCommand(words, command.optsWithGlobals()),
+    );
 }
 
 const examples = `
@@ -24,7 +26,10 @@ Examples:
   kvorum cli -c 127.0.0.1:7000 SET greeting hello
   printf 'INCR counter\\nGET counter\\n' | kvorum cli`;
 
-async function talk(words: readonly string[], options: Readonly<Record<string, unknown>>): Promise<void> {
+async function runShellOrCommand(
+  words: readonly string[],
+  options: Readonly<Record<string, unknown>>,
+): Promise<void> {
   if (words.length > 0) return callOnce(words, options);
   const target = targetOf(options);
   const print = printer(options.json === true);

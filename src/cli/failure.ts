@@ -3,7 +3,7 @@ import { ConnectionError, KvClientError } from "../client/errors.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 import { ConfigError } from "../settings/config-error.ts";
 
-export const exitCodes = { done: 0, failed: 1, wrongUsage: 2 } as const;
+export const exitCodes = { done: 0, failed: 1, usageError: 2 } as const;
 
 /** An invalid command line. The program exits with code 2. */
 export class UsageError extends Error {
@@ -31,7 +31,7 @@ export class CommandEnded extends ReportedError {
 export function exitCodeOf(error: unknown): number {
   if (error instanceof CommandEnded) return error.exitCode;
   const isUsage = error instanceof UsageError || error instanceof ConfigError;
-  return isUsage ? exitCodes.wrongUsage : exitCodes.failed;
+  return isUsage ? exitCodes.usageError : exitCodes.failed;
 }
 
 /**
@@ -53,8 +53,8 @@ function linesOf(error: unknown): string[] {
     return [`kvorum: ${oneLine(error.message)}`];
   }
   if (error instanceof KvClientError) {
-    const doubt = error.applied === "maybe" ? "; it may have been executed" : "";
-    return [`kvorum: ${oneLine(error.message)}${doubt}`];
+    const caveat = error.applied === "maybe" ? "; it may have been executed" : "";
+    return [`kvorum: ${oneLine(error.message)}${caveat}`];
   }
   if (error instanceof DiskError) return [`kvorum: ${diskFailure(error)}`];
   const message = error instanceof Error ? error.message : String(error);

@@ -3,7 +3,7 @@ import { version } from "../base/version.ts";
 import { describe, exitCodeOf, exitCodes } from "./failure.ts";
 import { normalizeArguments } from "./normalize-arguments.ts";
 import { write } from "./print/output.ts";
-import { wrongUsage } from "./wrong-usage.ts";
+import { usageError } from "./usage-error.ts";
 
 /** Executes a command line. `args` excludes the program name. Resolves with the exit code. */
 export async function run(args: readonly string[]): Promise<number> {
@@ -13,7 +13,7 @@ export async function run(args: readonly string[]): Promise<number> {
     return exitCodes.done;
   } catch (error) {
     // Commander has already printed the error or the help.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.wrongUsage;
+    if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usageError;
     await write(process.stderr, describe(error, program.opts().verbose === true));
     return exitCodeOf(error);
   }
@@ -25,10 +25,10 @@ async function buildProgram(args: readonly string[]): Promise<Command> {
     .description("A replicated key-value store compatible with Redis")
     .version(version)
     .option("--verbose", "show the stack trace of an error")
-    .configureOutput({ outputError: (text, print) => print(`kvorum: ${wrongUsage(text, args, topic)}\n`) })
+    .configureOutput({ outputError: (text, print) => print(`kvorum: ${usageError(text, args, topic)}\n`) })
     .showSuggestionAfterError()
     .exitOverride()
-    .addHelpText("after", `\n${tour}`);
+    .addHelpText("after", `\n${examples}`);
   const addOptions = await settingOptions(topic);
   for (const add of await commandsFor(topic)) add(program, addOptions);
   return program;
@@ -86,7 +86,7 @@ async function settingOptions(topic: string): Promise<AddOptions> {
   return (await import("./setting-options.ts")).addSettingOptions;
 }
 
-const tour = `Example:
+const examples = `Example:
   kvorum start --memory            run a node
   kvorum set greeting "hello"      in another terminal
   kvorum cli                       a shell with history, completion and help

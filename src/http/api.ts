@@ -20,7 +20,7 @@ export interface Overview {
   readonly trouble: string;
   /** Conditions of this node that need attention. Absent in releases before 0.2.0. */
   readonly alarms?: readonly Alarm[];
-  readonly cluster: ClusterFacts;
+  readonly cluster: ClusterInfo;
   readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
   /** The sequence number of the latest event. */
@@ -28,7 +28,7 @@ export interface Overview {
   readonly events: readonly ClusterEvent[];
 }
 
-export interface ClusterFacts {
+export interface ClusterInfo {
   /** The cluster ID. Empty if the node does not belong to a cluster. */
   readonly id: string;
   readonly term: number;
@@ -41,10 +41,10 @@ export interface ClusterFacts {
   readonly readQuorum: number;
   /** False if the data is kept in memory only. */
   readonly isDurable: boolean;
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly MemberDetails[];
 }
 
-export interface MemberFacts {
+export interface MemberDetails {
   readonly id: string;
   readonly isVoter: boolean;
   /** The member's client address and HTTP address as HOST:PORT, if known. */

@@ -190,10 +190,10 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
 }
 
 function lagsOf(
-  standing: Topology | undefined,
+  topology: Topology | undefined,
   lag: (member: Topology["members"][number]) => number,
 ): Sample[] {
-  const others = (standing?.members ?? []).filter((member) => member !== standing?.self);
+  const others = (topology?.members ?? []).filter((member) => member !== topology?.self);
   return others.map((member) => [lag(member), { member: member.id }]);
 }
 

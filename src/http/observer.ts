@@ -7,7 +7,7 @@ import { roleOf } from "../server/cluster/node-status.ts";
 import { unreadiness } from "../server/cluster/readiness.ts";
 import { type MemberInfo, type Topology, topologyOf } from "../server/cluster/topology.ts";
 import type { ServerContext } from "../server/context.ts";
-import type { ClusterFacts, MemberFacts, NodeMetrics, Overview } from "./api.ts";
+import type { ClusterInfo, MemberDetails, NodeMetrics, Overview } from "./api.ts";
 import { Journal } from "./journal.ts";
 import { Samples } from "./samples.ts";
 
@@ -59,7 +59,7 @@ export class Observer {
   }
 }
 
-function clusterOf(server: ServerContext): ClusterFacts {
+function clusterOf(server: ServerContext): ClusterInfo {
   const { replica, parts, settings } = server;
   const topology = topologyOf(server);
   const leader = topology?.leader?.id;
@@ -75,13 +75,13 @@ function clusterOf(server: ServerContext): ClusterFacts {
   };
 }
 
-function memberOf(server: ServerContext, standing: Topology, member: MemberInfo): MemberFacts {
+function memberOf(server: ServerContext, topology: Topology, member: MemberInfo): MemberDetails {
   const { id, isVoter, client, http, link, silentMs } = member;
   const { administration, status } = server.replica;
   const { about = "" } = status?.configuration.members.find((one) => one.id === id) ?? {};
   const lag = administration?.lags.get(id);
   const { health } = server.parts;
-  const hasLinkState = standing.leader === standing.self && member !== standing.self;
+  const hasLinkState = topology.leader === topology.self && member !== topology.self;
   return {
     id,
     isVoter,

@@ -135,9 +135,9 @@ function isLowest({ id, listed }: BootstrapParts): boolean {
 
 function createBinding(
   { id, incarnation, addresses, random }: BootstrapParts,
-  heard: readonly PollResult[],
+  responses: readonly PollResult[],
 ): Binding {
-  const peerMetadata = heard.map(({ hello }) => ({ ...hello! }));
+  const peerMetadata = responses.map(({ hello }) => ({ ...hello! }));
   const founders = [{ id, incarnation, ...addresses() }, ...peerMetadata]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .map((one) => ({ id: one.id, about: encodeAbout(one) }));

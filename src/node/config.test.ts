@@ -341,13 +341,13 @@ test("the peer port is 10000 above the client port, but outside the ephemeral po
 
 test("with port mapping, the advertised peer port comes from --peer-announce, or from --cluster with --announce", () => {
   const cluster = "n1=10.0.0.1:17001,n2=10.0.0.2:17001";
-  const told = (flags: Record<string, string>): unknown =>
+  const advertised = (flags: Record<string, string>): unknown =>
     read({ flags: { listen: "0.0.0.0:6379", ...flags } }).config.peerAnnounce;
   const published = { host: "10.0.0.1", port: 17_001 };
-  assert.deepEqual(told({ "peer-announce": "10.0.0.1:17001" }), published);
-  assert.deepEqual(told({ cluster, announce: "10.0.0.1:7001" }), published);
-  assert.equal(told({ cluster, announce: "10.0.0.1:6379" }), undefined, "no port is mapped");
-  assert.equal(told({ cluster, announce: "10.0.0.9:7001" }), undefined, "it has moved since");
+  assert.deepEqual(advertised({ "peer-announce": "10.0.0.1:17001" }), published);
+  assert.deepEqual(advertised({ cluster, announce: "10.0.0.1:7001" }), published);
+  assert.equal(advertised({ cluster, announce: "10.0.0.1:6379" }), undefined, "no port is mapped");
+  assert.equal(advertised({ cluster, announce: "10.0.0.9:7001" }), undefined, "it has moved since");
   const refusalsOf = (flags: Record<string, string>): string =>
     read({ flags: { cluster, insecure: "yes", ...flags } }).refusals.join();
   assert.match(refusalsOf({ listen: "0.0.0.0:1" }), /others cannot connect to 0\.0\.0\.0/);

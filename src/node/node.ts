@@ -10,7 +10,7 @@ import { PeerBoots } from "../log/directory/peer-boots.ts";
 import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
-import { type Logger, unfailing } from "../platform/logger.ts";
+import { type Logger, nonThrowing } from "../platform/logger.ts";
 import { type Platform, systemPlatform } from "../platform/platform.ts";
 import type { Config as RaftConfig } from "../raft/config.ts";
 import type { MemberChanges, Replica } from "../replica/contract.ts";
@@ -67,7 +67,7 @@ export async function startNode(
   givenLogger: Logger,
   platform: Platform = systemPlatform,
 ): Promise<Node> {
-  const logger = unfailing(givenLogger);
+  const logger = nonThrowing(givenLogger);
   checkStack(logger);
   checkHeap(logger);
   const stopped = withResolvers<Ending | undefined>();
@@ -108,7 +108,7 @@ export async function startNode(
       process: platform.process,
       scheduledBackups: backups,
       health,
-      tls: tls?.facts,
+      tls: tls?.info,
       checkTls: tls && checkTlsSettings,
       requestShutdown: ({ saves }) => void stop(saves),
     },

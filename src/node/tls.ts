@@ -77,7 +77,7 @@ export class NodeTls {
   readonly members: Pick<Platform, "net" | "dialer">;
   /** The TLS settings for connections between members; undefined if those do not use TLS. */
   readonly memberTls: MemberTls | undefined;
-  readonly facts: TlsInfo;
+  readonly info: TlsInfo;
   readonly #timer: Timer;
   readonly #logger: Logger;
   /** The settings that the client ports consult for each new connection. */
@@ -96,12 +96,12 @@ export class NodeTls {
     for (const warning of warningsOf({ cluster, files }, certificates)) logger.error(warning);
     this.#rejections = new SummedLogger(logger, clock);
     const handshakeMsMax = limits.tlsHandshakeMsMax;
-    this.facts = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
+    this.info = { certificates, refusals: { handshake: 0, plain: 0, address: 0 } };
     this.#logger = logger;
     this.#settings = { tlsAuthClients: clients, loginMsMax, maxclientsPerAddress };
     const current = () => this.#settings;
     this.net = withTls(net, {
-      ...this.facts,
+      ...this.info,
       plain,
       get clients() {
         return current().tlsAuthClients;
@@ -141,7 +141,7 @@ export class NodeTls {
     settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile }) => {
       if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) === undefined) return;
       this.#reload(() => {
-        this.facts.certificates.load(filesOf(settings));
+        this.info.certificates.load(filesOf(settings));
         return true;
       });
     });

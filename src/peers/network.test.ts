@@ -80,34 +80,34 @@ test("a member that dies is reported as lost and as refusing, and is reconnected
 test("relayed messages arrive in order, and the relay restarts if the member reads too slowly", async () => {
   await using one = await Peer.start("n1");
   await using two = await Peer.start("n2");
-  const heard: string[] = [];
+  const events: string[] = [];
   for (const [{ network }, name] of [
     [one, "n1"],
     [two, "n2"],
   ] as const)
     network.onRelayed({
-      opened: (id) => void heard.push(`${name} opened ${id}`),
-      relayed: (from, payload) => void heard.push(`${name} ${from} ${payload.length}`),
-      silent: (from) => void heard.push(`${name} silent ${from}`),
+      opened: (id) => void events.push(`${name} opened ${id}`),
+      relayed: (from, payload) => void events.push(`${name} ${from} ${payload.length}`),
+      silent: (from) => void events.push(`${name} silent ${from}`),
     });
   one.knows(two);
   two.knows(one);
-  await until(() => heard.length === 2);
-  assert.deepEqual(heard.splice(0).sort(), ["n1 opened n2", "n2 opened n1"]);
+  await until(() => events.length === 2);
+  assert.deepEqual(events.splice(0).sort(), ["n1 opened n2", "n2 opened n1"]);
   for (let i = 1; i <= 100; i++) one.network.relay(Buffer.alloc(i * 1_000));
   two.network.relay(Buffer.alloc(1), "n1");
   two.network.relay(Buffer.alloc(2), "n3");
-  await until(() => heard.length === 101);
-  assert.ok(heard.includes("n1 n2 1"));
+  await until(() => events.length === 101);
+  assert.ok(events.includes("n1 n2 1"));
   assert.deepEqual(
-    heard.filter((line) => line.startsWith("n2")),
+    events.filter((line) => line.startsWith("n2")),
     Array.from({ length: 100 }, (_, i) => `n2 n1 ${(i + 1) * 1_000}`),
   );
-  heard.length = 0;
+  events.length = 0;
   // Send everything synchronously, so that nothing is read in between.
   const payload = Buffer.alloc(limits.peerRelayBytesMax / 4);
   for (let i = 0; i < 6; i++) one.network.relay(payload);
-  await until(() => heard.includes("n1 opened n2") && heard.includes("n2 silent n1"));
+  await until(() => events.includes("n1 opened n2") && events.includes("n2 silent n1"));
   assert.deepEqual(one.unreachable, []);
   assert.deepEqual(one.received, []);
 });
@@ -169,7 +169,7 @@ for (const [what, options, reason] of [
 test("a member that advertises an unreachable address is dialed at the one in --cluster", async () => {
   // Simulate port mapping: the node advertises its internal address, which refuses connections from here.
   const inside = "127.0.0.1:1";
-  const two = await Peer.start("n2", { told: inside });
+  const two = await Peer.start("n2", { advertised: inside });
   const given = { host: "127.0.0.1", port: two.port };
   await using one = await Peer.start("n1", { hints: new Map([["n2", given]]) });
   one.knows(two, { peer: inside });
@@ -177,7 +177,7 @@ test("a member that advertises an unreachable address is dialed at the one in --
   await until(() => one.network.isUp("n2") && two.network.isUp("n1"));
   await two.network.close();
   await until(() => one.refused.includes("n2"));
-  await using again = await Peer.start("n2", { port: given.port, told: inside, boot: 2 });
+  await using again = await Peer.start("n2", { port: given.port, advertised: inside, boot: 2 });
   again.knows(one);
   await until(() => one.network.isUp("n2") && again.network.isUp("n1"));
   assert.equal(
@@ -284,7 +284,7 @@ interface PeerOptions {
   readonly boot?: number;
   readonly port?: number;
   /** The peer address that the node advertises. Defaults to its listening address. */
-  readonly told?: string;
+  readonly advertised?: string;
   readonly hints?: ReadonlyMap<string, Address>;
 }
 
@@ -306,13 +306,13 @@ class Peer {
   };
 
   private constructor(id: string, options: PeerOptions) {
-    const { hints: _, told, ...self } = options;
+    const { hints: _, advertised, ...self } = options;
     this.#self = {
       id,
       cluster,
       incarnation,
       boot: 1,
-      peer: told ?? "127.0.0.1:1",
+      peer: advertised ?? "127.0.0.1:1",
       client: "127.0.0.1:2",
       ...self,
     };
@@ -343,7 +343,7 @@ class Peer {
     const peer = new Peer(id, options);
     const port = await peer.network.open({ host: "127.0.0.1", port: options.port ?? 0 });
     peer.#port = port;
-    peer.#self.peer = options.told ?? `127.0.0.1:${port}`;
+    peer.#self.peer = options.advertised ?? `127.0.0.1:${port}`;
     return peer;
   }
 

@@ -12,9 +12,9 @@ test("checksums match zlib for any length, offset and seed", () => {
     fc.integer({ min: 0, max: 0xffffffff }),
   );
   fc.assert(
-    fc.property(range, ([bytes, before, behind, seed]) => {
+    fc.property(range, ([bytes, before, after, seed]) => {
       const from = Math.min(before, bytes.length);
-      const to = Math.max(from, bytes.length - behind);
+      const to = Math.max(from, bytes.length - after);
       const expected = from === to ? seed : zlibCrc32(bytes.subarray(from, to), seed);
       assert.equal(crc32(bytes, from, to, seed), expected);
     }),

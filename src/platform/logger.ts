@@ -21,7 +21,7 @@ export const silentLogger: Logger = { error() {}, info() {}, debug() {} };
  * Wraps a logger supplied by an embedding program and ignores its exceptions, so that logging cannot crash a
  * node.
  */
-export function unfailing(logger: Logger): Logger {
+export function nonThrowing(logger: Logger): Logger {
   const guarded =
     <T>(method: (argument: T) => void) =>
     (argument: T): void => {

@@ -102,9 +102,9 @@ export class ClusterRelay implements RelayListener {
   }
 
   silent(from: NodeId): void {
-    const told = this.#remoteCounts.get(from);
+    const reported = this.#remoteCounts.get(from);
     this.#remoteCounts.delete(from);
-    for (const [topic, count] of told ?? []) this.#add(topic, -count);
+    for (const [topic, count] of reported ?? []) this.#add(topic, -count);
   }
 
   /**
@@ -112,12 +112,12 @@ export class ClusterRelay implements RelayListener {
    * meantime are broadcast to all members anyway.
    */
   #sendCounts(id: NodeId, writer: RelayRecordWriter, rest: Iterator<Topic>[]): void {
-    for (let told = 0; told < countsPerTurn && writer.bytes < batchBytesMax && rest.length > 0; ) {
+    for (let reported = 0; reported < countsPerTurn && writer.bytes < batchBytesMax && rest.length > 0; ) {
       const { done, value } = rest[0]!.next();
       if (done) rest.shift();
       else if (value.subscribers.size > 0) {
         writer.counts(value.kind, value.name.toString("latin1"), value.subscribers.size);
-        told++;
+        reported++;
       }
     }
     this.#parts.relay.relay(writer.take(), id);
@@ -135,11 +135,11 @@ export class ClusterRelay implements RelayListener {
 
   #setRemoteCount(from: NodeId, kind: TopicKind, name: string, count: number): void {
     const topic = this.#parts.topics[kind].obtain(name);
-    const told = this.#remoteCounts.get(from) ?? new Map<Topic, number>();
-    this.#remoteCounts.set(from, told);
-    const before = told.get(topic) ?? 0;
-    if (count === 0) told.delete(topic);
-    else told.set(topic, count);
+    const reported = this.#remoteCounts.get(from) ?? new Map<Topic, number>();
+    this.#remoteCounts.set(from, reported);
+    const before = reported.get(topic) ?? 0;
+    if (count === 0) reported.delete(topic);
+    else reported.set(topic, count);
     this.#add(topic, count - before);
   }
 

@@ -1,6 +1,6 @@
 import type { Change, Changes, Miss } from "../engine/state/changes.ts";
 import { expandEventClasses } from "../settings/event-classes.ts";
-import { classOf } from "./notice-classes.ts";
+import { classOf } from "./notification-classes.ts";
 
 export interface KeyspaceNotificationsParts {
   readonly events: Changes;

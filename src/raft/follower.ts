@@ -73,7 +73,7 @@ export class Follower implements RoleState {
 
   #append(message: AppendEntries): void {
     const { log } = this.#raft;
-    this.#raft.heardLeader(message.from);
+    this.#raft.recordLeaderContact(message.from);
     if (!log.canFollow(message.previous)) this.#refuse(message);
     else if (log.merge(message.entries)) this.#appended(message);
     else this.#raft.diverged(message.previous.index + 1);
@@ -95,8 +95,8 @@ export class Follower implements RoleState {
    */
   #heartbeat({ from, commitIndex, isConfirmed, round }: Heartbeat): void {
     const raft = this.#raft;
-    raft.heardLeader(from);
-    if (isConfirmed) raft.heardConfirmation();
+    raft.recordLeaderContact(from);
+    if (isConfirmed) raft.recordConfirmation();
     else reached("leader-unconfirmed");
     this.#countedIndex = Math.max(this.#countedIndex, commitIndex);
     // Commit only an entry known to match the leader's. If a disk write was lost before the last restart,
@@ -123,7 +123,7 @@ export class Follower implements RoleState {
 
   #installSnapshot({ from, snapshot }: InstallSnapshot): void {
     const { log } = this.#raft;
-    this.#raft.heardLeader(from);
+    this.#raft.recordLeaderContact(from);
     if (snapshot.index <= log.commitIndex) reached("snapshot-outdated");
     else if (log.has(snapshot)) reached("snapshot-of-known-entries");
     // If the log contains the snapshot's last entry, it also matches all earlier ones, so keep the log.

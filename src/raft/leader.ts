@@ -207,7 +207,7 @@ export class Leader implements RoleState {
       return;
     }
     const { log, now } = this.#raft;
-    peer.heardAt = now;
+    peer.lastContactAt = now;
     if (conflict !== undefined) {
       peer.refused(index, log.lastShared(conflict.index, conflict.term, peer.match).index);
       return;
@@ -231,7 +231,7 @@ export class Leader implements RoleState {
   #heartbeatReply({ from, round }: HeartbeatReply): void {
     const peer = this.peers.get(from);
     if (peer === undefined) return;
-    peer.heardAt = this.#raft.now;
+    peer.lastContactAt = this.#raft.now;
     peer.round = Math.max(peer.round, round);
     peer.answered(this.#raft.log.lastIndex);
     this.#confirmReads();

@@ -64,7 +64,7 @@ export class Peers {
   isCaughtUp(id: NodeId): boolean {
     const { now, config, log } = this.#raft;
     const peer = this.#peers.get(id);
-    if (peer === undefined || now - peer.heardAt >= config.checkQuorumTicks) return false;
+    if (peer === undefined || now - peer.lastContactAt >= config.checkQuorumTicks) return false;
     return peer.isCaughtUp(log.commitIndex) && peer.match >= log.membership.index;
   }
 
@@ -104,7 +104,7 @@ export class Peers {
   }
 
   get ticksWithoutMajority(): number {
-    return this.#raft.now - reachedByMajority(this.#raft.log.membership.voters, this.#heardAtOf);
+    return this.#raft.now - reachedByMajority(this.#raft.log.membership.voters, this.#lastContactOf);
   }
 
   /**
@@ -120,8 +120,8 @@ export class Peers {
   readonly #matchOf = (id: NodeId): LogIndex =>
     id === this.#raft.id ? this.#raft.log.stableIndex : this.#peers.get(id)!.match;
 
-  readonly #heardAtOf = (id: NodeId): number =>
-    id === this.#raft.id ? this.#raft.now : this.#peers.get(id)!.heardAt;
+  readonly #lastContactOf = (id: NodeId): number =>
+    id === this.#raft.id ? this.#raft.now : this.#peers.get(id)!.lastContactAt;
 
   // Sending to peers
 

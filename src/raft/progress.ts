@@ -47,7 +47,7 @@ export class Progress {
    */
   isCheckDue = false;
   /** The leader's tick count when the follower last replied. */
-  heardAt: number;
+  lastContactAt: number;
   /** The latest ReadIndex round that the follower has acknowledged. */
   round = 0;
   /** The highest commit index that was sent to the follower. */
@@ -56,7 +56,7 @@ export class Progress {
   constructor(id: NodeId, next: LogIndex, now: number, window: Window) {
     this.id = id;
     this.next = next;
-    this.heardAt = now;
+    this.lastContactAt = now;
     this.inflights = new Inflights(window.inflightMessagesMax, window.inflightBytesMax);
   }
 

@@ -250,12 +250,12 @@ export class Raft {
     const follower = this.leader?.peers.get(id);
     if (follower !== undefined) {
       reached("busy-follower-counted");
-      follower.heardAt = this.now;
+      follower.lastContactAt = this.now;
     } else if (isLeader && id === this.#leaderId) {
       reached("busy-leader-awaited");
       this.timer.restart();
       // A busy leader cannot check its quorum, so its last confirmation stays valid.
-      if (this.#isSticky) this.heardConfirmation();
+      if (this.#isSticky) this.recordConfirmation();
     }
   }
 
@@ -380,13 +380,13 @@ export class Raft {
   // Leaders and votes
 
   /** Called on a message from the leader of the current term. */
-  heardLeader(id: NodeId): void {
+  recordLeaderContact(id: NodeId): void {
     this.#setLeader(id);
     this.timer.restart();
   }
 
   /** Called when the leader reports that it has a quorum. */
-  heardConfirmation(): void {
+  recordConfirmation(): void {
     this.#confirmedAt = this.now;
   }
 

@@ -224,8 +224,8 @@ export class RawNode {
     const { leader, now } = this.#raft;
     const peers: PeerStatus[] = [];
     if (leader === undefined) return peers;
-    for (const { id, state, match, next, inflights, heardAt } of leader.peers.all)
-      peers.push({ id, state, match, next, inflight: inflights.count, ticksSinceHeard: now - heardAt });
+    for (const { id, state, match, next, inflights, lastContactAt } of leader.peers.all)
+      peers.push({ id, state, match, next, inflight: inflights.count, ticksSinceHeard: now - lastContactAt });
     return peers;
   }
 }

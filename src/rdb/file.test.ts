@@ -38,7 +38,7 @@ test("a file in pieces of any size has the same keys and values", () => {
   const file = write();
   for (let pieceBytes = 1; pieceBytes <= file.length; pieceBytes++) {
     const found = read(file, pieceBytes);
-    assert.deepEqual([...found.facts], [["redis-ver", "7.0.15"]]);
+    assert.deepEqual([...found.auxFields], [["redis-ver", "7.0.15"]]);
     assert.deepEqual(found.values, [value, value]);
     assert.deepEqual(found.keys, [
       { key: "key", db: 0, deadline: 0, idleSeconds: -1, frequency: -1 },

@@ -15,7 +15,7 @@ export const codes = {
   moduleData: 247,
   idle: 248,
   frequency: 249,
-  fact: 250,
+  aux: 250,
   sizes: 251,
   deadlineMs: 252,
   deadlineSeconds: 253,
@@ -37,7 +37,7 @@ export interface KeyMetadata {
 /** Receives the contents of an RDB file in order: each key, followed by its value. */
 export interface FileSink extends ValueSink {
   /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
-  fact(name: string, value: string): void;
+  aux(name: string, value: string): void;
   /**
    * Receives a key, in bytes[from, to), and its metadata (`facts`). The metadata object is reused for the
    * next key.

@@ -138,32 +138,32 @@ function* readHead(input: RdbInput): Steps<number> {
 }
 
 /** Reads the data that follows an opcode: metadata for the next key or for the file. */
-function* readCode(input: RdbInput, code: number, facts: KeyMetadata, sink: FileSink): Steps {
+function* readCode(input: RdbInput, code: number, metadata: KeyMetadata, sink: FileSink): Steps {
   const { first, second } = input;
   switch (code) {
     case codes.database:
-      facts.db = yield* readLength(input);
+      metadata.db = yield* readLength(input);
       return;
     case codes.deadlineMs:
       while (!input.hasBytes(8)) yield;
-      facts.deadline = deadlineOf(input.int64());
+      metadata.deadline = deadlineOf(input.int64());
       return;
     case codes.deadlineSeconds:
       while (!input.hasBytes(4)) yield;
-      facts.deadline = deadlineOf(input.int32() * 1_000);
+      metadata.deadline = deadlineOf(input.int32() * 1_000);
       return;
     case codes.idle:
-      facts.idleSeconds = yield* readLength(input);
+      metadata.idleSeconds = yield* readLength(input);
       return;
     case codes.frequency:
       while (!input.hasBytes(1)) yield;
-      facts.frequency = input.byte();
+      metadata.frequency = input.byte();
       return;
-    case codes.fact:
+    case codes.aux:
       while (!input.hasTexts(2)) yield;
       input.text(first);
       input.text(second);
-      sink.fact(first.toString(), second.toString());
+      sink.aux(first.toString(), second.toString());
       return;
     case codes.functions:
       yield* readText(input, first);

@@ -38,7 +38,7 @@ export class RdbWriter {
     );
     out.raw(head, 0, head.length);
     for (const [name, value] of Object.entries(auxFields)) {
-      out.byte(codes.fact);
+      out.byte(codes.aux);
       for (const text of [name, value]) out.text(Buffer.from(text), 0, Buffer.byteLength(text));
     }
     this.#value = new ValueWriter(out, version, (type) => {

@@ -219,7 +219,7 @@ export interface Persistence {
   /** Progress of loading, 0 to 1. */
   readonly loaded: number;
   /**
-   * Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. Rejects
+   * Takes a snapshot, or joins the one in progress. With `isUnthrottled` it is written without throttling. Rejects
    * with KvorumError.
    */
   save(isUnthrottled: boolean): Promise<void>;

@@ -137,8 +137,8 @@ export class Member implements Replica, Administration {
     return this;
   }
 
-  countHolders(heard: (others: number) => void): Count {
-    return this.#pipeline.holders.count(heard);
+  countHolders(onCount: (others: number) => void): Count {
+    return this.#pipeline.holders.count(onCount);
   }
 
   async close(): Promise<void> {
@@ -159,8 +159,8 @@ export class Member implements Replica, Administration {
   get lags(): ReadonlyMap<NodeId, Lag> {
     const { peers, lastIndex } = this.status;
     const nowMs = this.#clock.monotonicMs();
-    const heard = peers.filter(({ match }) => match > 0);
-    return new Map(heard.map(({ id, match }) => [id, this.#lagHistory.behind(match, lastIndex, nowMs)]));
+    const matched = peers.filter(({ match }) => match > 0);
+    return new Map(matched.map(({ id, match }) => [id, this.#lagHistory.lagAt(match, lastIndex, nowMs)]));
   }
 
   get writeQuorum(): number {

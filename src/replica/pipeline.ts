@@ -173,7 +173,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     // After the whole cluster was down, the members' wall clocks may disagree widely. So only a sole voter
     // resumes from its wall clock. Others continue from the time of the last applied entry.
     if (consensus.isAlone) time.resume(this.#engine.now);
-    else time.heard(this.#engine.now);
+    else time.adoptLeaderTime(this.#engine.now);
     this.#condition.loaded(consensus.isAlone);
     this.waiting.loaded();
     // If the disk failed during recovery, serve only reads.

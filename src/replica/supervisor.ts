@@ -10,7 +10,7 @@ import type { Snapshot } from "../raft/types.ts";
 import { commandMsMaxOf } from "./apply/extension.ts";
 import type { Condition } from "./condition.ts";
 import type { ConsensusParts } from "./consensus/consensus.ts";
-import type { FailureHandler, SnapshotKeeper } from "./consensus/host.ts";
+import type { FailureHandler, SnapshotInstaller } from "./consensus/host.ts";
 import type { Persistence } from "./contract.ts";
 import { type DurableOptions, settingsOf } from "./durable-options.ts";
 import type { Loader, Recovered } from "./loader.ts";
@@ -41,7 +41,7 @@ const maintenanceMs = 200;
 const noPeers: Peers = { send() {}, listen() {}, setMembers() {} };
 
 /** Builds the member from its recovered state and runs its background tasks: snapshots, disk maintenance and the state check. */
-export class Supervisor implements SnapshotKeeper {
+export class Supervisor implements SnapshotInstaller {
   readonly member: Member;
   readonly snapshotter: Snapshotter;
   readonly guard: StateGuard;
@@ -121,7 +121,7 @@ export class Supervisor implements SnapshotKeeper {
       clock,
       logger,
       commandMsMax: () => commandMsMaxOf(engine),
-      keeper: this,
+      installer: this,
       failures,
     };
   }
@@ -164,7 +164,7 @@ export class Supervisor implements SnapshotKeeper {
     await snapshotter.save(true).catch(() => {});
   }
 
-  // Implementation of SnapshotKeeper
+  // Implementation of SnapshotInstaller
 
   async install({ index }: Snapshot): Promise<void> {
     this.guard.check.cancel();

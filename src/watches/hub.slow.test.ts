@@ -188,9 +188,9 @@ test("a partitioned member ends its watches, and reports where to resume", () =>
 test("ten thousand watchers of a prefix share one read of each change", (t) => {
   const setting = new Setting();
   setting.client.run("ETCD", "KEEP", "");
-  const told = new Map<ChangeBatch, number>();
+  const delivered = new Map<ChangeBatch, number>();
   const changed = (batch: ChangeBatch): boolean => {
-    told.set(batch, (told.get(batch) ?? 0) + 1);
+    delivered.set(batch, (delivered.get(batch) ?? 0) + 1);
     return true;
   };
   for (let i = 0; i < 10_000; i++) {
@@ -207,7 +207,7 @@ test("ten thousand watchers of a prefix share one read of each change", (t) => {
     setting.client.run("SET", key, "on");
     setting.run();
   }
-  const counts = [...told].map(([{ changes }, count]) => `${changes.map(({ key }) => key)} ${count}`);
+  const counts = [...delivered].map(([{ changes }, count]) => `${changes.map(({ key }) => key)} ${count}`);
   assert.deepEqual(counts, ["flags/a 10000", "flags/b 10000"]);
   assert.equal(readings.callCount(), 3);
 });
@@ -216,12 +216,12 @@ test("many overlapping ranges get many changes over several event loop iteration
   const setting = new Setting();
   setting.client.run("ETCD", "KEEP", "");
   const [watches, keys] = [300, 2_000];
-  const told = Array.from({ length: watches }, () => 0);
-  for (const i of told.keys())
+  const delivered = Array.from({ length: watches }, () => 0);
+  for (const i of delivered.keys())
     setting.hub.watch({ db: 0, from: Buffer.from(`a${i}`), to: Buffer.from("z") }, 0, {
       begun() {},
       changed({ changes }) {
-        told[i]! += changes.length;
+        delivered[i]! += changes.length;
         return true;
       },
       ended: () => assert.fail(),
@@ -230,10 +230,10 @@ test("many overlapping ranges get many changes over several event loop iteration
   setting.client.run("MSET", ...Array.from({ length: keys }, (_, i) => [`k${i}`, "v"]).flat());
   let isWritten = false;
   setting.clock.run(() => {
-    if (isWritten || !told.includes(keys) || !told.includes(0)) return false;
+    if (isWritten || !delivered.includes(keys) || !delivered.includes(0)) return false;
     setting.client.run("SET", "later", "v");
     isWritten = true;
     return true;
   });
-  assert.deepEqual(new Set(told), new Set([keys + 1]));
+  assert.deepEqual(new Set(delivered), new Set([keys + 1]));
 });

@@ -18,7 +18,7 @@ export class WoundedDisk implements Disk {
   set state(state: DiskState) {
     this.#state = state;
     if (state === "hung") return;
-    for (const goOn of this.#hung.splice(0)) goOn();
+    for (const resume of this.#hung.splice(0)) resume();
   }
 
   /** Calls back as soon as the disk accepts the call, or with an error if it refuses it. */

@@ -14,7 +14,7 @@ import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 const oldCluster = "0123456789abcdef0123456789abcdef";
 
 interface Found {
-  readonly facts: SurvivorInfo;
+  readonly info: SurvivorInfo;
   readonly meta: SnapshotMeta;
 }
 
@@ -23,7 +23,7 @@ async function recover(disk: SimDisk): Promise<Found> {
     ...{ disk, directory: "/data", clock: new MortalClock(), random: new Prng(77) },
   });
   try {
-    return { facts: survivor.facts, meta: await survivor.bootstrap() };
+    return { info: survivor.info, meta: await survivor.bootstrap() };
   } finally {
     await survivor.close();
   }
@@ -54,16 +54,16 @@ async function leftOver(): Promise<{
 test("a sole survivor becomes the only voter of a new cluster, with all that it held", async () => {
   const { disk, state, id } = await leftOver();
   const before = (await readIdentity(disk, "/data"))!;
-  const { facts, meta } = await recover(disk);
-  assert.equal(facts.nodeId, id);
-  assert.equal(facts.clusterId, oldCluster);
+  const { info, meta } = await recover(disk);
+  assert.equal(info.nodeId, id);
+  assert.equal(info.clusterId, oldCluster);
   assert.deepEqual(
-    facts.members.map((member) => member.id),
+    info.members.map((member) => member.id),
     ["n1", "n2", "n3"],
   );
-  assert.equal(facts.keys, 7);
-  assert.ok(facts.index > 8 && facts.timeMs > 0 && facts.term > 0);
-  assert.equal(meta.index, facts.index);
+  assert.equal(info.keys, 7);
+  assert.ok(info.index > 8 && info.timeMs > 0 && info.term > 0);
+  assert.equal(meta.index, info.index);
   assert.notEqual(meta.clusterId, oldCluster);
   const after = (await readIdentity(disk, "/data"))!;
   assert.notEqual(after.clusterId, oldCluster);
@@ -82,9 +82,9 @@ test("a sole survivor becomes the only voter of a new cluster, with all that it 
 test("revisions and session ids continue after any that the lost members could have issued", async () => {
   const { disk, state, id } = await leftOver();
   const revision = Number(/^revision (\d+)/.exec(state[0]!)![1]);
-  const { facts, meta } = await recover(disk);
+  const { info, meta } = await recover(disk);
   assert.ok(meta.revision >= revision + 1_000_000_000);
-  assert.ok(meta.timeMs >= facts.timeMs);
+  assert.ok(meta.timeMs >= info.timeMs);
   const run = await DurableRun.start(disk, { nodeId: id });
   assert.equal(run.engine.sessions.size, 1, "the sessions of before are still there");
   const session = Number(/^:(\d+)/.exec(await run.client().call("SESSION", "OPEN", "1000"))![1]);
@@ -104,9 +104,9 @@ test("a learner whose master is gone is recovered in the same way", async () => 
   cluster.kill("n2");
   await cluster.close();
   const disk = cluster.disks.get("n2")!;
-  const { facts } = await recover(disk);
+  const { info } = await recover(disk);
   assert.deepEqual(
-    facts.members.map(({ id: name, isVoter }) => [name, isVoter]),
+    info.members.map(({ id: name, isVoter }) => [name, isVoter]),
     [
       ["n1", true],
       ["n2", false],
@@ -143,9 +143,9 @@ test("after a crash at any point, a node has either its old or its new identity,
     } else if (identity.clusterId === oldCluster) ends.old++;
     else ends.done++;
     if (identity.isRecovering || identity.clusterId === oldCluster) {
-      const { facts } = await recover(moment.disk);
-      assert.equal(facts.keys, 7, moment.what);
-      assert.equal(facts.clusterId, oldCluster, moment.what);
+      const { info } = await recover(moment.disk);
+      assert.equal(info.keys, 7, moment.what);
+      assert.equal(info.clusterId, oldCluster, moment.what);
     }
     const run = await DurableRun.start(moment.disk, { nodeId: id });
     assert.deepEqual(dump(run.engine).slice(1), state.slice(1), moment.what);

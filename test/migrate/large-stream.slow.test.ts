@@ -23,12 +23,12 @@ end`;
 
 /** Everything that a client can see of the stream, except times and the shape of its tree. */
 async function stateOf(client: Redis): Promise<unknown> {
-  const facts = (await client.xinfo("STREAM", "events")) as unknown[];
+  const info = (await client.xinfo("STREAM", "events")) as unknown[];
   const groups = (await client.xinfo("GROUPS", "events")) as string[][];
   const pending = (await client.xpending("events", "workers", "-", "+", entries)) as unknown[][];
   const consumers = (await client.xinfo("CONSUMERS", "events", "workers")) as unknown[][];
   return {
-    facts: [facts.slice(0, 2), facts.slice(6)],
+    info: [info.slice(0, 2), info.slice(6)],
     entries: await client.xrange("events", "-", "+"),
     groups,
     consumers: consumers.map((each) => each.slice(0, 4)),
@@ -94,8 +94,8 @@ test("XRESTORE continues a stream, and changes nothing where it cannot", async (
   const payload = await client.dumpBuffer("more");
   assert.equal(await client.call("XRESTORE", "s", payload), "OK");
   await assert.rejects(client.call("XRESTORE", "s", payload), /does not continue the stream/);
-  const facts = (await client.xinfo("STREAM", "s")) as unknown[];
-  assert.equal(facts[facts.indexOf("entries-added") + 1], 2);
+  const info = (await client.xinfo("STREAM", "s")) as unknown[];
+  assert.equal(info[info.indexOf("entries-added") + 1], 2);
   await assert.rejects(client.call("XRESTORE", "s", payload.subarray(1)), /no DUMP of a stream/);
   await assert.rejects(client.call("XRESTORE", "none", payload), /no such key/);
   await assert.rejects(client.call("XRESTORE", "text", payload), /WRONGTYPE/);

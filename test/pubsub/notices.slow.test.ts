@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeNamesById } from "../../src/engine/commands/index.ts";
-import { classOf } from "../../src/pubsub/notice-classes.ts";
+import { classOf } from "../../src/pubsub/notification-classes.ts";
 import { Chance } from "../support/chance.ts";
 import type { Word } from "../support/engine/harness.ts";
 import { writeOfKeys } from "../support/engine/random-writes.ts";

@@ -99,7 +99,7 @@ test("kvorum reads a file of Redis, in pieces of any size", redis, async () => {
     for (let at = 0; at < file.length; at += pieceBytes) reader.add(file.subarray(at, at + pieceBytes));
     reader.end();
     assert.deepEqual(found.others.toSorted(), [library, "a stream"]);
-    assert.equal(found.facts.get("redis-bits"), "64");
+    assert.equal(found.auxFields.get("redis-bits"), "64");
     const keys = found.keys.filter(({ key }) => key !== "stream");
     assert.equal(keys.length, examples.length + 1);
     for (const [place, { key, db, deadline, frequency }] of keys.entries()) {

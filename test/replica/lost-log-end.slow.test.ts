@@ -84,7 +84,7 @@ test("a member that became the only voter in a truncated segment exits, and can 
   const disk = cluster.disks.get(id)!;
   const parts = { disk, directory: "/data", clock: new MortalClock(), random: new Prng(1) };
   const survivor = await Survivor.open(parts);
-  assert.equal(survivor.facts.knownLoss, "lostEntries");
+  assert.equal(survivor.info.knownLoss, "lostEntries");
   await survivor.bootstrap();
   await survivor.close();
   const recovered = await DurableRun.start(disk, { nodeId: id });

@@ -86,8 +86,8 @@ export class LateReplica implements Replica {
     return this.#inner.leads;
   }
 
-  countHolders(heard: (others: number) => void): Count {
-    return this.#inner.countHolders(heard);
+  countHolders(onCount: (others: number) => void): Count {
+    return this.#inner.countHolders(onCount);
   }
 
   get persistence(): Persistence | undefined {

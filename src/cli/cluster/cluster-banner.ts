@@ -11,7 +11,7 @@ export interface ServicePorts {
   readonly http: readonly number[];
 }
 
-export interface ClusterFacts {
+export interface ClusterBannerInfo {
   readonly nodes: readonly (PlannedNode & { readonly pid: number })[];
   /** The leader's ID, or "" if the nodes rejected the password. */
   readonly leader: string;
@@ -25,8 +25,8 @@ export interface ClusterFacts {
  * Returns the text that `kvorum cluster` prints once the cluster is ready: its nodes, the leader, and
  * commands to try.
  */
-export function clusterBanner(facts: ClusterFacts, colors: Colors): string {
-  const { nodes, leader, ports } = facts;
+export function clusterBanner(info: ClusterBannerInfo, colors: Colors): string {
+  const { nodes, leader, ports } = info;
   const rows = nodes.map(({ id, client, data, pid }) => [
     ...["", id, formatAddress(client), data, String(pid)],
     id === leader ? "leader" : "",
@@ -42,7 +42,7 @@ ${lines.map((line, i) => (nodes[i]!.id === leader ? colors.bold(line) : line.tri
 Clients can connect to any node. A write is on ${disksText(majority)} before it is acknowledged.${servicesText(ports)}
 
 Try next:
-${trialLines(facts).join("\n")}
+${trialLines(info).join("\n")}
 
 Ctrl-C stops all nodes and keeps the data.
 `;
@@ -72,7 +72,7 @@ function disksText(majority: number): string {
 /**
  * Returns example commands. With three or more nodes, the last one kills the leader to demonstrate failover.
  */
-function trialLines({ nodes, leader, program, hasPassword }: ClusterFacts): string[] {
+function trialLines({ nodes, leader, program, hasPassword }: ClusterBannerInfo): string[] {
   const password = hasPassword ? " --askpass" : "";
   const [first, last] = [nodes[0]!.client, nodes.at(-1)!.client];
   const own = `${program} get greeting -c ${formatAddress(last)}`;

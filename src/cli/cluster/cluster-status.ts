@@ -154,8 +154,8 @@ class StatusCollector {
     const id = String(row.id);
     const isAwaited = row.awaited === 1;
     const client = String(row.client ?? "");
-    const said = isAwaited ? "has not joined yet" : (this.#known.get(id) ?? (await this.askAt(client)));
-    const address = client === "" && typeof said !== "string" ? said.client : client;
+    const response = isAwaited ? "has not joined yet" : (this.#known.get(id) ?? (await this.askAt(client)));
+    const address = client === "" && typeof response !== "string" ? response.client : client;
     return {
       id,
       kind: row.kind === "voter" ? "voter" : "learner",
@@ -166,8 +166,8 @@ class StatusCollector {
         heardMs: Number(row.heard_ms),
       }),
       ...(row.connected !== undefined && { isConnected: row.connected === 1 }),
-      alarms: typeof said === "string" ? ((row.alarms as Alarm[] | undefined) ?? []) : said.alarms,
-      ...(typeof said === "string" ? { problem: said } : { report: reportOf(said) }),
+      alarms: typeof response === "string" ? ((row.alarms as Alarm[] | undefined) ?? []) : response.alarms,
+      ...(typeof response === "string" ? { problem: response } : { report: reportOf(response) }),
     };
   }
 

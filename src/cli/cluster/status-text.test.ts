@@ -21,7 +21,7 @@ const report: NodeReport = {
 const lag = { entries: 0, bytes: 0, ms: 0 };
 
 /** The status messages for three voters, of which only n1 responds. */
-function said(leader: string, others: Partial<MemberStatus>): string {
+function render(leader: string, others: Partial<MemberStatus>): string {
   const members = ["n1", "n2", "n3"].map((id): MemberStatus => {
     const known = { id, kind: "voter", address: "10.0.0.1:6379", isAwaited: false, alarms: [] } as const;
     return id === "n1" ? { ...known, report } : { ...known, problem: "no answer", ...others };
@@ -31,26 +31,26 @@ function said(leader: string, others: Partial<MemberStatus>): string {
 }
 
 test("voters that only the CLI cannot reach are not reported as making writes impossible", () => {
-  const heard = said("n1", { lag, heardMs: 40 });
-  assert.match(heard, /no answer; still connected to the leader/);
-  assert.doesNotMatch(heard, /no write/);
-  const behindNat = said("n2", {});
+  const connected = render("n1", { lag, heardMs: 40 });
+  assert.match(connected, /no answer; still connected to the leader/);
+  assert.doesNotMatch(connected, /no write/);
+  const behindNat = render("n2", {});
   assert.match(behindNat, /WARNING The state of n2 and n3 is unknown\. .* may still have a connection\.\n$/);
   assert.doesNotMatch(behindNat, /no write/);
 });
 
 test("voters that the leader cannot reach either, or whose loss leaves no leader, make writes impossible", () => {
   const lost = /CRITICAL .* 1 of 3 voters is available .*: no write can be acknowledged\. Restart n2 and n3/;
-  assert.match(said("n1", { lag, heardMs: 5_000 }), lost);
-  assert.match(said("", {}), lost);
+  assert.match(render("n1", { lag, heardMs: 5_000 }), lost);
+  assert.match(render("", {}), lost);
 });
 
 test("a voter whose connection has just closed is down, even if the leader heard from it recently", () => {
-  const text = said("n1", { lag, heardMs: 40, isConnected: false });
+  const text = render("n1", { lag, heardMs: 40, isConnected: false });
   assert.match(text, /1 of 3 voters is available/);
   assert.doesNotMatch(text, /without any|still connected to the leader/);
 });
 
 test("a leader that its follower has lost contact with does not count as leader", () => {
-  assert.match(said("n2", { isConnected: false }), /CRITICAL There is no leader/);
+  assert.match(render("n2", { isConnected: false }), /CRITICAL There is no leader/);
 });

@@ -37,7 +37,7 @@ function memberHealthOf({ members, leader }: ClusterStatus): MemberHealth[] {
  * unreachable from this machine.
  */
 function isUp(member: MemberStatus, leader: string): boolean | undefined {
-  if (member.heardMs !== undefined) return isHeard(member);
+  if (member.heardMs !== undefined) return hasRecentContact(member);
   if (member.report !== undefined) return true;
   return member.isConnected ?? (leader === "" ? false : undefined);
 }
@@ -70,8 +70,8 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
       problemOf(member),
     ];
   const { role, term, commit, applied, logBytes, dataBytes, disk, version, state } = report;
-  const behind = id === leader || lag === undefined ? "-" : lagText(lag);
-  const row = [id, role, address || "?", String(term), String(commit), String(applied), behind];
+  const lagCell = id === leader || lag === undefined ? "-" : lagText(lag);
+  const row = [id, role, address || "?", String(term), String(commit), String(applied), lagCell];
   return [
     ...row,
     bytesText(logBytes),
@@ -88,10 +88,10 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
  */
 function problemOf(member: MemberStatus): string {
   const { problem = "" } = member;
-  return isHeard(member) ? `${problem}; still connected to the leader` : problem;
+  return hasRecentContact(member) ? `${problem}; still connected to the leader` : problem;
 }
 
-function isHeard({ heardMs, isConnected, report }: MemberStatus): boolean {
+function hasRecentContact({ heardMs, isConnected, report }: MemberStatus): boolean {
   return heardMs !== undefined && heardMs <= silentMsMax && (report !== undefined || isConnected !== false);
 }
 

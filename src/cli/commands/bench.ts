@@ -65,7 +65,7 @@ async function bench(options: Options): Promise<void> {
       process.stdout,
       options.json === true ? `${JSON.stringify({ ...load, ...result })}\n` : textOf(load, result),
     );
-    await complain(result);
+    await reportErrors(result);
   } finally {
     bar.stop();
     interruption.stop();
@@ -73,7 +73,7 @@ async function bench(options: Options): Promise<void> {
   }
 }
 
-async function complain({ errors }: LoadResult): Promise<void> {
+async function reportErrors({ errors }: LoadResult): Promise<void> {
   const counts = Object.entries(errors).map(([code, count]) => `${code} ${count}`);
   if (counts.length === 0) return;
   await write(process.stderr, `kvorum: operations failed: ${counts.join(", ")}\n`);

@@ -105,8 +105,8 @@ async function issueCertificate(
   const hosts = user === undefined ? hostsIn(host ?? hostsOf(read("node.crt"))) : [];
   save(base, makeCertificate(authority, user ?? memberName, hosts, days));
   const { validTo } = new X509Certificate(authority.certificate);
-  const isOutlived = Date.parse(validTo) < Date.now() + days * 86_400_000;
-  const warning = isOutlived ? `It is valid only until its CA expires on ${validTo}.\n` : "";
+  const outlivesCa = Date.parse(validTo) < Date.now() + days * 86_400_000;
+  const warning = outlivesCa ? `It is valid only until its CA expires on ${validTo}.\n` : "";
   return `Created ${base}.crt and ${base}.key, for ${user ?? hosts.join(", ")}.\n${warning}`;
 }
 

@@ -36,6 +36,6 @@ function refusal(error: KvClientError): KvorumError {
   if (/^ERR unknown command/i.test(message))
     return new KvorumError("ERR", "that server is not kvorum, or an older release");
   // Strip the ERR and BUSY codes, which mean nothing to the user.
-  const doubt = error.applied === "maybe" ? "; it may have been executed" : "";
-  return new KvorumError("ERR", `${message.replace(/^(?:ERR|BUSY) /, "")}${doubt}`);
+  const caveat = error.applied === "maybe" ? "; it may have been executed" : "";
+  return new KvorumError("ERR", `${message.replace(/^(?:ERR|BUSY) /, "")}${caveat}`);
 }

@@ -136,11 +136,11 @@ async function promote(id: string, options: Options): Promise<void> {
 /** Updates the progress bar while a member catches up, until `isOver` aborts. */
 async function showLag(target: Target, id: string, bar: Progress, isOver: AbortSignal): Promise<void> {
   if (process.stderr.isTTY !== true) return;
-  let behindMax = 0;
+  let lagMax = 0;
   while (!isOver.aborted) {
-    const behind = (await lagOf(target, id))?.entries ?? 0;
-    behindMax = Math.max(behindMax, behind);
-    if (behindMax > 0) bar.update(behindMax - behind, behindMax);
+    const lagEntries = (await lagOf(target, id))?.entries ?? 0;
+    lagMax = Math.max(lagMax, lagEntries);
+    if (lagMax > 0) bar.update(lagMax - lagEntries, lagMax);
     await setTimeout(pollIntervalMs, undefined, { signal: isOver }).catch(() => {});
   }
 }

@@ -51,14 +51,11 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
   await assertDirectoryExists(data);
   const survivor = await open(data);
   try {
-    if (survivor.facts.knownLoss !== undefined) await write(process.stderr, warningText(survivor.facts));
-    if (!yes) await ask(survivor.facts);
+    if (survivor.info.knownLoss !== undefined) await write(process.stderr, warningText(survivor.info));
+    if (!yes) await ask(survivor.info);
     const bar = await progressBar("recovering");
     const meta = await survivor.bootstrap((part) => bar.update(part, 1)).finally(bar.stop);
-    await write(
-      process.stdout,
-      json ? jsonOf(data, survivor.facts, meta) : textOf(data, survivor.facts, meta),
-    );
+    await write(process.stdout, json ? jsonOf(data, survivor.info, meta) : textOf(data, survivor.info, meta));
   } finally {
     await survivor.close();
   }
@@ -75,17 +72,17 @@ async function open(directory: string): Promise<Survivor> {
   }).finally(bar.stop);
 }
 
-async function ask(facts: SurvivorInfo): Promise<void> {
-  await write(process.stderr, lossText(facts));
+async function ask(info: SurvivorInfo): Promise<void> {
+  await write(process.stderr, lossText(info));
   if (!process.stdin.isTTY)
     throw new UsageError(
       "nothing was changed: recover needs a terminal to ask for confirmation; pass --yes to skip it",
     );
   const readline = createInterface({ input: process.stdin, output: process.stderr });
   // The promise rejects on Ctrl-C and Ctrl-D; treat that as no confirmation.
-  const answer = await readline.question(`Type ${facts.nodeId} to continue: `).catch(() => "");
+  const answer = await readline.question(`Type ${info.nodeId} to continue: `).catch(() => "");
   readline.close();
-  if (answer.trim() !== facts.nodeId) throw new KvorumError("ERR", "nothing was changed");
+  if (answer.trim() !== info.nodeId) throw new KvorumError("ERR", "nothing was changed");
 }
 
 function warningText({ nodeId, knownLoss }: SurvivorInfo): string {
@@ -128,8 +125,8 @@ function textOf(directory: string, { nodeId }: SurvivorInfo, { clusterId, revisi
   ].join("\n")}\n`;
 }
 
-function jsonOf(directory: string, facts: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
-  const { members, clusterId: formerClusterId, ...rest } = facts;
+function jsonOf(directory: string, info: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
+  const { members, clusterId: formerClusterId, ...rest } = info;
   const former = members.map(({ id, isVoter }) => ({ id, isVoter }));
   return `${JSON.stringify({ directory, ...rest, clusterId, revision, formerClusterId, formerMembers: former })}\n`;
 }

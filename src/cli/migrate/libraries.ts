@@ -1,7 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { type ClusterKeys, isUnsupported } from "./cluster-keys.ts";
-import { factsOf } from "./pages.ts";
+import { replyFieldsOf } from "./pages.ts";
 import type { RedisSource } from "./redis/redis-source.ts";
 import type { SourceParts } from "./source.ts";
 
@@ -88,7 +88,7 @@ export class LibraryTransfer {
 }
 
 function codesIn(list: Reply): Buffer[] {
-  return (list as readonly Reply[]).map((library) => factsOf(library).library_code as Buffer);
+  return (list as readonly Reply[]).map((library) => replyFieldsOf(library).library_code as Buffer);
 }
 
 /** Parses the library name from the shebang line of its code. */

@@ -45,13 +45,13 @@ export function valid(reply: Reply): Reply {
   return reply;
 }
 
-export type Facts = Readonly<Record<string, Reply | undefined>>;
+export type ReplyFields = Readonly<Record<string, Reply | undefined>>;
 
 /**
  * Converts a RESP3 map or a RESP2 array of names and values to an object. Throws `KvorumError` for an error
  * reply.
  */
-export function factsOf(reply: Reply): Facts {
+export function replyFieldsOf(reply: Reply): ReplyFields {
   const words = reply instanceof Map ? [...reply].flat() : (valid(reply) as readonly Reply[]);
   return Object.fromEntries(words.flatMap((word, i) => (i % 2 === 0 ? [[String(word), words[i + 1]]] : [])));
 }

@@ -36,7 +36,7 @@ export class ImportReport {
   readonly notes: string[] = [];
   /** Descriptions of non-key data that was not copied, such as module data. Any entry fails the import. */
   readonly skipped: string[] = [];
-  readonly #troubles = new Map<string, Problem>();
+  readonly #problems = new Map<string, Problem>();
 
   /** Records a key that was not copied or that differs, with the reason. */
   add(message: string, db: number, key: Buffer): void {
@@ -55,26 +55,26 @@ export class ImportReport {
   }
 
   #add(what: Problem["what"], reason: string, name: string): void {
-    const trouble = this.#troubles.get(reason) ?? { what, count: 0, names: new Set() };
-    this.#troubles.set(reason, trouble);
-    if (!trouble.names.has(name) && trouble.count++ < namesMax) trouble.names.add(name);
+    const problem = this.#problems.get(reason) ?? { what, count: 0, names: new Set() };
+    this.#problems.set(reason, problem);
+    if (!problem.names.has(name) && problem.count++ < namesMax) problem.names.add(name);
   }
 
   /** Clears the recorded problems before another pass, which will find them again if they persist. */
   clearProblems(): void {
-    this.#troubles.clear();
+    this.#problems.clear();
   }
 
   /** Number of keys and other items that have a problem. */
   get problemCount(): number {
     let sum = 0;
-    for (const { count } of this.#troubles.values()) sum += count;
+    for (const { count } of this.#problems.values()) sum += count;
     return sum;
   }
 
   /** The problems as text: one line per reason, with the number of affected items and the first few names. */
   get lines(): string[] {
-    return [...this.#troubles].map(([reason, { what, count, names }]) => {
+    return [...this.#problems].map(([reason, { what, count, names }]) => {
       const rest = count > shownMax ? `, and ${count - shownMax} more (--json names them)` : "";
       const number = `${count} ${count === 1 ? what : plurals[what]}`;
       return `${visible(reason)}, ${number}: ${[...names].slice(0, shownMax).join(", ")}${rest}`;
@@ -82,6 +82,6 @@ export class ImportReport {
   }
 
   get troubles(): readonly { reason: string; count: number; keys: readonly string[] }[] {
-    return [...this.#troubles].map(([reason, { count, names }]) => ({ reason, count, keys: [...names] }));
+    return [...this.#problems].map(([reason, { count, names }]) => ({ reason, count, keys: [...names] }));
   }
 }

@@ -73,8 +73,8 @@ async function printReport(report: ImportReport, options: ImportOptions, seconds
     const counts = isVerifying
       ? { same }
       : { copied, again, removed, same, expired, libraries, users, roles };
-    const facts = { ...counts, notes, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
-    await write(process.stdout, `${JSON.stringify(facts)}\n`);
+    const result = { ...counts, notes, skipped, troubles, seconds: Math.round(seconds * 10) / 10 };
+    await write(process.stdout, `${JSON.stringify(result)}\n`);
   } else {
     for (const line of report.lines) await write(process.stderr, `${line}\n`);
     for (const what of skipped) await write(process.stderr, `not copied: ${visible(what)}\n`);

@@ -5,7 +5,7 @@ import { systemClock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ConsumerValue, GroupValue, PendingValue, StreamSink } from "../../rdb/value.ts";
 import type { SendCommand } from "./cluster-keys.ts";
-import { type Facts, factsOf, PageSize, valid } from "./pages.ts";
+import { PageSize, type ReplyFields, replyFieldsOf, valid } from "./pages.ts";
 
 /**
  * Reads a stream in pages: first the consumer groups, then the entries up to the last ID at that time. With
@@ -18,18 +18,18 @@ export async function readStreamInPages(
   onPage: () => Promise<void>,
 ): Promise<void> {
   const groups: GroupValue[] = [];
-  for (const facts of listOf(await ask(["XINFO", "GROUPS", key]))) {
+  for (const info of listOf(await ask(["XINFO", "GROUPS", key]))) {
     let isGone = false;
     const askGroup: SendCommand = async (words) => {
       const reply = await ask(words);
       isGone ||= reply instanceof ReplyError && reply.code === "NOGROUP";
       return isGone ? [] : reply;
     };
-    const group = await readGroup(askGroup, key, factsOf(facts));
+    const group = await readGroup(askGroup, key, replyFieldsOf(info));
     if (!isGone) groups.push(group);
   }
-  const facts = factsOf(await ask(["XINFO", "STREAM", key]));
-  const lastId = idOf(facts["last-generated-id"]);
+  const info = replyFieldsOf(await ask(["XINFO", "STREAM", key]));
+  const lastId = idOf(info["last-generated-id"]);
   let length = 0;
   for await (const page of pagesUpTo(lastId, (from, count) =>
     ask(["XRANGE", key, from, String(lastId), "COUNT", count]),
@@ -40,21 +40,21 @@ export async function readStreamInPages(
   }
   // If the stream is deleted, paging simply ends. Detect that with XINFO, which then returns an error or
   // describes a new stream.
-  const after = factsOf(await ask(["XINFO", "STREAM", key]));
-  if (Number(after["entries-added"]) < Number(facts["entries-added"]))
+  const after = replyFieldsOf(await ask(["XINFO", "STREAM", key]));
+  if (Number(after["entries-added"]) < Number(info["entries-added"]))
     throw new KvorumError(
       "ERR",
       "the stream was deleted and recreated while it was read: run the command again",
     );
   // Redis before 7.0 reports neither `entries-added` nor `max-deleted-entry-id`.
-  const added = (facts["entries-added"] ?? length) as number | bigint;
-  const hasIdempotentIds = Number(facts["iids-tracked"]) > 0;
-  sink.end({ lastId, deletedId: idOf(facts["max-deleted-entry-id"]), added, groups, hasIdempotentIds });
+  const added = (info["entries-added"] ?? length) as number | bigint;
+  const hasIdempotentIds = Number(info["iids-tracked"]) > 0;
+  sink.end({ lastId, deletedId: idOf(info["max-deleted-entry-id"]), added, groups, hasIdempotentIds });
 }
 
-async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<GroupValue> {
-  const name = facts.name as Buffer;
-  const lastId = idOf(facts["last-delivered-id"]);
+async function readGroup(ask: SendCommand, key: Buffer, info: ReplyFields): Promise<GroupValue> {
+  const name = info.name as Buffer;
+  const lastId = idOf(info["last-delivered-id"]);
   const consumers = new Map<string, ConsumerValue>();
   const add = (consumer: Buffer, idleMs: number, inactiveMs: number): ConsumerValue => {
     const nowMs = systemClock.wallMs();
@@ -68,7 +68,7 @@ async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<G
     return value;
   };
   for (const each of listOf(await ask(["XINFO", "CONSUMERS", key, name]))) {
-    const { name: consumer, idle, inactive = idle } = factsOf(each);
+    const { name: consumer, idle, inactive = idle } = replyFieldsOf(each);
     add(consumer as Buffer, Number(idle), Number(inactive));
   }
   const released: PendingValue[] = [];
@@ -91,7 +91,7 @@ async function readGroup(ask: SendCommand, key: Buffer, facts: Facts): Promise<G
   return {
     name,
     lastId,
-    read: (facts["entries-read"] ?? -1) as number | bigint,
+    read: (info["entries-read"] ?? -1) as number | bigint,
     consumers: [...consumers.values()],
     released,
   };

@@ -4,7 +4,7 @@ import { parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 
-export interface BannerFacts {
+export interface BannerInfo {
   readonly config: NodeConfig;
   /** The node's client address as HOST:PORT. */
   readonly address: string;
@@ -14,7 +14,7 @@ export interface BannerFacts {
 }
 
 /** Returns the text that `kvorum start` prints once the node is ready: its address, and commands to try. */
-export function banner({ config, address, pid, program }: BannerFacts, colors: Colors): string {
+export function banner({ config, address, pid, program }: BannerInfo, colors: Colors): string {
   const { host, port } = parseAddress(address) ?? config;
   const reachable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
   const password = config.server.requirepass === "" ? "" : " --askpass";

@@ -34,7 +34,7 @@ export function syntaxParts(syntax: string): string[] {
   let depth = 0;
   for (const word of syntax.match(/[[\]<>]|[^\s[\]<>]+/g) ?? []) {
     if (depth === 0) parts.push(word);
-    else parts[parts.length - 1] += glued(parts.at(-1)!, word);
+    else parts[parts.length - 1] += withSeparator(parts.at(-1)!, word);
     if (word === "[" || word === "<") depth++;
     if (word === "]" || word === ">") depth--;
   }
@@ -45,7 +45,7 @@ export function syntaxParts(syntax: string): string[] {
  * Returns `word` with a leading space, unless it directly follows an opening bracket or is a closing one, as
  * in "[NX | XX]".
  */
-function glued(before: string, word: string): string {
+function withSeparator(before: string, word: string): string {
   const touches = /[[<]$/.test(before) || word === "]" || word === ">";
   return touches ? word : ` ${word}`;
 }

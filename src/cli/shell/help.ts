@@ -16,11 +16,11 @@ export function help(words: readonly string[], columns: number, colors: Colors):
 
 function about(command: Command, colors: Colors): string {
   const usage = `${colors.bold(titleOf(command))} ${colors.dim(command.syntax)}`.trimEnd();
-  const facts = `${command.group} · since ${command.since} · ${command.complexity}`;
+  const details = `${command.group} · since ${command.since} · ${command.complexity}`;
   const children = command.children.map(
     (child) => `  ${`${titleOf(child)} ${child.syntax}`.trim()}\n      ${colors.dim(child.summary)}`,
   );
-  return [usage, `  ${command.summary}`, `  ${colors.dim(facts)}`, ...children].join("\n");
+  return [usage, `  ${command.summary}`, `  ${colors.dim(details)}`, ...children].join("\n");
 }
 
 function overview(columns: number, colors: Colors): string {

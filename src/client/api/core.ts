@@ -185,7 +185,7 @@ export class ClientCore implements Coordinator, Listening {
   async #leaderOrOther(): Promise<ClientNode> {
     if (this.#cluster.isLeaderless || this.#cluster.isLeaderUntested) await this.#discover();
     const { healthy, leader } = this.#cluster;
-    const node = healthy.find((one) => one === leader) ?? healthy[0] ?? this.#cluster.triable[0];
+    const node = healthy.find((one) => one === leader) ?? healthy[0] ?? this.#cluster.candidates[0];
     if (node === undefined) throw this.#unreachableError();
     return node;
   }
@@ -210,7 +210,7 @@ export class ClientCore implements Coordinator, Listening {
     this.#refuseIfClosed();
     if (this.#cluster.healthy.length === 0) await this.#discover();
     const { healthy } = this.#cluster;
-    const node = healthy[Math.floor(this.#random() * healthy.length)] ?? this.#cluster.triable[0];
+    const node = healthy[Math.floor(this.#random() * healthy.length)] ?? this.#cluster.candidates[0];
     if (node === undefined) throw this.#unreachableError();
     return node.listen(listener, closed).catch(rethrown);
   }
@@ -286,12 +286,12 @@ export class ClientCore implements Coordinator, Listening {
     const id = this.#dispatcher.sessionId;
     const node = this.#cluster.leader;
     if (id === undefined || !node?.breaker.isClosed || !node.lane(asConfigured).isOpen) return;
-    const told = ask(node.lane(asConfigured), ["SESSION", "CLOSE", id]).catch(() => {});
+    const closeRequest = ask(node.lane(asConfigured), ["SESSION", "CLOSE", id]).catch(() => {});
     let timer: ReturnType<ClientEnvironment["clock"]["after"]> | undefined;
     const late = new Promise<void>((resolve) => {
       timer = this.#environment.clock.after(closeSessionMs, resolve);
     });
-    await Promise.race([told, late]);
+    await Promise.race([closeRequest, late]);
     timer?.cancel();
   }
 

@@ -132,7 +132,7 @@ export class ClientCluster {
   }
 
   /** The nodes to try if none is healthy: those that are not backing off after a failure. */
-  get triable(): readonly ClientNode[] {
+  get candidates(): readonly ClientNode[] {
     return this.#all().filter(({ isBackingOff }) => !isBackingOff);
   }
 

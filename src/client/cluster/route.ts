@@ -25,7 +25,7 @@ export class Router {
    */
   pick(operation: Operation): ClientNode | undefined {
     const { healthy } = this.#cluster;
-    return this.#pickOf(healthy.length > 0 ? healthy : this.#cluster.triable, operation);
+    return this.#pickOf(healthy.length > 0 ? healthy : this.#cluster.candidates, operation);
   }
 
   /**

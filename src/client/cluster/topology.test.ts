@@ -32,14 +32,14 @@ test("a report with a lower term is ignored, as is one with the same term and no
 
 test("a re-bootstrapped cluster is accepted at any term, but a foreign one is not while the current one has a leader", () => {
   const topology = new Topology(["n1:1"], same);
-  const anew = (id: string, term: number): Report => report(id, term, "n3", ["n3", id], "two");
+  const recreated = (id: string, term: number): Report => report(id, term, "n3", ["n3", id], "two");
   topology.learn(report("n1", 9, "n1"), "n1:1");
-  assert.ok(!topology.learn(anew("n2", 1), "n2:1", true), "its leader is there");
+  assert.ok(!topology.learn(recreated("n2", 1), "n2:1", true), "its leader is there");
   assert.ok(
     !topology.learn(report("n2", 1, "n2", ["n2"], ""), "n2:1"),
     "one that knows no cluster is of any",
   );
-  assert.ok(topology.learn(anew("n1", 1), "n1:1", true), "it stands where the leader was");
+  assert.ok(topology.learn(recreated("n1", 1), "n1:1", true), "it stands where the leader was");
   assert.deepEqual([topology.view.term, topology.view.leader], [1, "n3:1"]);
   assert.ok(topology.learn(report("n2", 0, "n2", ["n2"]), "n2:1", false), "the leader cannot be reached");
   assert.deepEqual([...topology.view.members], [["n2", "n2:1"]]);

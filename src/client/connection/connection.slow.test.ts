@@ -185,9 +185,9 @@ test("bytes that are not RESP, or a reply without a command, close the connectio
 });
 
 test("non-RESP or unsolicited data directly after the HELLO reply fails the connection attempt", async () => {
-  for (const behind of ["+EXTRA\r\n", "garbage\r\n"]) {
+  for (const trailing of ["+EXTRA\r\n", "garbage\r\n"]) {
     await using server = await serveSockets((socket) => {
-      socket.once("data", () => socket.write(`%0\r\n${behind}`));
+      socket.once("data", () => socket.write(`%0\r\n${trailing}`));
     });
     await assert.rejects(open(server.port), { code: "BROKEN", applied: "no" });
   }

@@ -227,9 +227,9 @@ export class ConnectionPool {
     return undefined;
   }
 
-  #settled(asker: PoolWaiter): void {
-    asker.isOver = true;
-    asker.timer?.cancel();
+  #settled(requester: PoolWaiter): void {
+    requester.isOver = true;
+    requester.timer?.cancel();
     this.#waiting--;
   }
 }

@@ -87,21 +87,21 @@ function rangeWords(keys: string | Bounds): RequestArgument[] {
 }
 
 function readingOf<V extends Bulk>(reply: Reply, as: "text" | "bytes"): Reading<V> {
-  type Keys = readonly (readonly [Buffer, KeyFacts])[];
+  type Keys = readonly (readonly [Buffer, KeyRecord])[];
   const [revision, hasMore, keys, total] = reply as unknown as readonly [number, number, Keys, number?];
-  const entries = keys.map(([key, facts]) => entryOf<V>(key, facts, as));
+  const entries = keys.map(([key, record]) => entryOf<V>(key, record, as));
   return { revision, entries, hasMore: hasMore === 1, last: keys.at(-1)?.[0], total };
 }
 
 /** A key's state as sent by the server: type, value, create revision, mod revision, version and lease ID. */
-export type KeyFacts = readonly [Buffer, Buffer, number, number, number, number | bigint];
+export type KeyRecord = readonly [Buffer, Buffer, number, number, number, number | bigint];
 
-export function entryOf<V extends Bulk>(key: Buffer, facts: KeyFacts, as: "text" | "bytes"): KeyEntry<V> {
-  const [type, , created, revision, , lease] = facts;
+export function entryOf<V extends Bulk>(key: Buffer, record: KeyRecord, as: "text" | "bytes"): KeyEntry<V> {
+  const [type, , created, revision, , lease] = record;
   const entry = namedKey(key) as { -readonly [Field in keyof KeyEntry<V>]: KeyEntry<V>[Field] };
-  entry.value = valueIn<V>(facts, as);
+  entry.value = valueIn<V>(record, as);
   // Collections have an empty value, so the type only needs decoding for empty values.
-  const collection = facts[1].length === 0 ? type.toString() : "string";
+  const collection = record[1].length === 0 ? type.toString() : "string";
   if (collection !== "string") entry.collection = collection as CollectionType;
   entry.created = created;
   entry.revision = revision;
@@ -109,7 +109,7 @@ export function entryOf<V extends Bulk>(key: Buffer, facts: KeyFacts, as: "text"
   return entry;
 }
 
-export function valueIn<V extends Bulk>([, value]: KeyFacts, as: "text" | "bytes"): V {
+export function valueIn<V extends Bulk>([, value]: KeyRecord, as: "text" | "bytes"): V {
   return (as === "text" ? value.toString() : value) as V;
 }
 

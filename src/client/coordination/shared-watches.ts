@@ -7,13 +7,13 @@ import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Listener, Listening } from "../pubsub/listening.ts";
-import type { Coordinator, KeyFacts } from "./keys.ts";
+import type { Coordinator, KeyRecord } from "./keys.ts";
 
 export type RawChange = readonly [
   revision: number,
   key: Buffer,
-  state: KeyFacts | null,
-  before: KeyFacts | null,
+  state: KeyRecord | null,
+  before: KeyRecord | null,
 ];
 
 /** A batch of changes that contains only complete revisions. A watch resumes after `revision`. */

@@ -167,7 +167,7 @@ async function* batchesOf<V extends Bulk>(
 }
 
 interface DecodedChange<V> {
-  readonly told: KeyChange<V>;
+  readonly event: KeyChange<V>;
   readonly entry: KeyEntry<V> | undefined;
 }
 
@@ -176,9 +176,9 @@ function changeOf<V extends Bulk>(
   as: "text" | "bytes",
 ): DecodedChange<V> {
   const previous = before === null ? null : valueIn<V>(before, as);
-  if (state === null) return { told: deletionOf(namedKey(key), previous, revision), entry: undefined };
+  if (state === null) return { event: deletionOf(namedKey(key), previous, revision), entry: undefined };
   const entry = entryOf<V>(key, state, as);
-  return { told: settingOf(entry, previous, revision), entry };
+  return { event: settingOf(entry, previous, revision), entry };
 }
 
 function settingOf<V>(entry: KeyEntry<V>, previous: V | null, revision: number): KeyChange<V> {
@@ -194,8 +194,10 @@ function deletionOf<V>({ key, keyBytes }: NamedKey, previous: V | null, revision
 
 /** Sets `bookmark` on the last change of each revision. The server never splits a revision across batches. */
 function withBookmarks<V>(changes: readonly DecodedChange<V>[]): KeyChange<V>[] {
-  return changes.map(({ told }, i) =>
-    changes[i + 1]?.told.revision === told.revision ? told : Object.assign(told, { bookmark: told.revision }),
+  return changes.map(({ event }, i) =>
+    changes[i + 1]?.event.revision === event.revision
+      ? event
+      : Object.assign(event, { bookmark: event.revision }),
   );
 }
 
@@ -205,9 +207,9 @@ function endingAt<V>(bookmark: number, changes: readonly KeyChange<V>[]): KeyCha
 }
 
 function remember<V>(known: Map<string, KeyEntry<V>>, changes: readonly DecodedChange<V>[]): void {
-  for (const { told, entry } of changes) {
-    if (entry === undefined) known.delete(identityOf(told));
-    else known.set(identityOf(told), entry);
+  for (const { event, entry } of changes) {
+    if (entry === undefined) known.delete(identityOf(event));
+    else known.set(identityOf(event), entry);
   }
 }
 

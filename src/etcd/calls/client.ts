@@ -80,13 +80,13 @@ export class Client {
     bytes: Buffer,
     from: number,
     to: number,
-    asker: ReplyReceiver,
+    receiver: ReplyReceiver,
     isStale: boolean = false,
   ): void {
     const command = commandOf(subcommand);
     const writes = command.ignoresPause ? this.#keepAlives : this.#writes;
     const lane = command.isWrite ? writes : isStale ? this.#staleReads : this.#reads;
-    lane.submit(command, bytes, from, to, asker);
+    lane.submit(command, bytes, from, to, receiver);
   }
 
   /** Encodes a request, submits it and decodes the response. Rejects with EtcdError. */

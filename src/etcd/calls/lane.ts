@@ -68,13 +68,13 @@ export class RequestLane implements Origin {
   }
 
   /** Submits a command whose only argument is bytes[from, to). */
-  submit(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): void {
-    if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, asker)) {
+  submit(command: Command, bytes: Buffer, from: number, to: number, receiver: ReplyReceiver): void {
+    if (this.#held.size > 0 || !this.#offer(command, bytes, from, to, receiver)) {
       if (this.#heldBytes > limits.etcdHeldBytesMax) {
-        asker.refused(tooManyRequests);
+        receiver.refused(tooManyRequests);
         return;
       }
-      this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), receiver: asker });
+      this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), receiver });
       this.#heldBytes += to - from + heldOverhead;
     }
   }
@@ -122,44 +122,44 @@ export class RequestLane implements Origin {
    * Tries to submit a request. Returns false if it has to wait for `drain`. Admission control may drain other
    * lanes re-entrantly, so the shared `spareArgs` buffer is reserved for the duration of the call.
    */
-  #offer(command: Command, bytes: Buffer, from: number, to: number, asker: ReplyReceiver): boolean {
+  #offer(command: Command, bytes: Buffer, from: number, to: number, receiver: ReplyReceiver): boolean {
     const args = spareArgs ?? new Arguments();
     spareArgs = undefined;
     this.#isOffering = true;
     try {
       encode(args, command, bytes, from, to);
-      return this.#admitAndSubmit(command, args, asker);
+      return this.#admitAndSubmit(command, args, receiver);
     } finally {
       this.#isOffering = false;
       spareArgs = args;
     }
   }
 
-  #admitAndSubmit(command: Command, args: Arguments, asker: ReplyReceiver): boolean {
+  #admitAndSubmit(command: Command, args: Arguments, receiver: ReplyReceiver): boolean {
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
-      asker.refused(etcdError(decision));
+      receiver.refused(etcdError(decision));
       return true;
     }
     this.#request.command = command;
     this.#request.args = args;
     const verdict = this.#store.replica.submit(this.#request);
     if (verdict === FULL) return false;
-    if (verdict === LATER) this.#inFlight.push(asker);
-    else this.#deliver(asker);
+    if (verdict === LATER) this.#inFlight.push(receiver);
+    else this.#deliver(receiver);
     return true;
   }
 
   /** Passes the reply in `out` to its receiver. */
-  #deliver(asker: ReplyReceiver): void {
+  #deliver(receiver: ReplyReceiver): void {
     const { buffer, length, overflowed } = this.out;
-    if (overflowed || length === 0) asker.refused(stopped);
+    if (overflowed || length === 0) receiver.refused(stopped);
     else if (buffer[0] === bulk) {
       const from = buffer.indexOf(lineFeed) + 1;
       const revision = buffer.readUIntLE(from, revisionBytes);
-      asker.replied(revision, buffer, from + revisionBytes, length - 2);
-    } else asker.refused(etcdError(buffer.toString("utf8", 1, length - 2)));
+      receiver.replied(revision, buffer, from + revisionBytes, length - 2);
+    } else receiver.refused(etcdError(buffer.toString("utf8", 1, length - 2)));
     this.out.truncate(0);
     this.out.overflowed = false;
     // Return the buffer to the pool when no replies are pending.

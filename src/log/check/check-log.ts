@@ -54,14 +54,18 @@ interface Range {
 }
 
 /**
- * Scans the segments after the one whose file name is `behind` ("" for all segments). Adds a report for each
+ * Scans the segments after the one whose file name is `afterSegment` ("" for all segments). Adds a report for each
  * to `files`, up to and including the first corrupt one.
  */
-async function scanAfter(options: CheckLogOptions, behind: string, files: FileReport[]): Promise<ScannedLog> {
+async function scanAfter(
+  options: CheckLogOptions,
+  afterSegment: string,
+  files: FileReport[],
+): Promise<ScannedLog> {
   const ranges = new Map<string, Range>();
   const log = await scanLog({
     ...options,
-    behind,
+    afterSegment,
     onRecord({ index }, _bytes, _at, { file }) {
       const range = ranges.get(file);
       if (range === undefined) ranges.set(file, { from: index, to: index });

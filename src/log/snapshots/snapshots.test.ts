@@ -246,12 +246,12 @@ test("a delayed cleanup keeps the file of a snapshot that starts meanwhile", asy
   const disk = new SimDisk();
   const store = await open(disk);
   const list = disk.list.bind(disk);
-  let goOn = (): void => {};
+  let resume = (): void => {};
   const isHeldUp = new Promise<void>((heldUp) => {
     disk.list = async (path) => {
       disk.list = list;
       await new Promise<void>((resolve) => {
-        goOn = resolve;
+        resume = resolve;
         heldUp();
       });
       return list(path);
@@ -262,7 +262,7 @@ test("a delayed cleanup keeps the file of a snapshot that starts meanwhile", asy
   const receiving = store.receive();
   // Wait long enough for the file to be created if its creation did not wait for the cleanup.
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
-  goOn();
+  resume();
   await adding;
   await receiving;
   assert.ok((await list(directory)).includes("received.partial"));

@@ -22,7 +22,7 @@ export interface ScanOptions {
    * File name of a corrupt segment, such as "0000000000000001.log". If set, only the segments after it are
    * scanned.
    */
-  readonly behind?: string | undefined;
+  readonly afterSegment?: string | undefined;
   /** Called for every valid record in file order, including records that later entries have replaced. */
   readonly onRecord?: RecordVisitor | undefined;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
@@ -128,14 +128,15 @@ class Scan implements ScannedLog {
   }
 
   async run(): Promise<void> {
-    const { disk, directory, clusterId, behind = "" } = this.#options;
-    const segmentList = await SegmentList.read(disk, walDirectory(directory), clusterId, behind);
+    const { disk, directory, clusterId, afterSegment = "" } = this.#options;
+    const segmentList = await SegmentList.read(disk, walDirectory(directory), clusterId, afterSegment);
     const { segments, totalBytes, broken } = segmentList;
     this.segments = segments;
     this.#totalBytes = totalBytes;
     this.#isIncomplete = broken !== undefined;
     // A log that was never compacted starts with entry 1 or a base record (snapshot marker).
-    if (behind === "" && (segments[0]?.firstSequence ?? 1) === 1) this.runs.reset({ term: 0, index: 0 }, 0);
+    if (afterSegment === "" && (segments[0]?.firstSequence ?? 1) === 1)
+      this.runs.reset({ term: 0, index: 0 }, 0);
     for (const [i, segment] of segments.entries()) await this.#readSegment(segment, segments[i + 1]);
     // The index of the first missing entry is known only after all records before it were read.
     if (broken !== undefined) throw new LogDamage({ ...broken, index: this.runs.nextIndex });

@@ -87,7 +87,7 @@ async function judge(
 }
 
 /** Asserts that the log discards the torn write and accepts new entries after the remaining ones. */
-async function goOn(disk: SimDisk): Promise<void> {
+async function continueWriting(disk: SimDisk): Promise<void> {
   const log = await TestLog.open(disk, { segmentBytes });
   const kept = await allEntries(log.wal);
   const added = entry(log.wal.lastIndex + 1, 9, sparse(700));
@@ -116,7 +116,7 @@ test("a write torn at any byte is truncated, and all earlier data stays", async 
     for (let end = from; end <= to + 1; end++) {
       const torn = Buffer.concat([after.subarray(0, end), before.subarray(end)]);
       const disk = await judge(torn, acknowledged, history, `row ${row}, torn at ${end}`);
-      if (end % 16 === 0) await goOn(disk);
+      if (end % 16 === 0) await continueWriting(disk);
     }
   }
 });
@@ -130,7 +130,7 @@ test("a write with any subset of its sectors on disk is truncated, and all earli
     const first = Math.floor(from / sector);
     for (const versions of countings(2, Math.ceil(to / sector) - first)) {
       const what = `row ${row}, sectors ${versions}`;
-      await goOn(await judge(mixed(images, versions, first), acknowledged, history, what));
+      await continueWriting(await judge(mixed(images, versions, first), acknowledged, history, what));
     }
   }
 });
@@ -165,7 +165,7 @@ test("torn writes are truncated in long random sequences of writes, sectors and 
       if (random.chance(0.5))
         images.at(-1)!.copy(image, lastFrom - (lastFrom % sector), lastFrom - (lastFrom % sector), end);
       const disk = await judge(image, history.counts[kept]!, history, `run ${run}, mix ${mix}`);
-      if (mix === 0) await goOn(disk);
+      if (mix === 0) await continueWriting(disk);
     }
   }
 });
@@ -219,6 +219,6 @@ async function crashEverywhere(disk: SimDisk, acknowledged: number, history: His
     assert.equal(found.fault, undefined, what);
     assertEntries(found.entries, history.entries.slice(0, found.entries.length), what);
     assert.ok(found.entries.length >= acknowledged, what);
-    await goOn(after);
+    await continueWriting(after);
   }
 }

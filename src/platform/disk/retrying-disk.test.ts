@@ -44,57 +44,57 @@ function coded(code: string): (error: unknown) => boolean {
 test("a call is retried for a limited time, and this is reported once", async () => {
   const disk = new SimDisk();
   const clock = new HandClock();
-  const told: string[] = [];
-  const logger = { ...silentLogger, error: (line: string) => void told.push(line) };
-  const patient = new RetryingDisk(disk, clock, logger);
+  const logged: string[] = [];
+  const logger = { ...silentLogger, error: (line: string) => void logged.push(line) };
+  const retrying = new RetryingDisk(disk, clock, logger);
   disk.inject({ call: "list", code: "EMFILE", times: Number.POSITIVE_INFINITY });
-  const list = patient.list("/");
+  const list = retrying.list("/");
   const ms = await waited(clock, list);
   await assert.rejects(list, coded("EMFILE"));
   assert.ok(ms >= limits.diskRetryMsMax && ms < 2 * limits.diskRetryMsMax, `${ms} ms`);
-  assert.equal(told.length, 1);
-  assert.match(told[0]!, /^list \/: EMFILE: /);
+  assert.equal(logged.length, 1);
+  assert.match(logged[0]!, /^list \/: EMFILE: /);
 });
 
 test("unlimited retries stop on request", async () => {
   const disk = new SimDisk();
   const clock = new HandClock();
-  const patient = new RetryingDisk(disk, clock, silentLogger, Number.POSITIVE_INFINITY);
+  const retrying = new RetryingDisk(disk, clock, silentLogger, Number.POSITIVE_INFINITY);
   disk.inject({ call: "list", code: "ENOMEM", times: Number.POSITIVE_INFINITY });
-  const list = patient.list("/");
-  clock.after(20 * limits.diskRetryMsMax, () => patient.limitRetries());
+  const list = retrying.list("/");
+  clock.after(20 * limits.diskRetryMsMax, () => retrying.limitRetries());
   assert.ok((await waited(clock, list)) >= 20 * limits.diskRetryMsMax);
   await assert.rejects(list, coded("ENOMEM"));
 });
 
 test("a call that took effect but was reported as interrupted succeeds", async () => {
   const disk = new SimDisk();
-  const patient = new RetryingDisk(disk, systemClock, silentLogger);
+  const retrying = new RetryingDisk(disk, systemClock, silentLogger);
   const interrupt = (call: "open" | "rename" | "remove"): void =>
     disk.inject({ call, code: "EINTR", isDone: true });
   interrupt("open");
-  const file = await patient.open("/new", { mode: "create" });
+  const file = await retrying.open("/new", { mode: "create" });
   await written(file, Buffer.from("text"), 0);
   interrupt("rename");
-  await patient.rename("/new", "/old");
+  await retrying.rename("/new", "/old");
   assert.equal(String(disk.snapshotFiles().get("/old")), "text");
   // A call that had no effect is retried, and an existing file is never mistaken for a newly created one.
   disk.inject({ call: "open", code: "EINTR" });
-  await assert.rejects(patient.open("/old", { mode: "create" }), coded("EEXIST"));
+  await assert.rejects(retrying.open("/old", { mode: "create" }), coded("EEXIST"));
   interrupt("remove");
-  await patient.remove("/old");
-  assert.deepEqual(await patient.list("/"), []);
-  await assert.rejects(patient.remove("/old"), coded("ENOENT"));
-  await assert.rejects(patient.rename("/old", "/new"), coded("ENOENT"));
+  await retrying.remove("/old");
+  assert.deepEqual(await retrying.list("/"), []);
+  await assert.rejects(retrying.remove("/old"), coded("ENOENT"));
+  await assert.rejects(retrying.rename("/old", "/new"), coded("ENOENT"));
 });
 
 test("a partial write is completed, but a failed sync or a broken disk is not retried", async () => {
   const disk = new SimDisk();
-  const patient = new RetryingDisk(disk, systemClock, silentLogger);
-  const file = await patient.open("/file", { mode: "create", isSynchronous: true });
+  const retrying = new RetryingDisk(disk, systemClock, silentLogger);
+  const file = await retrying.open("/file", { mode: "create", isSynchronous: true });
   disk.inject({ call: "write", code: "EINTR", times: 2, afterBytes: 3 });
   await written(file, [Buffer.from("one "), Buffer.from("two")], 0);
-  await patient.syncDirectory("/");
+  await retrying.syncDirectory("/");
   assert.equal(String(disk.crash("all-lost").snapshotFiles().get("/file")), "one two");
   const next = new SimDisk();
   const other = await new RetryingDisk(next, systemClock, silentLogger).open("/file", { mode: "create" });

@@ -58,30 +58,30 @@ test("a leader's time shows the same millisecond as its wall clock, which has no
 test("a follower adopts the leader's time, regardless of its own clocks", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, first, false);
-  time.heard(500_000);
+  time.adoptLeaderTime(500_000);
   clocks.wall += 86_400_000;
   assert.equal(time.estimate(), 500_000);
   clocks.pass(1100);
   assert.equal(time.estimate(), 501_100);
   // This node's monotonic clock is 10% too fast. The leader's time corrects the estimate each time.
-  time.heard(501_000);
+  time.adoptLeaderTime(501_000);
   assert.equal(time.estimate(), 501_000);
   // Late and duplicate messages carry no new information.
   clocks.pass(100);
-  time.heard(500_500);
+  time.adoptLeaderTime(500_500);
   assert.equal(time.estimate(), 501_100);
 });
 
 test("a new leader continues from the highest estimate it knows", () => {
   const clocks = new Clocks();
   const time = new ClusterTime(clocks, first, false);
-  time.heard(500_000);
+  time.adoptLeaderTime(500_000);
   clocks.pass(300);
   time.leads = true;
   assert.equal(time.estimate(), 500_300);
   clocks.pass(1000);
   assert.equal(time.estimate(), 501_400);
-  time.heard(900_000);
+  time.adoptLeaderTime(900_000);
   assert.equal(time.estimate(), 501_400, "a leader ignores the time that others report");
   time.notBefore(502_000);
   assert.equal(time.estimate(), 502_000, "but what was applied has been seen");
@@ -103,7 +103,7 @@ class Leader {
       this.clocks.pass(10);
       this.#rightMs += 10;
       for (const [i, aheadMs] of this.others.entries())
-        if (aheadMs !== undefined) this.time.heardWall(`n${i}`, this.#rightMs + aheadMs);
+        if (aheadMs !== undefined) this.time.recordWallTime(`n${i}`, this.#rightMs + aheadMs);
       const wallAheadMs = this.time.correctedWallAheadMs(this.others.map((_, i) => `n${i}`));
       if (wallAheadMs === undefined) continue;
       this.engine.wallAheadMs = wallAheadMs;
@@ -231,11 +231,11 @@ test("the time that a leader's machine sleeps counts for durations, and causes n
 test("a member that slept counts its sleep time until the leader reports the time", () => {
   const machine = new Machine();
   const time = new ClusterTime(machine, { version: 2, wallAheadMs: 0 }, false);
-  time.heard(2_000_000);
+  time.adoptLeaderTime(2_000_000);
   machine.sleep(3_600_000);
   machine.pass(1);
   assert.equal(time.estimate(), 5_600_001);
-  time.heard(5_600_000);
+  time.adoptLeaderTime(5_600_000);
   assert.equal(time.estimate(), 5_600_000);
 });
 

@@ -119,7 +119,7 @@ export class ClusterTime {
    * Records another member's wall clock, if this node is the leader. Message delay makes a clock appear slow,
    * so if two readings differ by at most a second, the higher offset is kept.
    */
-  heardWall(from: NodeId, wallMs: number): void {
+  recordWallTime(from: NodeId, wallMs: number): void {
     if (!this.#leads) return;
     const aheadMs = wallMs - this.estimate();
     const beforeMs = this.#othersAheadMs.get(from) ?? Number.NEGATIVE_INFINITY;
@@ -138,7 +138,7 @@ export class ClusterTime {
   }
 
   /** Adopts the leader's time. A follower whose clock ran too fast steps back to it. */
-  heard(timeMs: number): void {
+  adoptLeaderTime(timeMs: number): void {
     if (this.#leads || timeMs <= this.#knownMs) return;
     if (timeMs < this.estimate()) reached("clock-ahead-of-leader");
     this.#knownMs = timeMs;

@@ -26,7 +26,7 @@ import type {
 import type { ClusterTime } from "../apply/cluster-time.ts";
 import { tickMs } from "../tick.ts";
 import { ConsensusLog } from "./consensus-log.ts";
-import type { ConsensusHost, FailureHandler, SnapshotKeeper } from "./host.ts";
+import type { ConsensusHost, FailureHandler, SnapshotInstaller } from "./host.ts";
 import { StoredLog } from "./log-view.ts";
 import { Pauses } from "./pauses.ts";
 import { Persister } from "./persister.ts";
@@ -56,7 +56,7 @@ export interface ConsensusParts {
   readonly commandMsMax: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly keeper: SnapshotKeeper;
+  readonly installer: SnapshotInstaller;
   readonly failures: FailureHandler;
 }
 
@@ -98,7 +98,7 @@ export class Consensus {
   #isStopped = false;
 
   constructor(parts: ConsensusParts, host: ConsensusHost, time: ClusterTime) {
-    const { config, restored, directory, log, clock, peers, logger, keeper } = parts;
+    const { config, restored, directory, log, clock, peers, logger, installer } = parts;
     this.#parts = parts;
     this.#host = host;
     this.#time = time;
@@ -138,7 +138,7 @@ export class Consensus {
       log,
       directory,
       peers,
-      keeper,
+      installer,
       pieceBytes: parts.snapshotPieceBytes,
       clock,
       logger,
@@ -148,7 +148,7 @@ export class Consensus {
     });
     peers.listen({
       received: (message) => {
-        this.#margin.observe(this.roster.heard(message.from));
+        this.#margin.observe(this.roster.recordContact(message.from));
         if (isReplication(message)) this.#gather(() => this.#received(message));
         else this.#input(() => this.#received(message));
       },
@@ -422,7 +422,7 @@ export class Consensus {
     switch (message.type) {
       case "consensus":
         this.#stepped(message.message, message.timeMs);
-        if (message.wallMs > 0) this.#time.heardWall(message.from, message.wallMs);
+        if (message.wallMs > 0) this.#time.recordWallTime(message.from, message.wallMs);
         break;
       case "snapshotPiece":
         this.#snapshots.receiver.received(message, this.#node.term);
@@ -451,7 +451,7 @@ export class Consensus {
   #stepped(message: Message, timeMs: number): void {
     this.#eventLog.message("←", message.from, message);
     this.#node.step(message);
-    if (message.from === this.#node.leaderId) this.#time.heard(timeMs);
+    if (message.from === this.#node.leaderId) this.#time.adoptLeaderTime(timeMs);
   }
 
   #load(load: Ready["loads"][number]): void {

@@ -11,11 +11,11 @@ import { Persister } from "./persister.ts";
 /** A persister over a log and a vote on a simulated disk, and what it has reported. */
 class Host {
   readonly disk: SimDisk;
-  readonly told: number[] = [];
+  readonly notified: number[] = [];
   readonly failures: unknown[] = [];
   readonly steps: string[] = [];
   /** Called for each reported write. */
-  onTold: (write: Write) => void = () => {};
+  onNotified: (write: Write) => void = () => {};
   install: (snapshot: Snapshot) => Promise<void> = async () => {};
   #persister!: Persister;
   #log!: TestLog;
@@ -40,9 +40,9 @@ class Host {
         host.steps.push(`snapshot ${snapshot.index}`);
       },
       onPersisted: (write) => {
-        host.told.push(write.number);
+        host.notified.push(write.number);
         host.steps.push(`write ${write.number}`);
-        host.onTold(write);
+        host.onNotified(write);
       },
       onFailed: (error) => host.failures.push(error),
     });
@@ -77,14 +77,14 @@ test("a reported write survives any crash at that moment, and writes are reporte
   for (const kind of crashKinds) {
     const host = await Host.open();
     const images: [Write, SimDisk][] = [];
-    host.onTold = (write) => images.push([write, host.disk.afterCrash(kind)]);
+    host.onNotified = (write) => images.push([write, host.disk.afterCrash(kind)]);
     host.begin({ hardState: inTerm(1, "n1") });
     host.begin({ entries: [entry(1), entry(2)] });
     host.begin({ entries: [entry(3)] });
     host.begin({ hardState: inTerm(2), entries: [entry(4, 2)] });
     host.begin({ entries: [entry(5, 2)] });
-    await host.until(() => host.told.length === 5);
-    assert.deepEqual(host.told, [1, 2, 3, 4, 5]);
+    await host.until(() => host.notified.length === 5);
+    assert.deepEqual(host.notified, [1, 2, 3, 4, 5]);
     const indexes = [0, 2, 3, 4, 5];
     for (const [write, disk] of images) {
       const { term, entries } = await found(disk);
@@ -101,7 +101,7 @@ test("no log is ever ahead of the term that is on the disk", async () => {
     for (const kind of crashKinds) images.push(host.disk.afterCrash(kind));
   };
   for (let term = 1; term <= 3; term++) host.begin({ hardState: inTerm(term), entries: [entry(term, term)] });
-  await host.until(() => host.told.length === 3);
+  await host.until(() => host.notified.length === 3);
   host.disk.onCall = undefined;
   assert.ok(images.length > 50);
   // A start refuses a vote that is older than the log.
@@ -114,7 +114,7 @@ test("writes that arrive while term and vote are being saved wait, and do not re
   host.begin({ entries: [entry(2)] });
   host.begin({ hardState: inTerm(2) });
   assert.equal(host.log.lastIndex, 0);
-  await host.until(() => host.told.length === 3);
+  await host.until(() => host.notified.length === 3);
   assert.ok(host.steps.indexOf("term 1") < host.steps.indexOf("write 1"));
   assert.ok(host.steps.indexOf("term 2") < host.steps.indexOf("write 3"));
 });
@@ -128,7 +128,7 @@ test("a snapshot is installed before the entries after it are written", async ()
   const snapshot = { index: 7, term: 1, configuration: { members: [] } };
   host.begin({ hardState: inTerm(1), snapshot, entries: [entry(8)] });
   host.begin({ entries: [entry(9)] });
-  await host.until(() => host.told.length === 2);
+  await host.until(() => host.notified.length === 2);
   assert.deepEqual(host.steps, ["term 1", "snapshot 7", "write 1", "write 2"]);
   assert.deepEqual([host.log.firstIndex, host.log.lastIndex], [8, 9]);
 });
@@ -137,10 +137,10 @@ test("a write with no new data is reported too, but not before earlier writes", 
   const host = await Host.open();
   host.begin({ entries: [entry(1)] });
   host.begin({});
-  assert.deepEqual(host.told, []);
-  await host.until(() => host.told.length === 2);
+  assert.deepEqual(host.notified, []);
+  await host.until(() => host.notified.length === 2);
   host.begin({});
-  assert.deepEqual(host.told, [1, 2, 3]);
+  assert.deepEqual(host.notified, [1, 2, 3]);
 });
 
 test("a failure to save term and vote is reported once, and no write is reported afterwards", async () => {
@@ -154,18 +154,18 @@ test("a failure to save term and vote is reported once, and no write is reported
   await host.log.sync();
   assert.equal(host.failures.length, 1);
   assert.equal(host.log.lastIndex, 1);
-  assert.ok(!host.told.some((number) => number > 1), `${host.told}`);
+  assert.ok(!host.notified.some((number) => number > 1), `${host.notified}`);
 });
 
 test("a write that a failed log did not accept is never reported", async () => {
   const host = await Host.open();
   host.begin({ entries: [entry(1)] });
-  await host.until(() => host.told.length === 1);
+  await host.until(() => host.notified.length === 1);
   host.disk.inject({ call: "write", path: ".log", code: "EIO", times: Number.POSITIVE_INFINITY });
   host.begin({ entries: [entry(2)] });
   await host.log.sync().catch(() => {});
   host.begin({ entries: [entry(3)] });
   host.begin({});
   await new Promise((resolve) => setImmediate(resolve));
-  assert.deepEqual(host.told, [1]);
+  assert.deepEqual(host.notified, [1]);
 });

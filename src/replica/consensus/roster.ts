@@ -35,7 +35,7 @@ export class Roster {
    * Records a message from a member. Returns the time since its last one if heartbeats or their replies were
    * due meanwhile, and 0 otherwise.
    */
-  heard(id: NodeId): number {
+  recordContact(id: NodeId): number {
     const silentMs = this.nowMs - (this.#lastContactMs.get(id) ?? this.nowMs);
     const hasRestarted = this.#refused.size > 0 && this.#refused.delete(id);
     const { leaderId } = this.#node;

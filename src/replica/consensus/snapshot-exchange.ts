@@ -10,7 +10,7 @@ import type { RawNode } from "../../raft/raw-node.ts";
 import type { Snapshot } from "../../raft/types.ts";
 import { SnapshotReceiver } from "../snapshots/snapshot-receiver.ts";
 import { SnapshotSender } from "../snapshots/snapshot-sender.ts";
-import type { SnapshotKeeper } from "./host.ts";
+import type { SnapshotInstaller } from "./host.ts";
 import type { StoredLog } from "./log-view.ts";
 
 export interface SnapshotExchangeParts {
@@ -19,7 +19,7 @@ export interface SnapshotExchangeParts {
   readonly log: Wal;
   readonly directory: DataDirectory;
   readonly peers: Peers;
-  readonly keeper: SnapshotKeeper;
+  readonly installer: SnapshotInstaller;
   /** Bytes of snapshot data per message. */
   readonly pieceBytes: number;
   readonly clock: Clock;
@@ -47,14 +47,14 @@ export class SnapshotExchange {
   #isClosed = false;
 
   constructor(parts: SnapshotExchangeParts) {
-    const { node, directory, peers, keeper, pieceBytes, clock, logger, input } = parts;
+    const { node, directory, peers, installer, pieceBytes, clock, logger, input } = parts;
     const store = directory.snapshots;
     const bytesPerSecond = limits.snapshotSendBytesPerSecond;
     this.#parts = parts;
     this.sender = new SnapshotSender(
       { store, pieceBytes, bytesPerSecond, clock, peers, logger },
       (id, isDone) => {
-        if (isDone) keeper.sendsSnapshot();
+        if (isDone) installer.sendsSnapshot();
         input(() => node.reportSnapshot(id, isDone));
       },
     );
@@ -70,23 +70,23 @@ export class SnapshotExchange {
    * instead.
    */
   send(message: InstallSnapshot): void {
-    const { keeper, node } = this.#parts;
-    if (keeper.isCorrupt) node.reportSnapshot(message.to, false);
+    const { installer, node } = this.#parts;
+    if (installer.isCorrupt) node.reportSnapshot(message.to, false);
     else {
-      keeper.sendsSnapshot();
+      installer.sendsSnapshot();
       this.sender.send(message);
     }
   }
 
   /** Replaces the log and the engine's state with the received snapshot. Resolves when it is durable and loaded. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { log, keeper } = this.#parts;
+    const { log, installer } = this.#parts;
     assert(this.#loading === undefined, "one snapshot is loaded at a time");
     this.#loading = "install";
     await this.receiver.adopt(snapshot);
     log.reset(snapshot);
     await log.sync();
-    if (!this.#isClosed) await keeper.install(snapshot);
+    if (!this.#isClosed) await installer.install(snapshot);
     this.#loading = undefined;
   }
 
@@ -101,7 +101,7 @@ export class SnapshotExchange {
    * it can still repair a corrupt state.
    */
   #arrived(message: InstallSnapshot): void {
-    const { node, view, keeper, input, onRepaired, onFailed } = this.#parts;
+    const { node, view, installer, input, onRepaired, onFailed } = this.#parts;
     // Ignore a snapshot during a repair. The leader resends it if it is still needed.
     if (this.#loading === "repair") return;
     input(() => node.step(message));
@@ -109,7 +109,7 @@ export class SnapshotExchange {
     const isInLog =
       snapshot.index <= node.status().applyIndex && view.termOf(snapshot.index) === snapshot.term;
     if (!isInLog || this.#loading !== undefined || this.#isClosed) return;
-    const repaired = keeper.repair(snapshot, () => this.receiver.adopt(snapshot));
+    const repaired = installer.repair(snapshot, () => this.receiver.adopt(snapshot));
     if (repaired === undefined) return;
     this.#loading = "repair";
     this.receiver.hold();

@@ -15,7 +15,7 @@ export interface HoldersParts {
 
 interface Waiting {
   readonly index: LogIndex;
-  readonly heard: (others: number) => void;
+  readonly onCount: (others: number) => void;
   /** The count that was reported last. */
   others: number;
 }
@@ -43,13 +43,13 @@ export class Holders {
     this.#parts = parts;
   }
 
-  /** Starts a count. Calls `heard` immediately, and again whenever the count grows, until `end` is called. */
-  count(heard: (others: number) => void): Count {
+  /** Starts a count. Calls `onCount` immediately, and again whenever the count grows, until `end` is called. */
+  count(onCount: (others: number) => void): Count {
     const { index } = this.#parts.progress.applied;
-    const waiting: Waiting = { index, heard, others: this.#countHolders(index) };
+    const waiting: Waiting = { index, onCount, others: this.#countHolders(index) };
     if (this.#waiting.size === 0) this.#ticksToPoll = 0;
     this.#waiting.add(waiting);
-    heard(waiting.others);
+    onCount(waiting.others);
     this.#poll();
     return { end: () => void this.#waiting.delete(waiting) };
   }
@@ -60,7 +60,7 @@ export class Holders {
       const others = this.#countHolders(waiting.index);
       if (others <= waiting.others) continue;
       waiting.others = others;
-      waiting.heard(others);
+      waiting.onCount(others);
     }
   }
 

@@ -45,7 +45,7 @@ export class LagHistory {
   }
 
   /** Returns the lag of a member whose log ends at `index`, when the leader's ends at `last`. */
-  behind(index: LogIndex, last: LogIndex, nowMs: number): Lag {
+  lagAt(index: LogIndex, last: LogIndex, nowMs: number): Lag {
     const entries = Math.max(0, last - index);
     const at = this.#markAfter(index);
     const mark = this.#marks[at];

@@ -137,8 +137,8 @@ async function save({ snapshots }: DataDirectory, index: number): Promise<void> 
   const image = new SnapshotImage(client.engine);
   const writer = await snapshots.create(metaOf(client.engine, index));
   writer.isUnthrottled = true;
-  for (let goesOn = true; goesOn; ) {
-    goesOn = image.next(100);
+  for (let hasMore = true; hasMore; ) {
+    hasMore = image.next(100);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) await writer.write(chunk);
   }
   image.close();

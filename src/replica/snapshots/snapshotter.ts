@@ -75,9 +75,9 @@ export class Snapshotter {
     return this.#parts.store.newest()?.createdWallMs ?? 0;
   }
 
-  /** Takes a snapshot, or joins the one in progress. With `hurries` it is written without throttling. */
-  save(hurries: boolean): Promise<void> {
-    this.#isUnthrottled ||= hurries;
+  /** Takes a snapshot, or joins the one in progress. With `isUnthrottled` it is written without throttling. */
+  save(isUnthrottled: boolean): Promise<void> {
+    this.#isUnthrottled ||= isUnthrottled;
     if (!this.isSaving) {
       this.isSaving = true;
       this.#current = this.#save();

@@ -62,7 +62,7 @@ const stateFile = "recovery.kvorum";
  * IDs continue above any that the lost members could have assigned.
  */
 export class Survivor {
-  readonly facts: SurvivorInfo;
+  readonly info: SurvivorInfo;
   readonly #parts: SurvivorParts;
   readonly #release: () => Promise<void>;
   /** The state to write to recovery.kvorum; undefined if that file is already complete. */
@@ -70,12 +70,12 @@ export class Survivor {
 
   private constructor(
     parts: SurvivorParts,
-    facts: SurvivorInfo,
+    info: SurvivorInfo,
     release: () => Promise<void>,
     state: State | undefined,
   ) {
     this.#parts = parts;
-    this.facts = facts;
+    this.info = info;
     this.#release = release;
     this.#state = state;
   }
@@ -126,8 +126,8 @@ export class Survivor {
           "ERR",
           `${nodeId} is the only voter already: start it, there is nothing to recover`,
         );
-      const facts: SurvivorInfo = { ...survivorInfoOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
-      return new Survivor(parts, facts, () => directory.close(), { engine, meta });
+      const info: SurvivorInfo = { ...survivorInfoOf(nodeId, meta), ...(knownLoss && { knownLoss }) };
+      return new Survivor(parts, info, () => directory.close(), { engine, meta });
     } catch (error) {
       await directory.close();
       throw error;
@@ -142,7 +142,7 @@ export class Survivor {
     const file = join(directory, stateFile);
     if (this.#state !== undefined) await writeState(this.#parts, this.#state);
     const state = await verifySnapshot(disk, file, (fraction) => onProgress(fraction / 2));
-    const options = { ...this.#parts, file, nodeId: this.facts.nodeId };
+    const options = { ...this.#parts, file, nodeId: this.info.nodeId };
     const meta = await replaceWithBackup(options, state, { isRecovering: true }, (fraction) =>
       onProgress((1 + fraction) / 2),
     );

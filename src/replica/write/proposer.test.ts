@@ -71,12 +71,12 @@ class Node {
   /** Proposes with this batch at the head of the new ones. Returns whether it was accepted. */
   offer(batch: Batch): boolean {
     this.#first = batch;
-    this.goOn();
+    this.resume();
     this.#first = undefined;
     return batch.isProposed;
   }
 
-  goOn(): void {
+  resume(): void {
     this.#proposer.run();
   }
 
@@ -95,7 +95,7 @@ class Node {
   write(value = "v"): Batch {
     const { open } = this.#line;
     this.#line.addWrite(encodeCall(["SET", "k", value]), 0, {} as Origin, 0);
-    this.goOn();
+    this.resume();
     return open;
   }
 
@@ -169,7 +169,7 @@ test("the leader gets one batch at a time: the next after it confirms that it pr
   assert.equal(node.reply(2, "notLeader"), false);
   assert.equal(node.numbering.isIdle, false);
   node.clock.move(200);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 2, 2]);
 });
 
@@ -177,11 +177,11 @@ test("an unanswered batch is resent after a timeout, and not before", () => {
   const node = Node.withSession();
   node.offer(node.batch());
   node.clock.move(100);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1]);
   node.clock.move(100);
-  node.goOn();
-  node.goOn();
+  node.resume();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 1]);
 });
 
@@ -194,12 +194,12 @@ test("a new leader gets all unapplied batches in order, whatever the previous on
   }
   node.numbering.settled(batches[0]!);
   node.follow(2, undefined);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 2, 3]);
   node.follow(2, "n3");
-  node.goOn();
+  node.resume();
   node.reply(2);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 2, 3, 2, 3]);
   assert.equal(node.sent.at(-1)!.to, "n3");
 });
@@ -314,7 +314,7 @@ test("each batch is applied once and in order, despite leader changes and messag
       else if (kind === 2) node.clock.move(100);
       else if (kind === 3 && waiting.length > 0) {
         if (node.offer(waiting[0]!)) waiting.shift();
-      } else node.goOn();
+      } else node.resume();
       for (const message of node.sent.splice(0) as Forward[]) late.push(message);
       if (late.length > 0 && random.chance(0.6)) {
         const [message] = random.chance(0.3) ? [late[0]!] : late.splice(random.below(late.length), 1);
@@ -347,7 +347,7 @@ test("a batch forwarded to another node stays unchanged when this node proposes 
     return 1;
   };
   node.lead(2);
-  node.goOn();
+  node.resume();
   assert.equal(node.proposed.length, 1);
   assert.deepEqual(sent!.payload, before);
 });
@@ -384,7 +384,7 @@ test("a follower forwards a write at once, and collects later ones until it is a
   node.write();
   assert.deepEqual(node.numbers, [1]);
   node.numbering.settled(first);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 2]);
   assert.equal(second.writes, 2);
 });
@@ -399,6 +399,6 @@ test("a follower does not hold back a large batch, or wait for a slow commit", (
   node.write();
   assert.deepEqual(node.numbers, [1, 2]);
   node.clock.move(50);
-  node.goOn();
+  node.resume();
   assert.deepEqual(node.numbers, [1, 2, 3]);
 });

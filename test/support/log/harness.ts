@@ -186,7 +186,7 @@ export class LogModel {
   /** Applies a log record: an entry, or a base record, which restarts the log after a snapshot. */
   apply(record: Entry): void {
     if (record.kind === entryKinds.base) {
-      this.beginBehind(record);
+      this.beginAfter(record);
       return;
     }
     if (this.firstIndex === undefined || record.index < this.firstIndex) {
@@ -197,7 +197,7 @@ export class LogModel {
     this.entries.push(record);
   }
 
-  beginBehind(base: EntryId): void {
+  beginAfter(base: EntryId): void {
     this.firstIndex = base.index + 1;
     this.entries = [];
   }

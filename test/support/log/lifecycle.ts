@@ -28,7 +28,7 @@ export interface Promised {
  * log must equal the result of some prefix of those records, and that prefix must include every acknowledged
  * record.
  */
-export class Life {
+export class LogLifecycle {
   disk: SimDisk;
   readonly fsync: "always" | "interval";
   #log: TestLog | undefined;

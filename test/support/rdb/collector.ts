@@ -16,7 +16,7 @@ type Element = string | readonly [string, number] | readonly [string, string, nu
 export class Collector implements FileSink {
   readonly values: Value[] = [];
   readonly keys: (KeyMetadata & { readonly key: string })[] = [];
-  readonly facts: Map<string, string> = new Map();
+  readonly auxFields: Map<string, string> = new Map();
   readonly others: string[] = [];
   #elements: Element[] = [];
   #field = "";
@@ -48,12 +48,12 @@ export class Collector implements FileSink {
     this.others.push(what);
   }
 
-  fact(name: string, value: string): void {
-    this.facts.set(name, value);
+  aux(name: string, value: string): void {
+    this.auxFields.set(name, value);
   }
 
-  key(facts: KeyMetadata, bytes: Buffer, from: number, to: number): void {
-    this.keys.push({ key: bytes.toString("latin1", from, to), ...facts });
+  key(auxFields: KeyMetadata, bytes: Buffer, from: number, to: number): void {
+    this.keys.push({ key: bytes.toString("latin1", from, to), ...auxFields });
   }
 
   library(bytes: Buffer, from: number, to: number): void {

@@ -66,14 +66,14 @@ export class Replay {
 
   /** Loads the RDB preamble into the store. Resolves with its length in bytes. */
   async #loadPreamble(path: string, progress: Progress): Promise<number> {
-    const underway = new InFlightWrites();
-    const sink = new FileCopy((db, words) => this.#store.call(db, words), this.#report, underway);
+    const inFlight = new InFlightWrites();
+    const sink = new FileCopy((db, words) => this.#store.call(db, words), this.#report, inFlight);
     const onPiece = async (done: number, total: number): Promise<void> => {
-      await underway.waitForCapacity();
+      await inFlight.waitForCapacity();
       progress(done, total);
     };
     const length = await readRdb(path, sink, onPiece, true);
-    await underway.end();
+    await inFlight.end();
     for (const code of sink.libraries) await this.#execute([...loadLibrary, code]);
     return length;
   }
@@ -102,8 +102,8 @@ export class Replay {
 
   /** Executes a RESTORE in several writes, for a value that exceeds the per-command element limit. */
   async #restoreInParts(db: number, [, key, ttl, payload, ...options]: readonly Buffer[]): Promise<Reply> {
-    const underway = new InFlightWrites();
-    const writer = new KeyWriter(underway, this.#report);
+    const inFlight = new InFlightWrites();
+    const writer = new KeyWriter(inFlight, this.#report);
     let problem = "";
     writer.setDestination({
       ask: this.#store.open(db),
@@ -116,7 +116,7 @@ export class Replay {
     } catch (error) {
       problem = problemOf(error);
     }
-    await underway.end();
+    await inFlight.end();
     if (problem !== "") return new ReplyError(problem);
     const isAbsolute = options.some((option) => /^absttl$/i.test(String(option)));
     return Number(ttl) === 0

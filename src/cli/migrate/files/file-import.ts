@@ -35,9 +35,9 @@ export class FileImport implements Source {
     const check = new FileCheck();
     await this.#read("checking", check, new InFlightWrites());
     if (isMirror && check.keys === 0) throw refusalToEmpty();
-    const underway = new InFlightWrites();
-    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, underway);
-    await this.#read("copying", copy, underway);
+    const inFlight = new InFlightWrites();
+    const copy = new FileCopy((db, words) => cluster.ask(db, words), report, inFlight);
+    await this.#read("copying", copy, inFlight);
     if (!skipsFunctions) await new LibraryTransfer(this.#parts).copy(copy.libraries);
     if (!isMirror) return;
     await this.#forEachForeign(check.keys, async (db, key) => {
@@ -47,9 +47,9 @@ export class FileImport implements Source {
 
   async compare(): Promise<void> {
     if (await this.#importAof("compare")) return;
-    const underway = new InFlightWrites();
-    const comparison = new FileComparison(this.#parts, underway);
-    await this.#read("comparing", comparison, underway);
+    const inFlight = new InFlightWrites();
+    const comparison = new FileComparison(this.#parts, inFlight);
+    await this.#read("comparing", comparison, inFlight);
     const { cluster, report } = this.#parts;
     const sizes = await Promise.all(comparison.there.map((_, db) => cluster.size(db)));
     if (sizes.some((size, db) => size > comparison.there[db]!))
@@ -95,14 +95,14 @@ export class FileImport implements Source {
     }
   }
 
-  async #read(what: string, sink: FileSink, underway: InFlightWrites): Promise<void> {
+  async #read(what: string, sink: FileSink, inFlight: InFlightWrites): Promise<void> {
     const { name, bars } = this.#parts;
     await bars.begin(what);
     await readRdb(name, sink, async (done, total) => {
       this.#checkOpen();
-      await underway.waitForCapacity();
+      await inFlight.waitForCapacity();
       bars.update(done, total);
     });
-    await underway.end();
+    await inFlight.end();
   }
 }

@@ -33,7 +33,7 @@ export class FileCheck implements FileSink {
     return noStreamSink;
   }
   unknown(): void {}
-  fact(): void {}
+  aux(): void {}
   library(): void {}
   skipped(): void {}
 }
@@ -44,8 +44,8 @@ export class FileCopy extends KeyWriter implements FileSink {
   readonly #call: Call;
   readonly #report: ImportReport;
 
-  constructor(call: Call, report: ImportReport, underway: InFlightWrites) {
-    super(underway, report);
+  constructor(call: Call, report: ImportReport, inFlight: InFlightWrites) {
+    super(inFlight, report);
     this.#call = call;
     this.#report = report;
   }
@@ -67,7 +67,7 @@ export class FileCopy extends KeyWriter implements FileSink {
     });
   }
 
-  fact(): void {}
+  aux(): void {}
 
   library(bytes: Buffer, from: number, to: number): void {
     this.libraries.push(Buffer.from(bytes.subarray(from, to)));
@@ -86,15 +86,15 @@ export class FileComparison extends Fingerprint implements FileSink {
   /** The source code of the file's function libraries. */
   readonly libraries: Buffer[] = [];
   readonly #parts: SourceParts;
-  readonly #underway: InFlightWrites;
+  readonly #inFlight: InFlightWrites;
   #db = 0;
   #deadline = 0;
   #key: Buffer = Buffer.alloc(0);
 
-  constructor(parts: SourceParts, underway: InFlightWrites) {
+  constructor(parts: SourceParts, inFlight: InFlightWrites) {
     super();
     this.#parts = parts;
-    this.#underway = underway;
+    this.#inFlight = inFlight;
   }
 
   key({ db, deadline }: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void {
@@ -109,14 +109,14 @@ export class FileComparison extends Fingerprint implements FileSink {
     if (hasPassed(this.#deadline)) return;
     const wanted = { value: this.text, deadline: this.#deadline || -1 };
     const group = { keys: [this.#key], isLarge: this.bytes > valueBytesMax };
-    this.#underway.add(this.bytes, this.#compare(this.#db, group, wanted));
+    this.#inFlight.add(this.bytes, this.#compare(this.#db, group, wanted));
   }
 
   override unknown(what: string): void {
     this.#parts.report.add(cannotHold(what), this.#db, this.#key);
   }
 
-  fact(): void {}
+  aux(): void {}
   library(bytes: Buffer, from: number, to: number): void {
     this.libraries.push(Buffer.from(bytes.subarray(from, to)));
   }

@@ -41,7 +41,7 @@ export class KeyTransfer {
   readonly #parts: SourceParts;
   readonly #source: KeySource;
   readonly #leased: SourceLeases | undefined;
-  readonly #underway = new InFlightWrites();
+  readonly #inFlight = new InFlightWrites();
 
   constructor(parts: SourceParts, source: KeySource, leased?: SourceLeases) {
     this.#parts = parts;
@@ -133,7 +133,7 @@ export class KeyTransfer {
           }
       };
       await Promise.all(Array.from({ length: readers }, read));
-      await this.#underway.end();
+      await this.#inFlight.end();
     }
   }
 
@@ -154,11 +154,11 @@ export class KeyTransfer {
         if (problem === "") report.copied++;
         else report.add(problem, db, key);
       });
-      this.#underway.add(bytesOf(from), write);
+      this.#inFlight.add(bytesOf(from), write);
       // A large value is written in parts with a separate in-flight limit, so wait until it is done.
       if (group.isLarge) await write;
     }
-    await this.#underway.waitForCapacity();
+    await this.#inFlight.waitForCapacity();
   }
 
   /** Writes a key to the cluster. Resolves with an error message, or with "" on success. */
@@ -173,8 +173,8 @@ export class KeyTransfer {
       if (!isTooLarge(reply) && !isRecentDump(dump, 0, dump.length)) return reply.message;
     }
     let problem = "";
-    const underway = new InFlightWrites();
-    const writer = new KeyWriter(underway, this.#parts.report);
+    const inFlight = new InFlightWrites();
+    const writer = new KeyWriter(inFlight, this.#parts.report);
     writer.setDestination({
       ask,
       key,
@@ -182,11 +182,11 @@ export class KeyTransfer {
       done: (reason) => (problem = reason),
     });
     try {
-      await readValue(dump, source, key, writer, () => underway.waitForCapacity());
+      await readValue(dump, source, key, writer, () => inFlight.waitForCapacity());
     } catch (error) {
       problem = problemOf(error);
     }
-    await underway.end();
+    await inFlight.end();
     return problem;
   }
 

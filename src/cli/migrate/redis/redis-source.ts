@@ -123,7 +123,7 @@ export class RedisSource implements KeySource {
       if (words[0] === "PEXPIRETIME" && this.#isOld) return deadlineFrom(await link.ask(["PTTL", words[1]!]));
       const reply = await link.ask(words);
       const isRefused = reply instanceof ReplyError && fatalErrors.test(reply.message);
-      if (isRefused && !dispensable.has(String(words[0]))) throw this.#refusal(reply, words);
+      if (isRefused && !optionalCommands.has(String(words[0]))) throw this.#refusal(reply, words);
       return reply;
     };
   }
@@ -149,9 +149,9 @@ export class RedisSource implements KeySource {
   async writes(): Promise<string | undefined> {
     if (this.#kvorum !== undefined) return undefined;
     const answers = await this.#askAll(this.#db ?? 0, ["INFO", "persistence"]);
-    const facts = answers.map((text) => String(text).match(writeFacts) ?? []);
-    const isKnown = facts.every((found) => found.length === 3 && found.join().includes("in_progress:0"));
-    return isKnown ? facts.join() : undefined;
+    const counters = answers.map((text) => String(text).match(writeCounters) ?? []);
+    const isKnown = counters.every((found) => found.length === 3 && found.join().includes("in_progress:0"));
+    return isKnown ? counters.join() : undefined;
   }
 
   close(reason: string): void {
@@ -251,5 +251,5 @@ const fatalErrors = /^(?:NO(?!GROUP)[A-Z]+|LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|E
  * Commands that are allowed to fail. Without MEMORY, sizes are guessed; without HPEXPIRETIME, hash fields get
  * no TTL.
  */
-const dispensable: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
-const writeFacts = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;
+const optionalCommands: ReadonlySet<string> = new Set(["MEMORY", "HPEXPIRETIME"]);
+const writeCounters = /^rdb_(?:changes_since_last_save|last_save_time|bgsave_in_progress):.*$/gm;

@@ -1,6 +1,6 @@
 import { splitRules } from "../../../engine/state/users/user-rules.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
-import { factsOf } from "../pages.ts";
+import { replyFieldsOf } from "../pages.ts";
 
 /** ACL SETUSER rules by user or role name. Names and rules are raw bytes, held as latin1 strings. */
 export type RulesByName = ReadonlyMap<string, readonly string[]>;
@@ -46,7 +46,7 @@ export const requirepass: readonly string[] = ["CONFIG", "GET", "requirepass"];
  * set.
  */
 export function hasRequirepass(reply: Reply): boolean {
-  return reply instanceof ReplyError || String(factsOf(reply).requirepass ?? "") !== "";
+  return reply instanceof ReplyError || String(replyFieldsOf(reply).requirepass ?? "") !== "";
 }
 
 /** Decodes a name held as latin1 bytes to UTF-8 text for display. */

@@ -5,7 +5,7 @@ import { settingForForeignName } from "../settings/suggestions.ts";
  * Rewrites a Commander error, such as "error: unknown option '--lisen'\n(Did you mean --listen?)", as one
  * line that says what to do. `args` is the command line and `topic` is its subcommand.
  */
-export function wrongUsage(text: string, args: readonly string[], topic: string): string {
+export function usageError(text: string, args: readonly string[], topic: string): string {
   const line = text
     .replace(/^error: /, "")
     .trim()

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { type CrashKind, crashKinds } from "../../../sim/disk/crash.ts";
 import { SimDisk } from "../../../sim/disk/disk.ts";
-import { Life, type Promised } from "../../../test/support/log/lifecycle.ts";
+import { LogLifecycle, type Promised } from "../../../test/support/log/lifecycle.ts";
 import { hardPayloads, sparse } from "../../../test/support/log/shapes.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import type { DiskCall } from "../../platform/disk/disk.ts";
@@ -13,32 +13,32 @@ import { DiskError } from "../../platform/disk/disk.ts";
  * A short workload that covers group commit, rollover, large records, truncation, snapshots, compaction and
  * resets.
  */
-async function shortLife(life: Life): Promise<void> {
-  await life.open();
-  life.append(sparse(10));
-  life.append(sparse(600, [3, 1]), sparse(0), sparse(40));
-  await life.log.settled();
-  life.append(sparse(900), Buffer.alloc(1000, "x"), sparse(448));
-  life.overwrite(2, sparse(77));
-  await life.log.settled();
-  life.log.clock.move(1000);
-  life.append(sparse(5), Buffer.alloc(6000, "larger than a segment"), sparse(5));
-  await life.log.settled();
-  life.snapshot();
-  life.overwrite(3, sparse(9));
-  await life.compact(2);
-  life.append(sparse(300), sparse(300), sparse(300), sparse(300));
-  await life.log.wal.close();
-  await life.open();
-  life.append(sparse(10));
-  life.reset(5);
-  life.append(sparse(20), sparse(2000), sparse(20));
-  await life.log.settled();
-  life.snapshot();
-  life.append(sparse(200));
-  await life.compact(0);
-  life.append(sparse(1));
-  await life.log.settled();
+async function runUntilCrash(lifecycle: LogLifecycle): Promise<void> {
+  await lifecycle.open();
+  lifecycle.append(sparse(10));
+  lifecycle.append(sparse(600, [3, 1]), sparse(0), sparse(40));
+  await lifecycle.log.settled();
+  lifecycle.append(sparse(900), Buffer.alloc(1000, "x"), sparse(448));
+  lifecycle.overwrite(2, sparse(77));
+  await lifecycle.log.settled();
+  lifecycle.log.clock.move(1000);
+  lifecycle.append(sparse(5), Buffer.alloc(6000, "larger than a segment"), sparse(5));
+  await lifecycle.log.settled();
+  lifecycle.snapshot();
+  lifecycle.overwrite(3, sparse(9));
+  await lifecycle.compact(2);
+  lifecycle.append(sparse(300), sparse(300), sparse(300), sparse(300));
+  await lifecycle.log.wal.close();
+  await lifecycle.open();
+  lifecycle.append(sparse(10));
+  lifecycle.reset(5);
+  lifecycle.append(sparse(20), sparse(2000), sparse(20));
+  await lifecycle.log.settled();
+  lifecycle.snapshot();
+  lifecycle.append(sparse(200));
+  await lifecycle.compact(0);
+  lifecycle.append(sparse(1));
+  await lifecycle.log.settled();
 }
 
 /** The disk after a crash, and what had been acknowledged by then. */
@@ -52,18 +52,18 @@ interface Crash {
 /** Simulates every kind of crash at each disk call of a workload. */
 async function crashesOf(fsync: "always" | "interval", seeds: number): Promise<Crash[]> {
   const disk = new SimDisk();
-  const life = new Life(disk, fsync);
+  const lifecycle = new LogLifecycle(disk, fsync);
   const crashes: Crash[] = [];
   disk.onCall = (number, call, path) => {
     for (const kind of crashKinds) {
       const isChance = kind === "subset" || kind === "torn";
       for (let seed = 1; seed <= (isChance ? seeds : 1); seed++) {
         const what = `${kind}, seed ${seed}, at call ${number}: ${call} ${path}`;
-        crashes.push({ what, kind, after: disk.afterCrash(kind, { seed }), promised: life.promised() });
+        crashes.push({ what, kind, after: disk.afterCrash(kind, { seed }), promised: lifecycle.promised() });
       }
     }
   };
-  await shortLife(life);
+  await runUntilCrash(lifecycle);
   return crashes;
 }
 
@@ -72,7 +72,7 @@ for (const fsync of ["always", "interval"] as const) {
     const crashes = await crashesOf(fsync, 3);
     assert.ok(crashes.length > 1000);
     for (const { what, kind, after, promised } of crashes) {
-      const next = new Life(after, fsync);
+      const next = new LogLifecycle(after, fsync);
       next.crashed(after, kind, promised);
       await next.open().catch((error) => assert.fail(`${what}: ${error}`));
       next.append(sparse(3), sparse(700));
@@ -132,15 +132,15 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 ) as fc.Arbitrary<Step>;
 
 /** A series of process runs. Each ends in a crash, and the next continues from the resulting disk. */
-class Lives {
-  readonly life: Life;
+class CrashSeries {
+  readonly lifecycle: LogLifecycle;
   /** Resolves when the process dies. */
   #death: Promise<void> = new Promise(() => {});
   /** What the crashed process had acknowledged. */
   #will: { after: SimDisk; kind: CrashKind; promised: Promised } | undefined;
 
   constructor(seed: number, fsync: "always" | "interval") {
-    this.life = new Life(new SimDisk({ seed }), fsync);
+    this.lifecycle = new LogLifecycle(new SimDisk({ seed }), fsync);
   }
 
   async run(steps: readonly Step[]): Promise<void> {
@@ -148,13 +148,13 @@ class Lives {
     for (const each of steps) await this.#survive(() => this.#perform(each));
     this.#die("all-lost");
     await this.#begin();
-    await this.life.compare(1000);
+    await this.lifecycle.compare(1000);
   }
 
   /** Runs a task, and continues with the next process if this one crashes during it. */
   async #survive(task: () => Promise<void> | void): Promise<void> {
     await Promise.race([this.#attempt(task), this.#death]);
-    if (this.#will === undefined && this.life.isFailed) this.#die("process");
+    if (this.#will === undefined && this.lifecycle.isFailed) this.#die("process");
     if (this.#will !== undefined) await this.#begin();
   }
 
@@ -170,44 +170,44 @@ class Lives {
 
   #die(kind: CrashKind): void {
     if (this.#will !== undefined) return;
-    const { life } = this;
-    this.#will = { kind, promised: life.promised(), after: life.disk.crash(kind) };
+    const { lifecycle } = this;
+    this.#will = { kind, promised: lifecycle.promised(), after: lifecycle.disk.crash(kind) };
   }
 
   async #begin(): Promise<void> {
     do {
       const will = this.#will;
-      if (will !== undefined) this.life.crashed(will.after, will.kind, will.promised);
+      if (will !== undefined) this.lifecycle.crashed(will.after, will.kind, will.promised);
       this.#will = undefined;
       this.#death = new Promise(() => {});
-      await this.#attempt(() => this.life.open());
+      await this.#attempt(() => this.lifecycle.open());
     } while (this.#will !== undefined);
   }
 
   async #perform(step: Step): Promise<void> {
-    const { life } = this;
-    if (step.do === "append") life.append(...step.payloads.map((shape) => shapes[shape]!));
-    if (step.do === "overwrite") life.overwrite(step.count, shapes[step.payload]!);
-    if (step.do === "settle") await life.log.settled();
-    if (step.do === "tick") life.log.clock.move(1000);
-    if (step.do === "snapshot") life.snapshot();
-    if (step.do === "compact") await life.compact(step.count);
-    if (step.do === "compare") await life.compare(200 * step.count);
-    if (step.do === "reset") life.reset(step.count + 1);
+    const { lifecycle } = this;
+    if (step.do === "append") lifecycle.append(...step.payloads.map((shape) => shapes[shape]!));
+    if (step.do === "overwrite") lifecycle.overwrite(step.count, shapes[step.payload]!);
+    if (step.do === "settle") await lifecycle.log.settled();
+    if (step.do === "tick") lifecycle.log.clock.move(1000);
+    if (step.do === "snapshot") lifecycle.snapshot();
+    if (step.do === "compact") await lifecycle.compact(step.count);
+    if (step.do === "compare") await lifecycle.compare(200 * step.count);
+    if (step.do === "reset") lifecycle.reset(step.count + 1);
     if (step.do === "crash") this.#dieSoon(step.kind, step.calls);
-    if (step.do === "fail") life.disk.inject({ call: step.call, nth: step.calls + 1, code: "EIO" });
+    if (step.do === "fail") lifecycle.disk.inject({ call: step.call, nth: step.calls + 1, code: "EIO" });
     if (step.do === "pass") {
       const { call, code, afterBytes } = step;
-      life.disk.inject({ call, nth: step.calls + 1, times: 3, code, afterBytes });
+      lifecycle.disk.inject({ call, nth: step.calls + 1, times: 3, code, afterBytes });
     }
     if (step.do === "reopen") {
-      await life.log.wal.close();
-      await life.open();
+      await lifecycle.log.wal.close();
+      await lifecycle.open();
     }
   }
 
   #dieSoon(kind: CrashKind, calls: number): void {
-    const { disk } = this.life;
+    const { disk } = this.lifecycle;
     const last = disk.calls + calls + 1;
     this.#death = new Promise((resolve) => {
       disk.onCall = (number) => {
@@ -223,7 +223,7 @@ for (const fsync of ["always", "interval"] as const) {
   test(`fsync ${fsync}: process runs with crashes and failures in any order lose no acknowledged data`, async () => {
     const steps = fc.array(step, { maxLength: 40 });
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, (seed, list) => new Lives(seed, fsync).run(list)),
+      fc.asyncProperty(fc.nat(), steps, (seed, list) => new CrashSeries(seed, fsync).run(list)),
       { numRuns: testSize(150, 400) },
     );
   });
