@@ -195,6 +195,8 @@ export const stepsPerGeoSearch = 50_000;
 export const stepsPerGeoPoint = 500;
 /** Steps for one pass over all registers of a HyperLogLog, to decode, encode or evaluate them. */
 export const stepsPerRegisterPass = 30_000;
+/** Steps to throw and catch the error for an invalid payload. Most are for its stack trace. */
+export const stepsPerThrow = 25_000;
 /** Steps to set up the encoder of DUMP and to write the footer. */
 export const stepsPerDump = 1_200;
 

@@ -69,3 +69,13 @@ test("one command is charged all of its work, even if that is most of the time l
   const steps = members.length * stepsPerChange;
   withLimits({ transactionWorkMax: 2 * steps }, () => assert.ok(stepsOf(client, ["FLUSHDB"]) > steps));
 });
+
+test("rejecting a corrupt payload counts towards the time limit", () => {
+  for (const words of [
+    ["RESTORE", "k", 0, "corrupt"],
+    ["FUNCTION", "RESTORE", "corrupt"],
+  ]) {
+    const item = itemOf(Array(2_000).fill(words));
+    assert.match(carryOut(clientWithTimeLimit(40).engine, item), /^-EXECABORT.* takes longer than 40 ms/);
+  }
+});

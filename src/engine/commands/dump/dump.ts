@@ -4,7 +4,13 @@ import { decodeDump, dumpFooterBytes, finishDump, isStreamDump, wrongFooter } fr
 import { RdbInput } from "../../../rdb/input.ts";
 import { Output } from "../../../rdb/output.ts";
 import { ValueWriter } from "../../../rdb/write-value.ts";
-import { stepsPerChange, stepsPerDump, stepsPerDumpedElement, stepsPerHashedByte } from "../../costs.ts";
+import {
+  stepsPerChange,
+  stepsPerDump,
+  stepsPerDumpedElement,
+  stepsPerHashedByte,
+  stepsPerThrow,
+} from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -300,6 +306,7 @@ function recordAccess(x: Execution, { idleSeconds, frequency }: typeof options =
  */
 function replyError(x: Execution, error: unknown): void {
   if (!(error instanceof KvorumError)) throw error;
+  x.extraWork += stepsPerThrow;
   x.out.error(error.message.startsWith(badFormat) ? `ERR ${badFormat}` : `${error.code} ${error.message}`);
 }
 

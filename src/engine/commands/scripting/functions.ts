@@ -13,6 +13,7 @@ import {
   stepsPerMs,
   stepsPerPackedByte,
   stepsPerPatternStep,
+  stepsPerThrow,
 } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -305,6 +306,7 @@ function restore(x: Execution): void {
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     addWork(x, args.lengthOf(2) * stepsPerCompiledByte);
+    x.extraWork += stepsPerThrow;
     out.error(`${error.code} ${error.message}`);
     return;
   }
