@@ -96,7 +96,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
     count: seeds ?? (minutes === undefined ? 1 : Number.POSITIVE_INFINITY),
     minutes: minutes ?? Number.POSITIVE_INFINITY,
     threads: Math.max(1, threads),
-    patienceMs: patience === undefined ? simLimits.seedMsMax : patience * 1000,
+    timeoutMs: patience === undefined ? simLimits.seedMsMax : patience * 1000,
     shrinks: shrink === true,
     run: {
       ...(seconds !== undefined && { seconds }),

@@ -69,7 +69,7 @@ for (const [name, lines] of Object.entries(printed)) {
 }
 
 /** The examples that run until they are stopped, and what the test does to them. */
-const lives: Readonly<Record<string, () => Promise<void>>> = {
+const serviceChecks: Readonly<Record<string, () => Promise<void>>> = {
   configuration: async () => {
     const shop = start("configuration");
     await shop.sees(/Shop begins with a burst of 10/);
@@ -128,11 +128,11 @@ const lives: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
-for (const [name, live] of Object.entries(lives)) test(`examples/${name} does what it says`, live);
+for (const [name, check] of Object.entries(serviceChecks)) test(`examples/${name} does what it says`, check);
 
 test("examples are short, import the package as its users do, and are listed", () => {
   const list = readFileSync(join(root, "examples/README.md"), "utf8");
-  assert.deepEqual(names.sort(), [...Object.keys(printed), ...Object.keys(lives)].sort());
+  assert.deepEqual(names.sort(), [...Object.keys(printed), ...Object.keys(serviceChecks)].sort());
   for (const name of names) {
     const source = readFileSync(join(root, `examples/${name}.ts`), "utf8");
     assert.ok(source.split("\n").length < 80, name);

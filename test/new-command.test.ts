@@ -55,13 +55,13 @@ test("its limits apply: wrong arguments, long keys, full memory, and work in a t
 
 test("its changes are reported under its registered event name", () => {
   const client = new EngineClient();
-  const heard: Change[] = [];
+  const received: Change[] = [];
   client.run("SET", "k", "v");
-  client.engine.changes.listen((changes) => heard.push(...changes));
+  client.engine.changes.listen((changes) => received.push(...changes));
   client.run("SHOUT", "k");
   client.run("SHOUT", "absent");
   assert.deepEqual(
-    heard.map(({ event, key }) => `${event} ${key}`),
+    received.map(({ event, key }) => `${event} ${key}`),
     ["shout k"],
   );
 });

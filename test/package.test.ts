@@ -29,6 +29,6 @@ test("compilers that do not read `exports` find the same types", () => {
   assert.deepEqual({ types, default: main }, client);
   const named = Object.entries(others as Record<string, { types: string }>);
   assert.deepEqual(typesVersions, {
-    "*": Object.fromEntries(named.map(([name, door]) => [name.slice(2), [door.types]])),
+    "*": Object.fromEntries(named.map(([name, entryPoint]) => [name.slice(2), [entryPoint.types]])),
   });
 });

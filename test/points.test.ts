@@ -43,12 +43,12 @@ test("each checklist item and each kind of storm fault leads to a named state", 
 });
 
 test("an observer is notified of each state, and of none after it is removed", () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   reached("leader-gone");
-  observeReached((point) => told.push(point));
+  observeReached((point) => reported.push(point));
   reached("leader-gone");
   reached("torn-tail-cut");
   observeReached(undefined);
   reached("leader-gone");
-  assert.deepEqual(told, ["leader-gone", "torn-tail-cut"]);
+  assert.deepEqual(reported, ["leader-gone", "torn-tail-cut"]);
 });

@@ -18,7 +18,7 @@ interface CoordinationCalls extends Calls {
   /** Writes a key if it exists, and reads it. Resolves with whether it existed. */
   transaction(key: string, value: string): Promise<boolean>;
   /** Resolves when the watch is established. */
-  watch(key: string, told: () => void): Promise<void>;
+  watch(key: string, onEvent: () => void): Promise<void>;
 }
 
 type ConnectedClient = Calls & Partial<CoordinationCalls> & AsyncDisposable;
@@ -48,11 +48,11 @@ const clients: Readonly<Record<ClientKind, Connect>> = {
         const checked = client.transaction().if(key, "present");
         return (await checked.do((tx) => tx.set(key, value).get(key)).commit()).held;
       },
-      async watch(key, told) {
+      async watch(key, onEvent) {
         const changes = client.watch(key);
         await changes.ready;
         void (async () => {
-          for await (const _ of changes) told();
+          for await (const _ of changes) onEvent();
         })();
       },
     };
@@ -80,8 +80,8 @@ const clients: Readonly<Record<ClientKind, Connect>> = {
         const checked = client.if(key, "Version", ">", 0);
         return (await checked.then(client.put(key).value(value), client.get(key)).commit()).succeeded;
       },
-      async watch(key, told) {
-        (await client.watch().key(key).create()).on("put", told);
+      async watch(key, onEvent) {
+        (await client.watch().key(key).create()).on("put", onEvent);
       },
     };
     return { ...calls, [Symbol.asyncDispose]: async () => client.close() };

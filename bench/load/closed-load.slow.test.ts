@@ -40,7 +40,7 @@ test("so does kvorum, for reads from all its members", async () => {
   using folders = new DataFolders();
   await using cluster = await Cluster.start(kvorumVoters, 3, () => folders.make());
   await fill(await cluster.leader(), { from: 0, to: 300 });
-  const target = { ports: cluster.seats.map(({ port }) => port), pids: cluster.pids };
+  const target = { ports: cluster.specs.map(({ port }) => port), pids: cluster.pids };
   const load = { protocol: "redis", connections: 6, requests: 300 } as const;
   await closedLoad(target, { ...load, command: "get", keys: 300 });
   const { opsPerSecond } = await closedLoad(target, { ...load, command: "stale-get", keys: 300 });
@@ -52,7 +52,7 @@ test("so does kvorum, for reads from all its members", async () => {
 test("each watch tells each change", async () => {
   using folders = new DataFolders();
   await using cluster = await Cluster.start(kvorumForEtcd, 1, () => folders.make());
-  const target = { ports: cluster.seats.map(({ etcdPort }) => etcdPort), pids: cluster.pids };
+  const target = { ports: cluster.specs.map(({ etcdPort }) => etcdPort), pids: cluster.pids };
   for (const watchers of [1, 250]) {
     const { opsPerSecond, latencyMs } = await watchLoad(target, { watchers, changes: 5 });
     assert.ok(opsPerSecond > 0 && latencyMs.p50 <= latencyMs.max);

@@ -61,11 +61,11 @@ export async function measured(
   const startedAt = performance.now();
   const serverBefore = cpuMicros(pids);
   const generatorBefore = endedChildrenMicros();
-  const told = await generator();
+  const report = await generator();
   const elapsedMicros = (performance.now() - startedAt) * 1_000;
   const serverMicros = cpuMicros(pids) - serverBefore;
   return {
-    ...told,
+    ...report,
     cpuMicrosPerOp: serverMicros / requests,
     serverBusy: serverMicros / elapsedMicros,
     generatorBusy: (endedChildrenMicros() - generatorBefore) / elapsedMicros,

@@ -55,10 +55,10 @@ export class WriteLane {
   #send: Send | undefined;
   #port = 0;
   #isWaiting = false;
-  #isGoingHome = false;
+  #isReturningHome = false;
   #isStopping = false;
   #lastMs = performance.now();
-  #patience: NodeJS.Timeout | undefined;
+  #timeout: NodeJS.Timeout | undefined;
   acknowledged = 0;
   /** The longest interval without an acknowledgement, and the error count, since they were last reset. */
   longestMs = 0;
@@ -70,7 +70,7 @@ export class WriteLane {
   }
 
   get isHome(): boolean {
-    return this.#port === 0 && this.#send !== undefined && !this.#isGoingHome;
+    return this.#port === 0 && this.#send !== undefined && !this.#isReturningHome;
   }
 
   get isStopped(): boolean {
@@ -78,8 +78,8 @@ export class WriteLane {
   }
 
   /** Returns to the home member with the next write. */
-  goHome(): void {
-    this.#isGoingHome = this.#port !== 0;
+  returnHome(): void {
+    this.#isReturningHome = this.#port !== 0;
   }
 
   /** Stops once the write in flight is acknowledged. */
@@ -107,8 +107,8 @@ export class WriteLane {
   }
 
   #waitFor(socket: net.Socket): void {
-    clearTimeout(this.#patience);
-    this.#patience = setTimeout(() => socket === this.#socket && this.#failed(), answerMs);
+    clearTimeout(this.#timeout);
+    this.#timeout = setTimeout(() => socket === this.#socket && this.#failed(), answerMs);
   }
 
   #write(): void {
@@ -123,7 +123,7 @@ export class WriteLane {
     this.#lastMs = nowMs;
     this.acknowledged++;
     this.#isWaiting = false;
-    clearTimeout(this.#patience);
+    clearTimeout(this.#timeout);
     setTimeout(() => this.#next(), this.#options.paceMs);
   }
 
@@ -131,7 +131,7 @@ export class WriteLane {
     // The connection broke in the meantime, and its replacement has already sent the write.
     if (this.#isWaiting) return;
     if (this.#isStopping) this.#leave();
-    else if (this.#isGoingHome) this.#goTo(0);
+    else if (this.#isReturningHome) this.#switchTo(0);
     else if (this.#send !== undefined) this.#write();
   }
 
@@ -140,13 +140,13 @@ export class WriteLane {
     this.#leave();
     // A stopping lane keeps retrying until its write in flight is acknowledged.
     if (this.isStopped) return;
-    setTimeout(() => this.#goTo((this.#port + 1) % this.#options.ports.length), retryMs);
+    setTimeout(() => this.#switchTo((this.#port + 1) % this.#options.ports.length), retryMs);
   }
 
-  #goTo(port: number): void {
+  #switchTo(port: number): void {
     this.#leave();
     this.#port = port;
-    if (port === 0) this.#isGoingHome = false;
+    if (port === 0) this.#isReturningHome = false;
     this.#connect();
   }
 
@@ -154,7 +154,7 @@ export class WriteLane {
     const socket = this.#socket;
     this.#socket = undefined;
     this.#send = undefined;
-    clearTimeout(this.#patience);
+    clearTimeout(this.#timeout);
     socket?.destroy();
   }
 }

@@ -30,20 +30,20 @@ async function outlives(
 ): Promise<void> {
   using folders = new DataFolders();
   await using cluster = await Cluster.start(kind, 1, () => folders.make());
-  const [seat] = cluster.seats;
-  using load = new WriteLoad({ protocol, ports: [seat!.port], clients: 3, paceMs: 2 });
-  await load.goHome();
+  const [spec] = cluster.specs;
+  using load = new WriteLoad({ protocol, ports: [spec!.port], clients: 3, paceMs: 2 });
+  await load.returnHome();
   await load.mark();
   assert.equal((await load.report()).errors, 0);
   await load.mark();
-  await cluster.kill(seat!);
+  await cluster.kill(spec!);
   await pause(awayMs);
-  cluster.start(seat!);
+  cluster.start(spec!);
   const waits = await load.report();
   assert.equal(waits.longestMs.length, 3);
   for (const ms of waits.longestMs) assert.ok(ms >= awayMs, `${ms} ms`);
   assert.ok(waits.errors >= 3, `${waits.errors} errors`);
   const acknowledged = await load.stop();
   assert.ok(acknowledged > 0);
-  assert.equal(await keysIn(seat!.port), acknowledged);
+  assert.equal(await keysIn(spec!.port), acknowledged);
 }

@@ -40,7 +40,7 @@ export class WriteLoad implements Disposable {
   }
 
   /** Resolves when all clients are writing to their home members again. */
-  async goHome(): Promise<void> {
+  async returnHome(): Promise<void> {
     await this.#order("home");
   }
 

@@ -2,7 +2,7 @@ import { assert } from "../../src/base/assert.ts";
 import { stepsPerMs } from "../../src/engine/costs.ts";
 import { encodeTransaction } from "../../src/engine/executor/transaction.ts";
 import type { Arguments } from "../../src/protocol/arguments.ts";
-import { carryOut } from "../../test/support/engine/costly-transactions.ts";
+import { execute } from "../../test/support/engine/costly-transactions.ts";
 import { newestClient } from "../../test/support/engine/harness.ts";
 import { workedMs } from "../../test/support/engine/work.ts";
 import { compileTemplate, dataSets, type Repeated } from "../load/costed-commands.ts";
@@ -70,7 +70,7 @@ export class WorkTimer {
   #execute(item: Arguments): Timing {
     const engine = this.#engine;
     const [cpuBefore, clockBefore] = [workedMs(), performance.now()];
-    const reply = carryOut(engine, item);
+    const reply = execute(engine, item);
     // CPU time includes V8's background threads, and elapsed time includes other processes.
     const realMs = Math.min(workedMs() - cpuBefore, performance.now() - clockBefore);
     assert(/^\*\d+\r\n[^-]/.test(reply), `a workload failed: ${reply}`);

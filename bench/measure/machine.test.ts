@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMachineTimes } from "./disturbance.ts";
-import { etcdVersionOf, processorOf, redisVersionOf, shortRelease } from "./machine.ts";
+import { cpuModelOf, etcdVersionOf, redisVersionOf, shortRelease } from "./machine.ts";
 
 test("the machine is named by its kind alone", () => {
   assert.equal(
-    processorOf("processor\t: 0\nmodel name\t: Intel(R) Xeon(R) CPU\nflags\t: fpu\n"),
+    cpuModelOf("processor\t: 0\nmodel name\t: Intel(R) Xeon(R) CPU\nflags\t: fpu\n"),
     "Intel Xeon CPU",
   );
-  assert.equal(processorOf("processor\t: 0\nBogoMIPS\t: 50.00\n"), process.arch);
+  assert.equal(cpuModelOf("processor\t: 0\nBogoMIPS\t: 50.00\n"), process.arch);
   assert.equal(shortRelease("6.1.0-18-cloud-amd64"), "6.1");
 });
 

@@ -16,13 +16,13 @@ export interface Machine {
 }
 
 export function describeMachine(): Machine {
-  const processorInfo = readFileSync("/proc/cpuinfo", "latin1");
+  const cpuInfo = readFileSync("/proc/cpuinfo", "latin1");
   return {
     // Count all CPUs, not the available ones, since this process is pinned away from the servers' core.
     cores: os.cpus().length,
     memoryGiB: Math.round(os.totalmem() / 2 ** 30),
-    processor: processorOf(processorInfo),
-    isVirtual: /^flags\s*:.*\bhypervisor\b/m.test(processorInfo),
+    processor: cpuModelOf(cpuInfo),
+    isVirtual: /^flags\s*:.*\bhypervisor\b/m.test(cpuInfo),
     kernel: `${os.type()} ${shortRelease(os.release())}`,
     versions: {
       kvorum: version,
@@ -36,8 +36,8 @@ export function describeMachine(): Machine {
 }
 
 /** Returns the CPU model, or the architecture if /proc/cpuinfo does not name one. */
-export function processorOf(processorInfo: string): string {
-  const name = /^model name\s*:\s*(.+)$/m.exec(processorInfo)?.[1] ?? "";
+export function cpuModelOf(cpuInfo: string): string {
+  const name = /^model name\s*:\s*(.+)$/m.exec(cpuInfo)?.[1] ?? "";
   return name.replace(/\((?:R|TM)\)/gi, "").trim() || process.arch;
 }
 

@@ -16,9 +16,9 @@ export interface MemberSpec {
 /** The product-specific part of a cluster: how to start and probe its members. */
 export interface ClusterKind {
   readonly name: string;
-  command(seat: MemberSpec, seats: readonly MemberSpec[]): string[];
+  command(spec: MemberSpec, specs: readonly MemberSpec[]): string[];
   /** Sets up anything that must exist before the members start. */
-  prepare?(seats: readonly MemberSpec[]): Promise<void>;
+  prepare?(specs: readonly MemberSpec[]): Promise<void>;
   /** Rejects until the member on this port serves clients and has caught up. */
   serves(port: number): Promise<unknown>;
   leads(port: number): Promise<boolean>;
@@ -26,41 +26,41 @@ export interface ClusterKind {
 
 /** A cluster of servers that share their cores with the load generator. Disposal kills them all. */
 export class Cluster implements AsyncDisposable {
-  readonly seats: readonly MemberSpec[];
+  readonly specs: readonly MemberSpec[];
   readonly #kind: ClusterKind;
   readonly #programs: Map<MemberSpec, Program> = new Map();
 
-  private constructor(kind: ClusterKind, seats: readonly MemberSpec[]) {
+  private constructor(kind: ClusterKind, specs: readonly MemberSpec[]) {
     this.#kind = kind;
-    this.seats = seats;
+    this.specs = specs;
   }
 
   /** Starts a new cluster and waits until all members serve clients. */
   static async start(kind: ClusterKind, size: number, dataFolder: () => string): Promise<Cluster> {
-    const seats: MemberSpec[] = [];
+    const specs: MemberSpec[] = [];
     for (let i = 1; i <= size; i++) {
       const [port, peerPort, etcdPort] = [await lastingPort(), await lastingPort(), await lastingPort()];
-      seats.push({ id: `n${i}`, port, peerPort, etcdPort, folder: dataFolder() });
+      specs.push({ id: `n${i}`, port, peerPort, etcdPort, folder: dataFolder() });
     }
-    await kind.prepare?.(seats);
-    const cluster = new Cluster(kind, seats);
-    for (const seat of seats) cluster.start(seat);
-    for (const seat of seats) await cluster.serves(seat);
+    await kind.prepare?.(specs);
+    const cluster = new Cluster(kind, specs);
+    for (const spec of specs) cluster.start(spec);
+    for (const spec of specs) await cluster.serves(spec);
     return cluster;
   }
 
   /** The commands that started the members. PORT stands for a port, and DATA for a folder. */
   get commands(): string[] {
     const placeless = (word: string): string =>
-      this.seats.reduce(
+      this.specs.reduce(
         (text, { port, peerPort, etcdPort, folder }) =>
           text
             .replace(folder, "DATA")
             .replaceAll(new RegExp(`\\b(${port}|${peerPort}|${etcdPort})\\b`, "g"), "PORT"),
         word,
       );
-    return this.seats.map((seat) =>
-      shown(pinned(sharedCores, this.#kind.command(seat, this.seats).map(placeless))),
+    return this.specs.map((spec) =>
+      shown(pinned(sharedCores, this.#kind.command(spec, this.specs).map(placeless))),
     );
   }
 
@@ -68,25 +68,25 @@ export class Cluster implements AsyncDisposable {
     return [...this.#programs.values()].map(({ pid }) => pid);
   }
 
-  start(seat: MemberSpec): void {
-    this.#programs.set(seat, new Program(sharedCores, this.#kind.command(seat, this.seats)));
+  start(spec: MemberSpec): void {
+    this.#programs.set(spec, new Program(sharedCores, this.#kind.command(spec, this.specs)));
   }
 
-  async serves(seat: MemberSpec): Promise<void> {
+  async serves(spec: MemberSpec): Promise<void> {
     await this.#programs
-      .get(seat)!
-      .answers(`${this.#kind.name} ${seat.id}`, () => this.#kind.serves(seat.port));
+      .get(spec)!
+      .answers(`${this.#kind.name} ${spec.id}`, () => this.#kind.serves(spec.port));
   }
 
-  async kill(seat: MemberSpec): Promise<void> {
-    await this.#programs.get(seat)!.end("SIGKILL");
-    this.#programs.delete(seat);
+  async kill(spec: MemberSpec): Promise<void> {
+    await this.#programs.get(spec)!.end("SIGKILL");
+    this.#programs.delete(spec);
   }
 
   /** Returns the current leader. Rejects if there is none. */
   async leader(): Promise<MemberSpec> {
-    for (const seat of this.#programs.keys()) {
-      if (await this.#kind.leads(seat.port)) return seat;
+    for (const spec of this.#programs.keys()) {
+      if (await this.#kind.leads(spec.port)) return spec;
     }
     throw new Error(`${this.#kind.name} has no leader`);
   }

@@ -3,11 +3,11 @@ import type { ClusterKind } from "./cluster.ts";
 /** Debian's etcd with default durability: it syncs every write on a majority before responding. */
 export const etcdVoters: ClusterKind = {
   name: "etcd",
-  command: ({ id, port, peerPort, folder }, seats) => [
+  command: ({ id, port, peerPort, folder }, specs) => [
     ...["etcd", "--name", id, "--data-dir", folder, "--log-level", "error"],
     ...["--listen-client-urls", url(port), "--advertise-client-urls", url(port)],
     ...["--listen-peer-urls", url(peerPort), "--initial-advertise-peer-urls", url(peerPort)],
-    ...["--initial-cluster", seats.map((seat) => `${seat.id}=${url(seat.peerPort)}`).join(",")],
+    ...["--initial-cluster", specs.map((spec) => `${spec.id}=${url(spec.peerPort)}`).join(",")],
     // Long runs exceed the default quota. Production clusters of any size raise it too.
     ...["--quota-backend-bytes", String(8 * 1024 ** 3)],
   ],

@@ -5,10 +5,10 @@ import { kvorumProgram } from "./kvorum.ts";
 /** Voters from this checkout, which sync every write on a majority before replying. */
 export const kvorumVoters: ClusterKind = {
   name: "kvorum",
-  command: (seat, seats) => [
-    ...kvorumMember(seat, "always"),
+  command: (spec, specs) => [
+    ...kvorumMember(spec, "always"),
     "--cluster",
-    seats.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(","),
+    specs.map(({ id, peerPort }) => `${id}=127.0.0.1:${peerPort}`).join(","),
   ],
   // The read is linearizable, so it succeeds only on a member that knows its leader and has caught up.
   serves: (port) => ask(port, "GET", "no such key"),
@@ -18,9 +18,9 @@ export const kvorumVoters: ClusterKind = {
 /** kvorum voters that also serve etcd clients. */
 export const kvorumForEtcd: ClusterKind = {
   ...kvorumVoters,
-  command: (seat, seats) => [
-    ...kvorumVoters.command(seat, seats),
-    ...["--etcd-listen", `127.0.0.1:${seat.etcdPort}`],
+  command: (spec, specs) => [
+    ...kvorumVoters.command(spec, specs),
+    ...["--etcd-listen", `127.0.0.1:${spec.etcdPort}`],
   ],
 };
 
@@ -28,10 +28,10 @@ export const kvorumForEtcd: ClusterKind = {
 export function kvorumBehind(host: string): ClusterKind {
   return {
     ...kvorumVoters,
-    command: (seat, seats) => [
-      ...kvorumMember(seat, "always"),
-      ...["--announce", `${host}:${seat.port}`],
-      ...["--cluster", seats.map(({ id, peerPort }) => `${id}=${host}:${peerPort}`).join(",")],
+    command: (spec, specs) => [
+      ...kvorumMember(spec, "always"),
+      ...["--announce", `${host}:${spec.port}`],
+      ...["--cluster", specs.map(({ id, peerPort }) => `${id}=${host}:${peerPort}`).join(",")],
     ],
   };
 }
@@ -39,10 +39,10 @@ export function kvorumBehind(host: string): ClusterKind {
 /** One voter with learners that follow it. Each syncs writes to disk within a second. */
 export const kvorumLearners: ClusterKind = {
   ...kvorumVoters,
-  command: (seat, seats) => [
-    ...kvorumMember(seat, "interval"),
+  command: (spec, specs) => [
+    ...kvorumMember(spec, "interval"),
     // Give the voter's peer port explicitly, because here it is not the default of client port + 10000.
-    ...(seat === seats[0] ? [] : ["--replica-of", `127.0.0.1:${seats[0]!.peerPort}`]),
+    ...(spec === specs[0] ? [] : ["--replica-of", `127.0.0.1:${specs[0]!.peerPort}`]),
   ],
 };
 

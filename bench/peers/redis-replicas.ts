@@ -4,9 +4,9 @@ import type { ClusterKind, MemberSpec } from "./cluster.ts";
 /** Debian's Redis with replicas, each with an AOF that is synced every second. */
 export const redisReplicas: ClusterKind = {
   name: "redis",
-  command: (seat, seats) => [
-    ...redisServer(seat, "everysec"),
-    ...(seat === seats[0] ? [] : ["--replicaof", "127.0.0.1", String(seats[0]!.port)]),
+  command: (spec, specs) => [
+    ...redisServer(spec, "everysec"),
+    ...(spec === specs[0] ? [] : ["--replicaof", "127.0.0.1", String(specs[0]!.port)]),
   ],
   serves: async (port) => {
     const info = String(await ask(port, "INFO", "replication"));
@@ -16,7 +16,7 @@ export const redisReplicas: ClusterKind = {
 };
 
 /** A single Redis that syncs every write before replying, on the same cores that a cluster gets. */
-export const redisAlone: ClusterKind = { ...redisReplicas, command: (seat) => redisServer(seat, "always") };
+export const redisAlone: ClusterKind = { ...redisReplicas, command: (spec) => redisServer(spec, "always") };
 
 function redisServer({ port, folder }: MemberSpec, appendfsync: "always" | "everysec"): string[] {
   return [

@@ -132,7 +132,7 @@ async function inCluster(
 ): Promise<Comparison> {
   const requests = Math.ceil(clusterRequests[command] / (bench.isQuick ? quickDivisor : 1));
   const load = { command, callers: 100, keys, requests } as const;
-  const all = cluster.seats.map(({ port }) => port);
+  const all = cluster.specs.map(({ port }) => port);
   const first = other === "ioredis" ? [(await cluster.leader()).port] : all;
   const label = `three nodes, ${command.toUpperCase()} 100, ${other === "ioredis" ? "ioredis at the leader" : "stale from the leader alone"}`;
   const runs = await bench.inPairs(

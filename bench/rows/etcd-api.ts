@@ -44,7 +44,7 @@ async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVotersForEtcd(bench);
   await using peer = await startEtcd(bench);
   const sized = (count: number): number => (bench.isQuick ? count / quickDivisor : count);
-  const target = { pids: ours.pids, ports: ours.seats.map(({ etcdPort }) => etcdPort) };
+  const target = { pids: ours.pids, ports: ours.specs.map(({ etcdPort }) => etcdPort) };
   const etcd = peer && { pids: peer.pids, ports: portsOf(peer) };
   for (const each of [target, etcd]) if (each !== undefined) await fill(each);
 
@@ -75,8 +75,8 @@ async function measure(bench: Bench): Promise<Findings> {
   return { ...findings, figures: [...findings.figures, ...figures] };
 }
 
-function portsOf({ seats }: Cluster): number[] {
-  return seats.map(({ port }) => port);
+function portsOf({ specs }: Cluster): number[] {
+  return specs.map(({ port }) => port);
 }
 
 /** Puts every key once. */

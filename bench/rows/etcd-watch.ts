@@ -31,7 +31,7 @@ export const etcdWatch: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVotersForEtcd(bench);
   await using peer = await startEtcd(bench);
-  const etcdPorts = ours.seats.map(({ etcdPort }) => etcdPort);
+  const etcdPorts = ours.specs.map(({ etcdPort }) => etcdPort);
   const requests = Math.ceil(warmUp.requests / (bench.isQuick ? quickDivisor : 1));
   await closedLoad({ pids: ours.pids, ports: etcdPorts }, { ...warmUp, requests });
   const cases: Case[] = [];
@@ -58,7 +58,7 @@ function runner(
   return async () => {
     // The change is made at the leader, so that neither side forwards it.
     const leader = await cluster.leader();
-    const seats = [leader, ...cluster.seats.filter((seat) => seat !== leader)];
-    return watchLoad({ pids: cluster.pids, ports: seats.map((seat) => seat[port]) }, load);
+    const specs = [leader, ...cluster.specs.filter((spec) => spec !== leader)];
+    return watchLoad({ pids: cluster.pids, ports: specs.map((spec) => spec[port]) }, load);
   };
 }

@@ -27,8 +27,8 @@ export const failoverCut: Row = {
 async function measure(bench: Bench): Promise<Findings> {
   const links = new Links();
   const proxies: PeerProxy[] = [];
-  const prepare = async (seats: readonly MemberSpec[]): Promise<void> => {
-    for (const { id, peerPort: port } of seats) {
+  const prepare = async (specs: readonly MemberSpec[]): Promise<void> => {
+    for (const { id, peerPort: port } of specs) {
       proxies.push(new PeerProxy(id, links, { host: proxyHost, port }, { host: "127.0.0.1", port }));
     }
     for (const proxy of proxies) await proxy.open();
@@ -62,8 +62,8 @@ async function measureCuts(bench: Bench, cluster: Cluster, links: Links): Promis
   };
 }
 
-function setAround(leader: MemberSpec, { seats }: Cluster, links: Links, state: LinkState): void {
-  for (const other of seats) {
+function setAround(leader: MemberSpec, { specs }: Cluster, links: Links, state: LinkState): void {
+  for (const other of specs) {
     if (other === leader) continue;
     links.set(leader.id, other.id, state);
     links.set(other.id, leader.id, state);

@@ -103,7 +103,7 @@ async function repeat(
 }
 
 async function publish(port: number): Promise<Disposable> {
-  const deaf = await Promise.all(
+  const nonReaders = await Promise.all(
     Array.from({ length: subscribers }, async () => {
       const socket = await connect(port);
       socket.write(encodeRequest(["SUBSCRIBE", "news"]));
@@ -115,7 +115,7 @@ async function publish(port: number): Promise<Disposable> {
   return {
     [Symbol.dispose]() {
       speaker[Symbol.dispose]();
-      for (const socket of deaf) socket.destroy();
+      for (const socket of nonReaders) socket.destroy();
     },
   };
 }

@@ -66,8 +66,8 @@ async function caseOf(
   return { label, runs, throughput: { on: "ratio", limit: 10 } };
 }
 
-function allOf({ seats, pids }: Cluster): ClosedTarget {
-  return { ports: seats.map(({ port }) => port), pids };
+function allOf({ specs, pids }: Cluster): ClosedTarget {
+  return { ports: specs.map(({ port }) => port), pids };
 }
 
 async function fillEtcd(etcd: Cluster): Promise<void> {

@@ -61,9 +61,9 @@ async function measure(bench: Bench): Promise<Findings> {
   return { figures, charts: [], remarks: [...remarks, ...missingRemarks(peer)] };
 }
 
-async function loadOn({ seats }: Cluster, protocol: Protocol): Promise<WriteLoad> {
-  const load = new WriteLoad({ protocol, ports: seats.map(({ port }) => port), clients: 15, paceMs: 5 });
-  await load.goHome();
+async function loadOn({ specs }: Cluster, protocol: Protocol): Promise<WriteLoad> {
+  const load = new WriteLoad({ protocol, ports: specs.map(({ port }) => port), clients: 15, paceMs: 5 });
+  await load.returnHome();
   return load;
 }
 
@@ -87,8 +87,8 @@ async function throttle(pids: readonly number[], untilMs: number, phase: number)
 
 /** Returns the highest term among the members. Each election raises it by one. */
 async function termOf(cluster: Cluster, termOfPort: (port: number) => Promise<number>): Promise<number> {
-  for (const seat of cluster.seats) await cluster.serves(seat);
-  return Math.max(...(await Promise.all(cluster.seats.map(({ port }) => termOfPort(port)))));
+  for (const spec of cluster.specs) await cluster.serves(spec);
+  return Math.max(...(await Promise.all(cluster.specs.map(({ port }) => termOfPort(port)))));
 }
 
 async function etcdTerm(port: number): Promise<number> {

@@ -46,7 +46,7 @@ export async function writesUnder(
   cluster: Cluster,
   { count, strike, heal }: Fault,
 ): Promise<Seen> {
-  const options = { protocol, ports: cluster.seats.map(({ port }) => port), clients, paceMs };
+  const options = { protocol, ports: cluster.specs.map(({ port }) => port), clients, paceMs };
   bench.started(shown(pinned(sharedCores, writeLoadCommand("PORT,PORT,PORT", options))));
   using load = new WriteLoad(options);
   const all: number[] = [];
@@ -54,7 +54,7 @@ export async function writesUnder(
   let errors = 0;
   for (let i = 1; i <= count; i++) {
     bench.note(`${protocol === "etcd" ? "etcd" : "kvorum"}, ${i} of ${count}`);
-    await load.goHome();
+    await load.returnHome();
     await pause(calmMs);
     const leader = await cluster.leader();
     await load.mark();
@@ -62,7 +62,7 @@ export async function writesUnder(
     const waits = await load.report();
     await heal?.(leader, cluster);
     all.push(...waits.longestMs);
-    ofStruck.push(...waitsAt(cluster.seats.indexOf(leader), cluster.seats.length, waits));
+    ofStruck.push(...waitsAt(cluster.specs.indexOf(leader), cluster.specs.length, waits));
     errors += waits.errors;
   }
   const acknowledged = await load.stop();
@@ -70,8 +70,8 @@ export async function writesUnder(
   return { longestMs: all, longestOfStruckMs: ofStruck, errors, acknowledged, lost };
 }
 
-function waitsAt(seat: number, seats: number, { longestMs }: Waits): number[] {
-  return longestMs.filter((_, client) => client % seats === seat);
+function waitsAt(spec: number, specs: number, { longestMs }: Waits): number[] {
+  return longestMs.filter((_, client) => client % specs === spec);
 }
 
 /** Counts all keys. The cluster started empty, and each acknowledged write created one key. */

@@ -24,21 +24,21 @@ export function historyOf(text: string): Operation[] {
 }
 
 function operationOf(line: string, positions: Map<string, number>): Operation {
-  const [asked = "", told = ""] = line.split(" = ");
+  const [asked = "", response = ""] = line.split(" = ");
   const [process = "", start, end, ...words] = asked.split(" ");
-  const isFact = (word: string): boolean => /^[a-zA-Z]+=/.test(word);
-  const results = told.split(" ").filter((word) => !isFact(word));
-  const facts = told.split(" ").filter(isFact).map(factOf);
+  const isAttribute = (word: string): boolean => /^[a-zA-Z]+=/.test(word);
+  const results = response.split(" ").filter((word) => !isAttribute(word));
+  const attributes = response.split(" ").filter(isAttribute).map(attributeOf);
   const position = positions.get(process) ?? 0;
   positions.set(process, position + 1);
   const action = actionOf(words);
   const fields = { process, position, start: Number(start), end: Number(end), ...action };
   const result = resultOf(action, results);
-  return parseOperation(JSON.stringify({ ...fields, result, ...Object.fromEntries(facts) }));
+  return parseOperation(JSON.stringify({ ...fields, result, ...Object.fromEntries(attributes) }));
 }
 
 /** Parses one attribute. "clock=5-9" gives the leader's clock at the start and end. */
-function factOf(word: string): [string, unknown] {
+function attributeOf(word: string): [string, unknown] {
   const [name = "", value = ""] = word.split("=");
   if (name === "clock") return [name, value.split("-").map(Number)];
   return [name, /^\d+$/.test(value) && name !== "session" ? Number(value) : value];

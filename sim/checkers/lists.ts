@@ -120,8 +120,8 @@ class ListJudge {
   /** Checks that every acknowledged entry is still in the list or was popped. */
   #judgeLosses(): void {
     const left = new Set(this.#left);
-    const told = new Set(this.#takenBy.values());
-    const open = [...this.#openTakes].filter((write) => !told.has(write)).length;
+    const returned = new Set(this.#takenBy.values());
+    const open = [...this.#openTakes].filter((write) => !returned.has(write)).length;
     const missing = [...this.#pushes]
       .filter(
         ([entry, { end }]) => end < Number.POSITIVE_INFINITY && !left.has(entry) && !this.#takenBy.has(entry),

@@ -69,7 +69,7 @@ class Model {
   #perhaps(operation: Operation, part: Part, revision: number): void {
     const keys = this.#changedKeys(part);
     const before = keys.map((key) => this.#timeline.at(key, revision));
-    this.#carryOut(operation, part, revision);
+    this.#execute(operation, part, revision);
     for (const [i, key] of keys.entries()) {
       const after = this.#timeline.at(key, revision);
       this.#timeline.put(key, revision, either(before[i], after));
@@ -80,12 +80,12 @@ class Model {
     for (const part of partsOf(operation)) {
       const { action } = part;
       const before = action.type === "flush" ? undefined : this.#timeline.at(action.key, revision);
-      if (this.#carryOut(operation, part, revision)) continue;
+      if (this.#execute(operation, part, revision)) continue;
       this.#violations.add(
         `${showOperation(operation)}: in the order of revisions that is not what a plain model answers. Before it, \
 key ${(action as { key: string }).key} held ${describePossible(before)}.`,
       );
-      this.#carryOut(operation, { action, reply: undefined }, revision);
+      this.#execute(operation, { action, reply: undefined }, revision);
     }
   }
 
@@ -93,7 +93,7 @@ key ${(action as { key: string }).key} held ${describePossible(before)}.`,
    * Applies one part to the model. Returns false and changes nothing if no candidate state explains its
    * reply.
    */
-  #carryOut(operation: Operation, { action, reply }: Part, revision: number): boolean {
+  #execute(operation: Operation, { action, reply }: Part, revision: number): boolean {
     const timeline = this.#timeline;
     if (action.type === "flush") {
       for (const key of timeline.keys) timeline.put(key, revision, [absent]);

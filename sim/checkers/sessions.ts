@@ -18,7 +18,7 @@ export function checkSessions(recorded: readonly Operation[]): readonly Violatio
     if (operation.outcome !== "known") continue;
     const first = answered.get(name);
     if (first === undefined) answered.set(name, operation);
-    else if (factsOf(first) !== factsOf(operation))
+    else if (summaryOf(first) !== summaryOf(operation))
       violations.add(
         `Two attempts of one write differ:\n  ${showOperation(first)}\n  ${showOperation(operation)}`,
       );
@@ -27,7 +27,7 @@ export function checkSessions(recorded: readonly Operation[]): readonly Violatio
   return violations.all;
 }
 
-function factsOf({ action, reply, revision }: Operation): string {
+function summaryOf({ action, reply, revision }: Operation): string {
   return JSON.stringify([action, reply, revision]);
 }
 

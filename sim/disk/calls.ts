@@ -134,11 +134,11 @@ function landing<T>(flight: Flight<T>, fault: DiskFault): T | DiskError {
   return landed(flight);
 }
 
-/** Executes a call and returns its result, or the error `told` instead if one is given. */
-function landed<T>(flight: Flight<T>, told?: DiskError): T | DiskError {
+/** Executes a call and returns its result, or the error `injectedError` instead if one is given. */
+function landed<T>(flight: Flight<T>, injectedError?: DiskError): T | DiskError {
   try {
     const value = flight.land();
-    return told ?? value;
+    return injectedError ?? value;
   } catch (error) {
     if (error instanceof DiskError) return error;
     throw error;

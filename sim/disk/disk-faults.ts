@@ -20,7 +20,7 @@ const roomBytesMax = 300_000;
 export function injectDiskFault(kind: DiskFaultKind, machine: SimMachine, random: Prng): void {
   const { disk } = machine;
   // A transient error needs neither a repair nor a restart.
-  machine.isSpoilt = kind !== "passing error";
+  machine.hasDiskFault = kind !== "passing error";
   const nth = 1 + random.below(6);
   switch (kind) {
     case "sync error": {
@@ -38,7 +38,7 @@ export function injectDiskFault(kind: DiskFaultKind, machine: SimMachine, random
       });
       break;
     case "read error":
-      spoilReads(disk, nth, random);
+      corruptReads(disk, nth, random);
       break;
     case "full disk":
       disk.capacityBytes = disk.usedBytes + random.below(roomBytesMax);
@@ -54,7 +54,7 @@ export function injectDiskFault(kind: DiskFaultKind, machine: SimMachine, random
 }
 
 /** Fails reads of any file, or only of snapshots, which are read when they are sent. */
-function spoilReads(disk: SimDisk, nth: number, random: Prng): void {
+function corruptReads(disk: SimDisk, nth: number, random: Prng): void {
   const times = random.pick([1, 1, Number.POSITIVE_INFINITY]);
   if (random.chance(0.5)) disk.inject({ call: "read", nth, times, code: "EIO" });
   else
@@ -88,10 +88,10 @@ export function makeRoom(machine: SimMachine): void {
  * write.
  */
 export function repairDisk(machine: SimMachine): void {
-  if (!machine.isSpoilt) return;
+  if (!machine.hasDiskFault) return;
   if (machine.isUp) machine.crash("process", { isMachineOn: true });
   makeRoom(machine);
   machine.disk.isReadOnly = false;
-  machine.isSpoilt = false;
+  machine.hasDiskFault = false;
   machine.start();
 }

@@ -312,18 +312,18 @@ test("directories are durable when they are made, and a part of them meanwhile",
 
 test("nothing returns to a dead process, and it can do nothing more", async () => {
   const { disk, file } = await diskWithFile();
-  const heard: string[] = [];
-  const hear = (what: string) => () => void heard.push(what);
-  file.write([fill("a")], 0, hear("write"));
-  file.sync(hear("sync"));
-  disk.rename("/d/file", "/d/x").then(hear("rename"), hear("rename"));
+  const recorded: string[] = [];
+  const record = (what: string) => () => void recorded.push(what);
+  file.write([fill("a")], 0, record("write"));
+  file.sync(record("sync"));
+  disk.rename("/d/file", "/d/x").then(record("rename"), record("rename"));
   const next = disk.crash("all-lost");
-  disk.remove("/d/file").then(hear("remove"), hear("remove"));
-  disk.list("/d").then(hear("list"), hear("list"));
-  file.size().then(hear("size"), hear("size"));
+  disk.remove("/d/file").then(record("remove"), record("remove"));
+  disk.list("/d").then(record("list"), record("list"));
+  file.size().then(record("size"), record("size"));
   await next.list("/d");
   await new Promise(setImmediate);
-  assert.deepEqual(heard, []);
+  assert.deepEqual(recorded, []);
   assert.equal(sectorsOf(next), "...");
   assert.equal(disk.calls, 4);
 });

@@ -39,7 +39,7 @@ const actionForm = z.discriminatedUnion("type", [
   }),
 ]);
 
-const factsForm = z.strictObject({
+const metadataSchema = z.strictObject({
   process: z.string().min(1),
   position: whole.optional(),
   start: whole,
@@ -100,14 +100,22 @@ function parseLine(line: string, where: string): { operation: Operation; isPlace
   const { type, key, argument, ttl, ...rest } = fields;
   const given = Object.entries({ type, key, argument, ttl }).filter(([, value]) => value !== undefined);
   const action = checked(actionForm, Object.fromEntries(given), where) as Action;
-  const facts = checked(factsForm, rest, where);
+  const metadata = checked(metadataSchema, rest, where);
   const { outcome, reply } = outcomeOf(action, result, where);
-  const end = facts.end ?? (outcome === "unknown" ? facts.start : undefined);
+  const end = metadata.end ?? (outcome === "unknown" ? metadata.start : undefined);
   if (end === undefined) throw wrong(where, "end", "missing; only an unknown result has none");
-  if (end < facts.start) throw wrong(where, "end", "before start");
-  if (facts.clock !== undefined && facts.clock[1] < facts.clock[0]) throw wrong(where, "clock", "goes back");
-  const operation = { ...facts, position: facts.position ?? 0, action, outcome, reply, end } as Operation;
-  return { operation, isPlaced: facts.position !== undefined };
+  if (end < metadata.start) throw wrong(where, "end", "before start");
+  if (metadata.clock !== undefined && metadata.clock[1] < metadata.clock[0])
+    throw wrong(where, "clock", "goes back");
+  const operation = {
+    ...metadata,
+    position: metadata.position ?? 0,
+    action,
+    outcome,
+    reply,
+    end,
+  } as Operation;
+  return { operation, isPlaced: metadata.position !== undefined };
 }
 
 function parseObject(line: string, where: string): Record<string, unknown> {
@@ -171,8 +179,8 @@ function placed(history: readonly Operation[], unplaced: ReadonlySet<Operation>)
 }
 
 /** Serializes an operation as one line of a history file, without the newline. */
-export function lineOf({ action, outcome, reply, ...facts }: Operation): string {
-  const { process, ...rest } = facts;
+export function lineOf({ action, outcome, reply, ...metadata }: Operation): string {
+  const { process, ...rest } = metadata;
   return JSON.stringify({ process, ...action, result: resultOf(outcome, reply), ...rest });
 }
 

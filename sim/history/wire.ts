@@ -127,7 +127,7 @@ function bytesOf(word: string): Buffer {
 /**
  * The outcome that a reply implies: the command completed, certainly had no effect, or its effect is unknown.
  */
-export type Told =
+export type ReplyOutcome =
   | { readonly outcome: "known"; readonly reply: Reply }
   | { readonly outcome: "unknown" | "failed"; readonly error: string };
 
@@ -139,13 +139,17 @@ const ofState: ReadonlySet<string> = new Set(["ERR", "WRONGTYPE"]);
  */
 const ofSize: ReadonlySet<string> = new Set(["TOO_LARGE", "EXECABORT"]);
 /** Error codes after which a write was or may have been applied (docs/concepts/consistency.md, "Errors"). */
-const ofDoubt: ReadonlySet<string> = new Set(["UNKNOWN_OUTCOME", "UNDER_REPLICATED", "REPLY_NOT_KEPT"]);
+const unknownOutcomeCodes: ReadonlySet<string> = new Set([
+  "UNKNOWN_OUTCOME",
+  "UNDER_REPLICATED",
+  "REPLY_NOT_KEPT",
+]);
 
-export function toldBy(action: Action | Commands, answer: Answer): Told {
+export function outcomeOfAnswer(action: Action | Commands, answer: Answer): ReplyOutcome {
   const isReply = ({ code }: ReplyError): boolean =>
     ofState.has(code) || (action.type === "commands" && ofSize.has(code));
   if (answer instanceof ReplyError && !isReply(answer))
-    return { outcome: ofDoubt.has(answer.code) ? "unknown" : "failed", error: answer.message };
+    return { outcome: unknownOutcomeCodes.has(answer.code) ? "unknown" : "failed", error: answer.message };
   return { outcome: "known", reply: replyOf(action, answer) };
 }
 

@@ -19,11 +19,15 @@ const exact: SimClockOptions = { turnMs: 0.01, latenessMs: 0 };
 function setting({ wallMs = 1_000, rate = 1, options = exact } = {}): Setting {
   const scheduler = new Scheduler(new Trace());
   const time = new MachineTime(scheduler, { wallMs, rate });
-  return { scheduler, time, ...life(scheduler, time, options) };
+  return { scheduler, time, ...startProcess(scheduler, time, options) };
 }
 
 /** Another process on the machine. */
-function life(scheduler: Scheduler, time: MachineTime, options = exact): Pick<Setting, "process" | "clock"> {
+function startProcess(
+  scheduler: Scheduler,
+  time: MachineTime,
+  options = exact,
+): Pick<Setting, "process" | "clock"> {
   const process = new SimProcess("n1", scheduler, new Prng(1));
   return { process, clock: new SimClock(process, time, new Prng(2), options) };
 }
@@ -144,7 +148,7 @@ test("timers end with their process, and the next process gets a new monotonic c
   clock.after(35, () => assert.fail("a dead process has no timers"));
   clock.nextTurn(() => scheduler.at(30, () => process.kill()));
   await scheduler.run(50);
-  const next = life(scheduler, time);
+  const next = startProcess(scheduler, time);
   assert.equal(next.clock.monotonicMs(), 0);
   assert.equal(next.clock.wallMs(), 1_050);
 });

@@ -12,17 +12,17 @@ const disk = { call: { minMs: 0.1, meanMs: 0.2 }, sync: { minMs: 1, meanMs: 2 } 
 /** Starts a machine whose program exposes the platform of each process. */
 async function running(
   seed = 1,
-): Promise<{ world: SimWorld; machine: SimMachine; lives: Platform[]; deaths: number[] }> {
+): Promise<{ world: SimWorld; machine: SimMachine; platforms: Platform[]; deaths: number[] }> {
   const world = new SimWorld(new Prng(seed), { ...drawKnobs(new Prng(1)), network: calmNetwork, disk });
-  const lives: Platform[] = [];
+  const platforms: Platform[] = [];
   const deaths: number[] = [];
   const machine = world.add("n1", (platform) => {
-    lives.push(platform);
-    return () => deaths.push(lives.length);
+    platforms.push(platform);
+    return () => deaths.push(platforms.length);
   });
   machine.start();
   await world.scheduler.run(1);
-  return { world, machine, lives, deaths };
+  return { world, machine, platforms, deaths };
 }
 
 /** Writes a text, optionally syncs it, and reports each step to `done`. */
@@ -41,10 +41,10 @@ async function write(
 }
 
 test("calls of a disk take simulated time, and a hanging sync as long as it hangs", async () => {
-  const { world, machine, lives } = await running();
+  const { world, machine, platforms } = await running();
   const steps: [string, number][] = [];
   machine.pace.extraSyncMs = 30_000;
-  void write(lives[0]!, "text", true, (step) => steps.push([step, world.scheduler.nowMs]));
+  void write(platforms[0]!, "text", true, (step) => steps.push([step, world.scheduler.nowMs]));
   await world.scheduler.run(30_020);
   machine.pace.extraSyncMs = 0;
   await world.scheduler.run(60_000);
@@ -60,16 +60,16 @@ test("calls of a disk take simulated time, and a hanging sync as long as it hang
 
 test("another process finds what the disk kept, and nothing returns to the dead one", async () => {
   for (const isSynced of [true, false]) {
-    const { world, machine, lives, deaths } = await running();
+    const { world, machine, platforms, deaths } = await running();
     const steps: string[] = [];
-    void write(lives[0]!, "text", isSynced, (step) => steps.push(step));
+    void write(platforms[0]!, "text", isSynced, (step) => steps.push(step));
     await world.scheduler.runUntil(() => steps.at(-1) === (isSynced ? "synced" : "written"), 1_000);
-    lives[0]!.disk.freeBytes("/").then(() => assert.fail("it returned to a dead process"), assert.fail);
+    platforms[0]!.disk.freeBytes("/").then(() => assert.fail("it returned to a dead process"), assert.fail);
     machine.crash("all-lost", { isMachineOn: true });
     assert.deepEqual(deaths, [1]);
     machine.start();
     let size: number | undefined;
-    void lives[1]!.disk.open("/file", { mode: "read" }).then(async (file) => {
+    void platforms[1]!.disk.open("/file", { mode: "read" }).then(async (file) => {
       size = await file.size();
     });
     await world.scheduler.run(2_000);
@@ -78,9 +78,9 @@ test("another process finds what the disk kept, and nothing returns to the dead 
 });
 
 test("completions wait while the process is paused", async () => {
-  const { world, machine, lives } = await running();
+  const { world, machine, platforms } = await running();
   const steps: string[] = [];
-  void write(lives[0]!, "text", true, (step) => steps.push(step));
+  void write(platforms[0]!, "text", true, (step) => steps.push(step));
   machine.pause();
   await world.scheduler.run(10_000);
   assert.deepEqual(steps, []);
@@ -90,22 +90,22 @@ test("completions wait while the process is paused", async () => {
 });
 
 test("clocks and skew stay with the machine", async () => {
-  const { world, machine, lives } = await running();
+  const { world, machine, platforms } = await running();
   machine.time.jumpWall(-5_000);
-  const wallMs = lives[0]!.clock.wallMs();
+  const wallMs = platforms[0]!.clock.wallMs();
   machine.crash("process", { isMachineOn: true });
   machine.start();
   await world.scheduler.run(1);
-  assert.equal(lives[1]!.clock.wallMs(), wallMs);
-  assert.equal(lives[1]!.clock.monotonicMs(), 0);
+  assert.equal(platforms[1]!.clock.wallMs(), wallMs);
+  assert.equal(platforms[1]!.clock.monotonicMs(), 0);
 });
 
 test("who is crashed while it is suspended does not leave its clock standing", async () => {
-  const { world, machine, lives } = await running();
+  const { world, machine, platforms } = await running();
   machine.suspend();
   await world.scheduler.run(100);
   machine.crash("all-kept", { isMachineOn: false });
   machine.start();
   await world.scheduler.run(200);
-  assert.ok(lives[1]!.clock.monotonicMs() > 80);
+  assert.ok(platforms[1]!.clock.monotonicMs() > 80);
 });

@@ -47,7 +47,7 @@ export class SimMachine {
    * Whether the disk is failing or has failed since the process started. Neither is trusted until both are
    * repaired.
    */
-  isSpoilt = false;
+  hasDiskFault = false;
   readonly #world: SimWorld;
   readonly #random: Prng;
   readonly #program: Program;
@@ -95,8 +95,8 @@ export class SimMachine {
     this.#world.trace.note(`${this.id} crashes: ${kind}${isMachineOn ? "" : ", machine off"}`);
     if (this.process.isPaused) this.resume();
     this.process.kill();
-    const isMountedAnew = this.isSpoilt && kind === "process";
-    this.disk = this.disk.crash(isMountedAnew ? this.#random.pick(stopKinds) : kind);
+    const isRemounted = this.hasDiskFault && kind === "process";
+    this.disk = this.disk.crash(isRemounted ? this.#random.pick(stopKinds) : kind);
     this.#world.network.left(this.id, { isMachineOn });
     this.#died();
   }

@@ -22,7 +22,7 @@ export class Connection {
   readonly #isEager: boolean;
   #state: "closed" | "connecting" | "open" | "resting" = "closed";
   /** The generation of the connection. Events of earlier generations are ignored. */
-  #life = 0;
+  #generation = 0;
   /** Frames queued until the connection is open. */
   #waiting: Frame[] = [];
   /** The number of bytes queued or in flight. */
@@ -36,7 +36,7 @@ export class Connection {
   #flying: { readonly piece: Frame; readonly arrival: SimEvent }[] = [];
   /** Chunks that arrived during a partition, and those queued after them. */
   #stalled: Frame[] | undefined;
-  #isDeaf = false;
+  #isDroppingIncoming = false;
   /** The addressee of the message being delivered. */
   #addressee: Addressee;
 
@@ -79,9 +79,9 @@ export class Connection {
     }
   }
 
-  goDeaf(): void {
+  dropIncoming(): void {
     if (this.#state !== "open") return;
-    this.#isDeaf = true;
+    this.#isDroppingIncoming = true;
     this.#later(this.#network.weather.stallMsMax, () => this.#break("timed out"));
   }
 
@@ -95,7 +95,7 @@ export class Connection {
   #connect(): void {
     if (this.#sender?.isAlive !== true) return;
     this.#state = "connecting";
-    this.#life++;
+    this.#generation++;
     this.#later(2 * this.#network.drawDelayMs(), () => this.#answered());
   }
 
@@ -112,7 +112,7 @@ export class Connection {
     const { from, to } = this.#link;
     this.#network.faults.count("refused");
     this.#network.trace.note(`${from.id} is refused by ${to.id}`);
-    this.#tell((listener) => listener.refused(to.id));
+    this.#notify((listener) => listener.refused(to.id));
     this.#rest();
   }
 
@@ -146,9 +146,9 @@ export class Connection {
   #transmitPiece(piece: Frame): void {
     const arrivesMs = this.#busyUntilMs + this.#network.drawDelayMs() + this.#link.extraMs;
     this.#arrivesMs = Math.max(this.#arrivesMs, arrivesMs);
-    const life = this.#life;
+    const generation = this.#generation;
     const arrival = this.#network.scheduler.at(this.#arrivesMs, () => {
-      if (life !== this.#life) return;
+      if (generation !== this.#generation) return;
       this.#flying.shift();
       this.#arrive(piece);
     });
@@ -164,13 +164,13 @@ export class Connection {
   }
 
   #arrive(piece: Frame): void {
-    if (this.#isDeaf) return;
+    if (this.#isDroppingIncoming) return;
     if (this.#link.isCut || this.#stalled !== undefined || !this.#link.to.isMachineOn) this.#stall(piece);
     else if (!this.#receiver!.isAlive) this.#break("reset");
     else {
-      const life = this.#life;
+      const generation = this.#generation;
       this.#receiver!.reach(() => {
-        if (life === this.#life) this.#deliver(piece);
+        if (generation === this.#generation) this.#deliver(piece);
       });
     }
   }
@@ -205,8 +205,8 @@ export class Connection {
     if (this.#stalled === undefined || this.#link.isCut) return;
     const stalled = this.#stalled;
     this.#stalled = undefined;
-    const life = this.#life;
-    for (const piece of stalled) if (life === this.#life) this.#arrive(piece);
+    const generation = this.#generation;
+    for (const piece of stalled) if (generation === this.#generation) this.#arrive(piece);
   }
 
   // Closing.
@@ -215,17 +215,17 @@ export class Connection {
     const { from, to } = this.#link;
     this.#network.faults.count("broken");
     this.#network.trace.note(`${from.id} loses its connection to ${to.id}: ${reason}`);
-    this.#tell((listener) => listener.unreachable(to.id));
+    this.#notify((listener) => listener.unreachable(to.id));
     this.#rest();
   }
 
   #rest(): void {
-    this.#life++;
+    this.#generation++;
     this.#state = "resting";
     this.#waiting = [];
     this.#flying = [];
     this.#stalled = undefined;
-    this.#isDeaf = false;
+    this.#isDroppingIncoming = false;
     this.#bytes = 0;
     this.#later(drawMs(this.#network.random, this.#network.weather.retry), () => {
       this.#state = "closed";
@@ -233,7 +233,7 @@ export class Connection {
     });
   }
 
-  #tell(what: (listener: NonNullable<Link["from"]["listener"]>) => void): void {
+  #notify(what: (listener: NonNullable<Link["from"]["listener"]>) => void): void {
     this.#sender?.reach(() => {
       if (this.#link.from.listener !== undefined) what(this.#link.from.listener);
     });
@@ -241,9 +241,9 @@ export class Connection {
 
   /** Schedules a task that is skipped if the connection has a new generation by then. */
   #later(delayMs: number, task: () => void): void {
-    const life = this.#life;
+    const generation = this.#generation;
     this.#network.scheduler.after(delayMs, () => {
-      if (life === this.#life) task();
+      if (generation === this.#generation) task();
     });
   }
 }

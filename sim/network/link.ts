@@ -77,8 +77,8 @@ export class Link {
     this.bytesPerMs = bytesPerMs;
   }
 
-  goDeaf(): void {
-    for (const connection of this.#both) connection.goDeaf();
+  dropIncoming(): void {
+    for (const connection of this.#both) connection.dropIncoming();
   }
 
   /** Called when the receiver has closed its connections. */

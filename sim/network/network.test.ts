@@ -16,7 +16,7 @@ import { calmNetwork, type NetworkConditions, SimNetwork } from "./network.ts";
 class Node implements PeerListener {
   readonly process: SimProcess;
   readonly peers: Peers;
-  readonly heard: string[] = [];
+  readonly events: string[] = [];
 
   constructor(process: SimProcess, peers: Peers) {
     this.process = process;
@@ -26,15 +26,15 @@ class Node implements PeerListener {
 
   received(message: PeerMessage): void {
     assert.equal(message.to, this.process.id);
-    this.heard.push(message.type === "logEndRequest" ? `${message.round}` : message.type);
+    this.events.push(message.type === "logEndRequest" ? `${message.round}` : message.type);
   }
 
   unreachable(id: string): void {
-    this.heard.push(`${id} unreachable`);
+    this.events.push(`${id} unreachable`);
   }
 
   refused(id: string): void {
-    this.heard.push(`${id} refused`);
+    this.events.push(`${id} refused`);
   }
 
   /** Sends `count` numbered messages to another node. */
@@ -85,7 +85,7 @@ class Net {
     pair[1].say("a", 0);
     pair[0].sayBulk("b", 1);
     await this.for(20);
-    assert.deepEqual([pair[0].heard.splice(0), pair[1].heard.splice(0).sort()], [["0"], ["0", "forward"]]);
+    assert.deepEqual([pair[0].events.splice(0), pair[1].events.splice(0).sort()], [["0"], ["0", "forward"]]);
     return pair;
   }
 
@@ -109,9 +109,9 @@ test("in calm weather everything arrives once and in order, however the bytes ar
     const [a, b] = await net.pair();
     a.say("b", 1, 500);
     b.say("a", 1, 500);
-    assert.deepEqual(b.heard, [], "nothing arrives while it is sent");
+    assert.deepEqual(b.events, [], "nothing arrives while it is sent");
     await net.for(50);
-    assert.deepEqual([a.heard, b.heard], [numbers(1, 500), numbers(1, 500)]);
+    assert.deepEqual([a.events, b.events], [numbers(1, 500), numbers(1, 500)]);
     assert.deepEqual(net.faults.all, []);
   }
 });
@@ -123,7 +123,7 @@ test("every delay is at least the least, and their mean is the mean", async () =
   for (let i = 0; i < 300; i++) {
     const startMs = net.scheduler.nowMs;
     a.say("b", i);
-    await net.scheduler.runUntil(() => b.heard.length > i, startMs + 1_000);
+    await net.scheduler.runUntil(() => b.events.length > i, startMs + 1_000);
     sumMs += net.scheduler.nowMs - startMs;
     assert.ok(net.scheduler.nowMs - startMs >= 2);
   }
@@ -136,11 +136,11 @@ test("some are lost", async () => {
   net.network.weather = { ...calmNetwork, lossChance: 0.3 };
   a.say("b", 1, 1_000);
   await net.for(100);
-  assert.equal(b.heard.length + net.faults.of("lost"), 1_000);
+  assert.equal(b.events.length + net.faults.of("lost"), 1_000);
   assert.ok(net.faults.of("lost") > 240 && net.faults.of("lost") < 360);
   assert.deepEqual(
-    b.heard,
-    [...b.heard].sort((x, y) => +x - +y),
+    b.events,
+    [...b.events].sort((x, y) => +x - +y),
   );
 });
 
@@ -153,9 +153,9 @@ test("some are repeated, some are overtaken, and none of them is lost", async ()
     await net.for(1);
   }
   await net.for(100);
-  assert.equal(b.heard.length, 500 + net.faults.of("repeated"));
-  assert.deepEqual([...new Set(b.heard)].sort(), numbers(1, 500).sort());
-  const overtaken = b.heard.filter((text, i) => i > 0 && +text < +b.heard[i - 1]!).length;
+  assert.equal(b.events.length, 500 + net.faults.of("repeated"));
+  assert.deepEqual([...new Set(b.events)].sort(), numbers(1, 500).sort());
+  const overtaken = b.events.filter((text, i) => i > 0 && +text < +b.events[i - 1]!).length;
   assert.ok(net.faults.of("repeated") > 60 && overtaken > 60, `${net.faults.of("repeated")} ${overtaken}`);
 });
 
@@ -168,12 +168,12 @@ test("a flipped bit is detected; later messages in flight are lost, and the send
     net.network.weather = calmNetwork;
     a.say("b", 2, 3);
     await net.for(10);
-    assert.deepEqual([a.heard, b.heard], [["b unreachable"], []]);
+    assert.deepEqual([a.events, b.events], [["b unreachable"], []]);
     assert.equal(net.faults.of("damage found"), 1);
     await net.for(2_000);
     a.say("b", 5);
     await net.for(10);
-    assert.deepEqual(b.heard, ["5"]);
+    assert.deepEqual(b.events, ["5"]);
   }
 });
 
@@ -184,11 +184,11 @@ test("a cut is one-way; what got stuck arrives late and in order when it heals i
   a.say("b", 1, 3);
   b.say("a", 1);
   await net.for(500);
-  assert.deepEqual([a.heard, b.heard], [["1"], []]);
+  assert.deepEqual([a.events, b.events], [["1"], []]);
   net.network.heal([["a", "b"]]);
   a.say("b", 4);
   await net.for(300);
-  assert.deepEqual([a.heard, b.heard], [["1"], ["1", "2", "3", "4"]]);
+  assert.deepEqual([a.events, b.events], [["1"], ["1", "2", "3", "4"]]);
 });
 
 test("a cut that lasts too long breaks the connection; nobody is refused, and afterwards there is a new one", async () => {
@@ -197,12 +197,12 @@ test("a cut that lasts too long breaks the connection; nobody is refused, and af
   net.network.cut([["a", "b"]]);
   a.say("b", 1, 3);
   await net.for(5_000);
-  assert.ok(a.heard.length > 1 && a.heard.every((text) => text === "b unreachable"), `${a.heard}`);
+  assert.ok(a.events.length > 1 && a.events.every((text) => text === "b unreachable"), `${a.events}`);
   net.network.healAll();
   await net.for(5_000);
   a.say("b", 4);
   await net.for(10);
-  assert.deepEqual(b.heard, ["4"]);
+  assert.deepEqual(b.events, ["4"]);
   assert.equal(net.faults.of("refused"), 0);
 });
 
@@ -211,18 +211,18 @@ test("whose process is dead refuses, and whoever was connected finds out by hims
   const [a, b] = await net.pair();
   net.kill(b);
   await net.for(1_000);
-  assert.equal(a.heard[0], "b unreachable");
+  assert.equal(a.events[0], "b unreachable");
   assert.equal(
-    a.heard.find((text) => text !== "b unreachable"),
+    a.events.find((text) => text !== "b unreachable"),
     "b refused",
   );
   const again = net.node("b");
   await net.for(2_000);
-  a.heard.length = 0;
+  a.events.length = 0;
   a.say("b", 7);
   again.say("a", 8);
   await net.for(10);
-  assert.deepEqual([a.heard, b.heard, again.heard], [["8"], [], ["7"]]);
+  assert.deepEqual([a.events, b.events, again.events], [["8"], [], ["7"]]);
 });
 
 test("a machine that is off says nothing", async () => {
@@ -230,10 +230,10 @@ test("a machine that is off says nothing", async () => {
   const [a, b] = await net.pair();
   net.kill(b, false);
   await net.for(1_000);
-  assert.deepEqual(a.heard, []);
+  assert.deepEqual(a.events, []);
   a.say("b", 1);
   await net.for(10_000);
-  assert.ok(a.heard.length > 0 && a.heard.every((text) => text === "b unreachable"), `${a.heard}`);
+  assert.ok(a.events.length > 0 && a.events.every((text) => text === "b unreachable"), `${a.events}`);
 });
 
 test("across a partition no connection is refused, in either direction", async () => {
@@ -247,7 +247,7 @@ test("across a partition no connection is refused, in either direction", async (
     net.kill(b);
     a.say("b", 1);
     await net.for(20_000);
-    assert.ok(!a.heard.includes("b refused"));
+    assert.ok(!a.events.includes("b refused"));
   }
 });
 
@@ -259,7 +259,7 @@ test("what a dead process sent is still under way, and what it sends is not", as
   a.say("b", 2);
   await net.for(50);
   assert.deepEqual(
-    b.heard.filter((text) => !text.startsWith("a ")),
+    b.events.filter((text) => !text.startsWith("a ")),
     ["1"],
   );
 });
@@ -270,10 +270,10 @@ test("a paused process receives all messages when it resumes", async () => {
   b.process.pause();
   a.say("b", 1, 3);
   await net.for(60_000);
-  assert.deepEqual([a.heard, b.heard], [[], []]);
+  assert.deepEqual([a.events, b.events], [[], []]);
   b.process.resume();
   await net.for(1);
-  assert.deepEqual(b.heard, ["1", "2", "3"]);
+  assert.deepEqual(b.events, ["1", "2", "3"]);
 });
 
 test("a half-open connection swallows everything until it times out", async () => {
@@ -283,12 +283,12 @@ test("a half-open connection swallows everything until it times out", async () =
   a.say("b", 1, 3);
   b.say("a", 1);
   await net.for(900);
-  assert.deepEqual([a.heard, b.heard], [["1"], []]);
+  assert.deepEqual([a.events, b.events], [["1"], []]);
   await net.for(2_000);
-  assert.deepEqual(a.heard, ["1", "b unreachable", "b unreachable"]);
+  assert.deepEqual(a.events, ["1", "b unreachable", "b unreachable"]);
   a.say("b", 4);
   await net.for(10);
-  assert.deepEqual(b.heard, ["4"]);
+  assert.deepEqual(b.events, ["4"]);
 });
 
 test("bulk data takes time, and urgent messages do not queue behind it", async () => {
@@ -297,11 +297,11 @@ test("bulk data takes time, and urgent messages do not queue behind it", async (
   a.sayBulk("b", 100_000);
   a.say("b", 1);
   await net.for(10);
-  assert.deepEqual(b.heard, ["1"]);
+  assert.deepEqual(b.events, ["1"]);
   await net.for(985);
-  assert.deepEqual(b.heard, ["1"]);
+  assert.deepEqual(b.events, ["1"]);
   await net.for(20);
-  assert.deepEqual(b.heard, ["1", "forward"]);
+  assert.deepEqual(b.events, ["1", "forward"]);
 });
 
 test("a slow link is slow in its direction, until it is healed", async () => {
@@ -311,12 +311,12 @@ test("a slow link is slow in its direction, until it is healed", async () => {
   a.say("b", 1);
   b.say("a", 1);
   await net.for(300);
-  assert.deepEqual([a.heard, b.heard], [["1"], []]);
+  assert.deepEqual([a.events, b.events], [["1"], []]);
   await net.for(100);
   net.network.heal([["a", "b"]]);
   a.say("b", 2);
   await net.for(10);
-  assert.deepEqual(b.heard, ["1", "2"]);
+  assert.deepEqual(b.events, ["1", "2"]);
 });
 
 test("what waits for a slow link is there soon after it is healed, in order and once", async () => {
@@ -326,13 +326,13 @@ test("what waits for a slow link is there soon after it is healed, in order and 
   a.sayBulk("b", 60_000);
   a.say("b", 1, 100);
   await net.for(1_000);
-  const before = b.heard.length;
+  const before = b.events.length;
   assert.ok(before > 0 && before < 100, `${before}`);
   net.network.heal([["a", "b"]]);
   await net.for(10);
-  assert.deepEqual([...b.heard].sort(), ["forward", ...numbers(1, 100)].sort());
+  assert.deepEqual([...b.events].sort(), ["forward", ...numbers(1, 100)].sort());
   assert.deepEqual(
-    b.heard.filter((heard) => heard !== "forward"),
+    b.events.filter((events) => events !== "forward"),
     numbers(1, 100),
   );
 });
@@ -347,7 +347,7 @@ test("messages that do not fit are lost, also while nobody answers or the receiv
   assert.ok(lost > 50 && lost < 90, `${lost}`);
   b.process.resume();
   await net.for(10);
-  assert.deepEqual(b.heard, numbers(1, 100 - lost));
+  assert.deepEqual(b.events, numbers(1, 100 - lost));
   net.network.cut([["a", "b"]]);
   a.say("b", 1, 100);
   assert.equal(net.faults.of("no room"), 2 * lost);

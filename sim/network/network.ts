@@ -204,7 +204,7 @@ export class SimNetwork {
 
   /** Makes the existing connections half-open: they look healthy to the sender, but nothing arrives. */
   halfOpen(from: string, to: string): void {
-    this.#link(from, to).goDeaf();
+    this.#link(from, to).dropIncoming();
     this.faults.count("half-open");
     this.trace.note(`half-open ${from}>${to}`);
   }

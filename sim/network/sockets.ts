@@ -40,12 +40,12 @@ export class SimSockets {
   netOf(process: SimProcess): Net {
     return {
       listen: async ({ port, accept }: ListenOptions): Promise<Listener> => {
-        const door: ListeningProcess = { process, accept, isSilent: false };
-        this.#doors.set(process.id, door);
+        const listening: ListeningProcess = { process, accept, isSilent: false };
+        this.#doors.set(process.id, listening);
         return {
           port,
           close: async () => {
-            if (this.#doors.get(process.id) === door) this.#doors.delete(process.id);
+            if (this.#doors.get(process.id) === listening) this.#doors.delete(process.id);
           },
         };
       },
@@ -59,8 +59,8 @@ export class SimSockets {
   /** Closes the connections of a process that died. */
   left(process: SimProcess): void {
     const isSilent = this.#random.chance(0.5);
-    const door = this.#doors.get(process.id);
-    if (door?.process === process) door.isSilent = isSilent;
+    const listening = this.#doors.get(process.id);
+    if (listening?.process === process) listening.isSilent = isSilent;
     for (const end of [...this.#ends]) {
       if (end.process !== process) continue;
       this.#ends.delete(end);
@@ -72,17 +72,17 @@ export class SimSockets {
     const near = this.#end(process, `${host}:${port}`);
     near.handler = handler;
     this.#scheduler.after(this.delayMs(), () => {
-      const door = this.#doors.get(host);
-      if (door?.process.isAlive !== true) {
-        if (door?.isSilent !== true) near.breaksSoon("ECONNREFUSED");
+      const listening = this.#doors.get(host);
+      if (listening?.process.isAlive !== true) {
+        if (listening?.isSilent !== true) near.breaksSoon("ECONNREFUSED");
         return;
       }
-      door.process.reach(() => {
+      listening.process.reach(() => {
         if (near.isOver) return;
-        const far = this.#end(door.process, process.id);
+        const far = this.#end(listening.process, process.id);
         far.other = near;
-        far.handler = door.accept(far);
-        far.tell(() => {
+        far.handler = listening.accept(far);
+        far.notify(() => {
           near.other = far;
           handler.connected();
           near.sendEarly();
@@ -155,7 +155,7 @@ class End implements DialledStream {
     if (this.isOver) return true;
     const copy = Buffer.from(bytes);
     if (this.other === undefined) this.#early.push(copy);
-    else this.tell((other) => other.#take(() => other.#receive(copy)));
+    else this.notify((other) => other.#take(() => other.#receive(copy)));
     return true;
   }
 
@@ -168,7 +168,7 @@ class End implements DialledStream {
   }
 
   /** Runs `task` at the other end after the network delay. */
-  tell(task: (other: End) => void): void {
+  notify(task: (other: End) => void): void {
     const { scheduler } = this.process;
     const { other } = this;
     if (other === undefined || this.isCut) return;
@@ -196,7 +196,7 @@ class End implements DialledStream {
 
   destroy(): void {
     if (this.isOver) return;
-    this.tell((other) => other.#take(() => other.handler.ended()));
+    this.notify((other) => other.#take(() => other.handler.ended()));
     this.#over(undefined);
   }
 

@@ -21,7 +21,7 @@ export interface End {
  *
  * Replies return on the connection that carried the request.
  */
-export function mayHear(receiver: End, sender: End, isReply: boolean): boolean {
+export function mayReceive(receiver: End, sender: End, isReply: boolean): boolean {
   if (!isReply && names(sender.placed, receiver) === "another") return false;
   if (names(receiver.placed, sender) !== "another") return true;
   const isNewer = (sender.placed?.index ?? 0) > (receiver.placed?.index ?? 0);

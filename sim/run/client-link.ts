@@ -17,7 +17,7 @@ const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
  * node.
  */
 export class ClientLink {
-  readonly life: NodeProcess;
+  readonly nodeProcess: NodeProcess;
   isOpen = true;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
@@ -27,11 +27,11 @@ export class ClientLink {
   #answersMs = 0;
 
   /** The node must be serving or loading. */
-  constructor(life: NodeProcess, scheduler: Scheduler, random: Prng, events: ConnectionEvents) {
-    this.life = life;
+  constructor(nodeProcess: NodeProcess, scheduler: Scheduler, random: Prng, events: ConnectionEvents) {
+    this.nodeProcess = nodeProcess;
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#connection = new NodeConnection(life, events);
+    this.#connection = new NodeConnection(nodeProcess, events);
   }
 
   /** The writer to which the node writes this connection's replies. */
@@ -44,13 +44,17 @@ export class ClientLink {
       this.#answer(call, answer, watched);
     const arriving: Call = { ...call, answered };
     this.#arrivesMs = this.#next(this.#arrivesMs);
-    this.#scheduler.at(this.#arrivesMs, () => this.life.reach(() => this.#connection.arrive(arriving)));
+    this.#scheduler.at(this.#arrivesMs, () =>
+      this.nodeProcess.reach(() => this.#connection.arrive(arriving)),
+    );
   }
 
   /** Closes the connection from the client's side. Commands already sent may still be executed. */
   close(): void {
     this.isOpen = false;
-    this.#scheduler.after(drawMs(this.#random, delay), () => this.life.reach(() => this.#connection.close()));
+    this.#scheduler.after(drawMs(this.#random, delay), () =>
+      this.nodeProcess.reach(() => this.#connection.close()),
+    );
   }
 
   #answer(call: Call, answer: Answer, watched: readonly Watched[]): void {

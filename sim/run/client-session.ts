@@ -1,5 +1,5 @@
 import type { Action } from "../history/history.ts";
-import type { Numbered, Told } from "../history/wire.ts";
+import type { Numbered, ReplyOutcome } from "../history/wire.ts";
 
 /** A write that is retried until its outcome is known. */
 export interface SessionWrite<Asked = Action> {
@@ -53,11 +53,11 @@ export class ClientSession<Asked = Action> {
     return { session: this.#id!, sequence: write.sequence, low };
   }
 
-  answered(write: SessionWrite<Asked>, told: Told): void {
+  answered(write: SessionWrite<Asked>, result: ReplyOutcome): void {
     write.isUnderWay = false;
     write.tries++;
-    if (told.outcome !== "known" && told.error.startsWith("NOSESSION")) this.#forget();
-    else if (told.outcome === "known" || told.error.startsWith("OUTDATED") || write.tries > triesMax)
+    if (result.outcome !== "known" && result.error.startsWith("NOSESSION")) this.#forget();
+    else if (result.outcome === "known" || result.error.startsWith("OUTDATED") || write.tries > triesMax)
       this.#writes = this.#writes.filter((one) => one !== write);
   }
 

@@ -2,7 +2,7 @@ import type { Watched } from "../../src/engine/executor/transaction.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import type { Reply as Answer } from "../../src/protocol/reply.ts";
 import { type Action, isWrite, keysOf, type ReadMode } from "../history/history.ts";
-import { type Commands, commandOfAction, toldBy } from "../history/wire.ts";
+import { type Commands, commandOfAction, outcomeOfAnswer } from "../history/wire.ts";
 import type { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import { ClientLink } from "./client-link.ts";
@@ -89,13 +89,13 @@ export class SimClient {
   }
 
   /**
-   * Handles the death of a node's process. `isTold` means that its machine reset the connection instead of
+   * Handles the death of a node's process. `isNotified` means that its machine reset the connection instead of
    * going silent.
    */
-  lost(life: NodeProcess, isTold: boolean): void {
-    if (this.#link?.life === life && isTold)
+  lost(nodeProcess: NodeProcess, isNotified: boolean): void {
+    if (this.#link?.nodeProcess === nodeProcess && isNotified)
       this.#parts.scheduler.after(0.3, () => {
-        if (this.#link?.life === life) this.#drop();
+        if (this.#link?.nodeProcess === nodeProcess) this.#drop();
       });
   }
 
@@ -116,10 +116,10 @@ export class SimClient {
     const { nodes, scheduler, workload } = this.#parts;
     const last = this.#random.chance(workload.loyalty) ? this.#last : undefined;
     const node = last ?? this.#random.pick(nodes);
-    const life = node.alive;
-    if (life?.member === undefined || life.isClosing) return;
+    const nodeProcess = node.alive;
+    if (nodeProcess?.member === undefined || nodeProcess.isClosing) return;
     // Real clients know the cluster's members, and rarely pick a node that has no leader.
-    const { status } = life.member;
+    const { status } = nodeProcess.member;
     const isLost = last === undefined && status !== undefined && status.leaderId === undefined;
     if (isLost && this.#random.chance(0.8)) return;
     this.#last = node;
@@ -129,24 +129,24 @@ export class SimClient {
     const { settlement, outs } = this.#parts.watch;
     // The node may still execute commands from an earlier connection.
     const executed = (execution: Execution): void => {
-      if (this.#link === link) this.#executed(execution, life);
+      if (this.#link === link) this.#executed(execution, nodeProcess);
     };
-    const link = new ClientLink(life, scheduler, this.#random, { settlement, executed });
+    const link = new ClientLink(nodeProcess, scheduler, this.#random, { settlement, executed });
     outs.set(link.out, executed);
     this.#link = link;
   }
 
   /** Records that a node executed a command of this connection. */
-  #executed({ wire, revision, hasChanged, time }: Execution, life: NodeProcess): void {
+  #executed({ wire, revision, hasChanged, time }: Execution, nodeProcess: NodeProcess): void {
     const asked = this.#asked.find(({ pending }) => pending.wire === wire && pending.index === 0);
     if (asked === undefined) return;
     const { pending } = asked;
-    const { appliedIndex } = life.member!;
+    const { appliedIndex } = nodeProcess.member!;
     pending.index = appliedIndex + 1;
     const { mode, committedBefore } = pending;
     if (mode === "linearizable" && !isWriting(pending.action))
       this.#parts.watch.checkers.readPoints.read({
-        ...{ node: life.id, what: JSON.stringify(wire), appliedIndex, committedBefore },
+        ...{ node: nodeProcess.id, what: JSON.stringify(wire), appliedIndex, committedBefore },
       });
     if (pending.number === undefined) {
       pending.revision = revision;
@@ -227,7 +227,7 @@ export class SimClient {
     const link = this.#link!;
     const pending = recorder.begin({
       ...{ process: `${this.name}.${this.#connections}`, position: this.#position++ },
-      ...{ action, node: link.life.id, mode, number, wire },
+      ...{ action, node: link.nodeProcess.id, mode, number, wire },
     });
     const asked = { pending, write };
     this.#asked.push(asked);
@@ -238,8 +238,8 @@ export class SimClient {
         pending.committedBefore = watch.checkers.committedIndex;
       },
       leaves: (answer) => {
-        if (isWriteAction && toldBy(action, answer).outcome === "known")
-          watch.acknowledged(link.life, pending.index, writeQuorum);
+        if (isWriteAction && outcomeOfAnswer(action, answer).outcome === "known")
+          watch.acknowledged(link.nodeProcess, pending.index, writeQuorum);
       },
       answered: (answer) => this.#answered(asked, answer),
     });
@@ -248,11 +248,11 @@ export class SimClient {
   #answered(asked: Asked, answer: Answer): void {
     const { pending, write } = asked;
     this.#asked = this.#asked.filter((one) => one !== asked);
-    const told = toldBy(pending.action, answer);
-    this.#parts.recorder.end(pending, told.outcome, told.outcome === "known" ? told.reply : null);
-    if (write !== undefined) this.#session!.answered(write, told);
-    if (told.outcome === "failed" && told.error.startsWith("CLUSTERDOWN")) this.#wantsOther = true;
-    if (told.outcome === "known") this.#learn(pending, told.reply);
+    const result = outcomeOfAnswer(pending.action, answer);
+    this.#parts.recorder.end(pending, result.outcome, result.outcome === "known" ? result.reply : null);
+    if (write !== undefined) this.#session!.answered(write, result);
+    if (result.outcome === "failed" && result.error.startsWith("CLUSTERDOWN")) this.#wantsOther = true;
+    if (result.outcome === "known") this.#learn(pending, result.reply);
   }
 
   #learn({ action }: Pending, reply: unknown): void {

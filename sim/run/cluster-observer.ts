@@ -20,9 +20,9 @@ import { Settlement } from "../checkers/settlement.ts";
 import type { SimProcess } from "../machine/process.ts";
 import type { Addressee, Letter } from "../network/network.ts";
 import type { SimWorld } from "../world/world.ts";
-import { type End, isReply, mayHear } from "./admission.ts";
+import { type End, isReply, mayReceive } from "./admission.ts";
 import type { NodeObserver, NodeProcess, SimNode } from "./node.ts";
-import type { CarriedOut, Execution } from "./observed-engine.ts";
+import type { ExecutedWrite, Execution } from "./observed-engine.ts";
 import { RaftObserver, votersOf } from "./raft-observer.ts";
 import type { Pending, Recorder } from "./recorder.ts";
 import { Seen } from "./seen.ts";
@@ -39,7 +39,7 @@ const hashEvery = 32;
 /** Shows the nodes to the checkers after each step, and reports the nodes' outgoing messages to them. */
 export class ClusterObserver implements NodeObserver {
   readonly checkers: ClusterCheckers;
-  readonly hearing: RaftObserver;
+  readonly raftObserver: RaftObserver;
   readonly memberChanges: MemberChanges = new MemberChanges();
   readonly membersInForce: MembersInForce;
   readonly snapshotWaits: SnapshotWaits = new SnapshotWaits(snapshotWaitMs);
@@ -51,22 +51,26 @@ export class ClusterObserver implements NodeObserver {
   /** The latest cluster time that any node has applied. */
   clusterTime = 0;
   /** Called when a node refused or failed to start. */
-  onRefused: (life: NodeProcess, error: unknown) => void = () => {};
-  onDied: (life: NodeProcess) => void = () => {};
+  onRefused: (nodeProcess: NodeProcess, error: unknown) => void = () => {};
+  onDied: (nodeProcess: NodeProcess) => void = () => {};
   readonly #world: SimWorld;
   readonly #nodes: readonly SimNode[];
   readonly #recorder: () => Recorder;
   readonly #seen: Map<SimNode, Seen> = new Map();
   readonly #votes: SentVote[] = [];
   readonly #counted: { readonly counted: Counted; readonly seen: Seen }[] = [];
-  readonly #replies: { readonly index: number; readonly life: NodeProcess; readonly quorum: number }[] = [];
+  readonly #replies: {
+    readonly index: number;
+    readonly nodeProcess: NodeProcess;
+    readonly quorum: number;
+  }[] = [];
   /** Hashes of entries, by term and index. */
   readonly #hashes: Map<string, string> = new Map();
   /** The revision at which each unnumbered write was executed. */
   readonly #revisions: Map<Pending, number> = new Map();
   readonly #alarmed: WeakSet<NodeProcess> = new WeakSet();
   readonly #hashed: Set<string> = new Set();
-  readonly #lives: WeakMap<SimProcess, NodeProcess> = new WeakMap();
+  readonly #nodeProcesses: WeakMap<SimProcess, NodeProcess> = new WeakMap();
   /** The voter sets that were in effect on some node, keyed by their joined ids. */
   readonly #members: Map<string, { readonly index: LogIndex; readonly voters: readonly NodeId[] }> =
     new Map();
@@ -79,7 +83,7 @@ export class ClusterObserver implements NodeObserver {
   ) {
     this.bounds = new Bounds({ [uncommittedBytes]: world.knobs.raft.uncommittedBytesMax });
     this.checkers = new ClusterCheckers({ convergeWithinUs });
-    this.hearing = new RaftObserver(
+    this.raftObserver = new RaftObserver(
       world.knobs.raft,
       (vote) => this.#votes.push(vote),
       () => this.checkers.committedIndex,
@@ -89,22 +93,22 @@ export class ClusterObserver implements NodeObserver {
     this.#world = world;
     this.#nodes = nodes;
     this.#recorder = recorder;
-    world.network.addressee = (sender, message) => this.#addressee(this.#lives.get(sender)!, message);
+    world.network.addressee = (sender, message) => this.#addressee(this.#nodeProcesses.get(sender)!, message);
     world.network.admits = (letter) => this.#admits(letter);
   }
 
   /** Observes the nodes that have changed. Must be called after each event. */
   look(): void {
     for (const node of this.#nodes) {
-      const { life } = node;
-      if (life === undefined || life.isStray) continue;
+      const { nodeProcess } = node;
+      if (nodeProcess === undefined || nodeProcess.isStray) continue;
       const seen = this.#seenOf(node);
-      if (seen.life === life && seen.steps === life.process.steps) continue;
+      if (seen.nodeProcess === nodeProcess && seen.steps === nodeProcess.process.steps) continue;
       // A new process remembers nothing that was not saved.
-      if (seen.life !== life) seen.saved = undefined;
-      seen.life = life;
-      seen.steps = life.process.steps;
-      this.#observe(life, seen);
+      if (seen.nodeProcess !== nodeProcess) seen.saved = undefined;
+      seen.nodeProcess = nodeProcess;
+      seen.steps = nodeProcess.process.steps;
+      this.#observe(nodeProcess, seen);
     }
     if (this.#counted.length > 0)
       for (const { counted, seen } of this.#counted.splice(0)) this.#count(counted, seen);
@@ -129,53 +133,54 @@ export class ClusterObserver implements NodeObserver {
   }
 
   /** Records that a client is being told that its write was applied. */
-  acknowledged(life: NodeProcess, index: number, quorum: number): void {
-    if (life.isStray)
-      this.violations.add(`${life.id} acknowledged a write, and its directory is an old copy.`);
-    this.#replies.push({ index, life, quorum });
+  acknowledged(nodeProcess: NodeProcess, index: number, quorum: number): void {
+    if (nodeProcess.isStray)
+      this.violations.add(`${nodeProcess.id} acknowledged a write, and its directory is an old copy.`);
+    this.#replies.push({ index, nodeProcess, quorum });
   }
 
   finish(): readonly Violation[] {
-    const { checkers, hearing, memberChanges, membersInForce, snapshotWaits, bounds, settlement } = this;
-    const all = [checkers, hearing, memberChanges, membersInForce, snapshotWaits, bounds, settlement];
+    const { checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement } = this;
+    const all = [checkers, raftObserver, memberChanges, membersInForce, snapshotWaits, bounds, settlement];
     return [...this.violations.all, ...all.flatMap((checker) => checker.finish())];
   }
 
   // Events from the nodes
 
-  sent(life: NodeProcess, message: PeerMessage): void {
-    this.checkers.quarantine.acted(life.id, `sent a message of type ${message.type}`);
-    if (message.type === "consensus" && !life.isStray) this.hearing.sent(life, message);
-    else if (message.type === "snapshotPiece") this.snapshotWaits.sent(life, message.to, life.monotonicMs);
+  sent(nodeProcess: NodeProcess, message: PeerMessage): void {
+    this.checkers.quarantine.acted(nodeProcess.id, `sent a message of type ${message.type}`);
+    if (message.type === "consensus" && !nodeProcess.isStray) this.raftObserver.sent(nodeProcess, message);
+    else if (message.type === "snapshotPiece")
+      this.snapshotWaits.sent(nodeProcess, message.to, nodeProcess.monotonicMs);
   }
 
-  received(life: NodeProcess, message: PeerMessage): void {
-    if (message.type === "consensus") this.hearing.received(life, message.message);
-    else if (message.type === "busy") this.hearing.busy(life, message);
+  received(nodeProcess: NodeProcess, message: PeerMessage): void {
+    if (message.type === "consensus") this.raftObserver.received(nodeProcess, message.message);
+    else if (message.type === "busy") this.raftObserver.busy(nodeProcess, message);
   }
 
-  wasRefused(life: NodeProcess, by: string): void {
-    this.hearing.patience.refused(life, by);
+  wasRefused(nodeProcess: NodeProcess, by: string): void {
+    this.raftObserver.patience.refused(nodeProcess, by);
   }
 
-  taken(life: NodeProcess): void {
-    this.hearing.taken(life);
+  taken(nodeProcess: NodeProcess): void {
+    this.raftObserver.taken(nodeProcess);
   }
 
-  executed(life: NodeProcess, execution: Execution): void {
+  executed(nodeProcess: NodeProcess, execution: Execution): void {
     this.outs.get(execution.out)?.(execution);
-    this.partExecuted(life, execution);
+    this.partExecuted(nodeProcess, execution);
   }
 
-  partExecuted(life: NodeProcess, { wire, revision, hasChanged, time }: Execution): void {
-    if (time > this.clusterTime && time === life.engine!.now) this.clusterTime = time;
+  partExecuted(nodeProcess: NodeProcess, { wire, revision, hasChanged, time }: Execution): void {
+    if (time > this.clusterTime && time === nodeProcess.engine!.now) this.clusterTime = time;
     const pending = this.#recorder().unnumbered(wire);
     if (pending === undefined) return;
     const before = this.#revisions.get(pending);
     if (before === undefined) this.#revisions.set(pending, revision);
     else if (before !== revision)
       this.violations.add(
-        `${pending.process}'s ${JSON.stringify(wire)} was executed twice: at revision ${before}, and as ${revision} by ${life.id}.`,
+        `${pending.process}'s ${JSON.stringify(wire)} was executed twice: at revision ${before}, and as ${revision} by ${nodeProcess.id}.`,
       );
     if (pending.revision !== undefined) return;
     pending.revision = revision;
@@ -183,45 +188,45 @@ export class ClusterObserver implements NodeObserver {
     pending.clock = time;
   }
 
-  evicted(life: NodeProcess, revision: number, keys: readonly string[]): void {
-    this.#recorder().evicted(revision, keys, life.engine!.now);
+  evicted(nodeProcess: NodeProcess, revision: number, keys: readonly string[]): void {
+    this.#recorder().evicted(revision, keys, nodeProcess.engine!.now);
   }
 
-  carriedOut(life: NodeProcess, write: CarriedOut): void {
+  executedWrite(nodeProcess: NodeProcess, write: ExecutedWrite): void {
     const { session, sequence, revision } = write;
-    this.#recorder().carriedOut(write);
-    this.checkers.once.carriedOut({ node: life.id, index: revision, session, sequence });
+    this.#recorder().executedWrite(write);
+    this.checkers.once.executedWrite({ node: nodeProcess.id, index: revision, session, sequence });
   }
 
-  between(life: NodeProcess): void {
-    const { engine } = life;
+  between(nodeProcess: NodeProcess): void {
+    const { engine } = nodeProcess;
     if (engine!.now > this.clusterTime) this.clusterTime = engine!.now;
     // There is no valid state while a snapshot from the leader is being loaded.
-    if (!life.isServing || life.member!.trouble?.everything !== undefined) return;
-    const index = life.member!.appliedIndex;
+    if (!nodeProcess.isServing || nodeProcess.member!.trouble?.everything !== undefined) return;
+    const index = nodeProcess.member!.appliedIndex;
     if (index % hashEvery !== 0) return;
-    const name = `${life.id} ${life.node.incarnation} ${index}`;
+    const name = `${nodeProcess.id} ${nodeProcess.node.incarnation} ${index}`;
     if (this.#hashed.has(name)) return;
     this.#hashed.add(name);
-    this.hash(life);
+    this.hash(nodeProcess);
   }
 
   /** Reports the hash of a node's current state. Must be called between two entries. */
-  hash(life: NodeProcess): void {
-    const hash = life.stateHash();
-    this.checkers.states.applied(life.id, life.member!.appliedIndex, hash);
+  hash(nodeProcess: NodeProcess): void {
+    const hash = nodeProcess.stateHash();
+    this.checkers.states.applied(nodeProcess.id, nodeProcess.member!.appliedIndex, hash);
     this.#world.trace.mix(Number.parseInt(hash.slice(0, 8), 16));
   }
 
-  refused(life: NodeProcess, error: unknown): void {
-    this.onRefused(life, error);
+  refused(nodeProcess: NodeProcess, error: unknown): void {
+    this.onRefused(nodeProcess, error);
   }
 
-  began(life: NodeProcess): void {
-    this.#lives.set(life.process, life);
+  began(nodeProcess: NodeProcess): void {
+    this.#nodeProcesses.set(nodeProcess.process, nodeProcess);
     const { quarantine } = this.checkers;
-    if (life.damage === undefined) quarantine.repaired(life.id);
-    else quarantine.damaged(life.id, life.damage);
+    if (nodeProcess.damage === undefined) quarantine.repaired(nodeProcess.id);
+    else quarantine.damaged(nodeProcess.id, nodeProcess.damage);
   }
 
   /**
@@ -236,37 +241,39 @@ export class ClusterObserver implements NodeObserver {
 
   /** Whether the handshakes of both ends admit this message. */
   #admits({ sender: from, receiver: to, message, addressee }: Letter): boolean {
-    const [sender, receiver] = [this.#lives.get(from)!, this.#lives.get(to)!];
+    const [sender, receiver] = [this.#nodeProcesses.get(from)!, this.#nodeProcesses.get(to)!];
     // A node that has not finished starting has completed no handshake.
     if (receiver.member?.status === undefined) return false;
     if (!hasMet(receiver, sender) || !hasMet(sender, receiver)) return false;
     if (addressee !== undefined && addressee !== String(receiver.incarnation)) return false;
-    return mayHear(endOf(receiver), endOf(sender), isReply(message));
+    return mayReceive(endOf(receiver), endOf(sender), isReply(message));
   }
 
-  closing(life: NodeProcess): void {
-    this.onDied(life);
+  closing(nodeProcess: NodeProcess): void {
+    this.onDied(nodeProcess);
   }
 
-  died(life: NodeProcess): void {
-    this.onDied(life);
+  died(nodeProcess: NodeProcess): void {
+    this.onDied(nodeProcess);
   }
 
   // Reports to the checkers
 
-  #observe(life: NodeProcess, seen: Seen): void {
-    const { log, member } = life;
+  #observe(nodeProcess: NodeProcess, seen: Seen): void {
+    const { log, member } = nodeProcess;
     const status = member?.status;
     if (log === undefined || status === undefined) return;
-    life.node.hasTakenPart = true;
-    if (life.durable!.stateCheck.failed > 0 && !this.#alarmed.has(life)) {
-      this.#alarmed.add(life);
-      this.violations.add(`${life.id} raised an alarm: its state check found a difference between members.`);
+    nodeProcess.node.hasTakenPart = true;
+    if (nodeProcess.durable!.stateCheck.failed > 0 && !this.#alarmed.has(nodeProcess)) {
+      this.#alarmed.add(nodeProcess);
+      this.violations.add(
+        `${nodeProcess.id} raised an alarm: its state check found a difference between members.`,
+      );
     }
-    if (status.leaderId === undefined) this.hearing.leaderGone(life);
+    if (status.leaderId === undefined) this.raftObserver.leaderGone(nodeProcess);
     if (status.role === "leader" && seen.ledTerm !== status.term) {
       seen.ledTerm = status.term;
-      this.hearing.wins(life, status);
+      this.raftObserver.wins(nodeProcess, status);
     }
     const { appliedIndex } = member!;
     // A received snapshot replaces the log before it replaces the engine's state.
@@ -274,82 +281,83 @@ export class ClusterObserver implements NodeObserver {
     if (seen.isLoading) return;
     const { role } = seen;
     const term = seen.numbers[0];
-    if (status.role === "leader") this.#led(life, seen, status);
-    if (!seen.differs(life, status)) return;
+    if (status.role === "leader") this.#led(nodeProcess, seen, status);
+    if (!seen.differs(nodeProcess, status)) return;
     const { configuration, configurationIndex: index } = status;
     if (configuration !== seen.configuration) {
       this.#knowMembers({ index, configuration });
       if (role === "leader" && status.role === role && status.term === term)
-        this.#changedMembers(life, status, seen.configurationIndex);
+        this.#changedMembers(nodeProcess, status, seen.configurationIndex);
     }
     seen.configuration = configuration;
     seen.configurationIndex = index;
     if (status.role !== role || (status.role === "leader" && status.term !== term))
-      this.#world.trace.note(`${life.id} is ${status.role} in term ${status.term}`);
-    const observation = this.#observationOf(life, status);
+      this.#world.trace.note(`${nodeProcess.id} is ${status.role} in term ${status.term}`);
+    const observation = this.#observationOf(nodeProcess, status);
     this.checkers.observe(observation);
     const { placed } = member!;
     this.membersInForce.applied(placed.index, showMembers(placed.configuration));
-    if (isSettled(log, status)) this.membersInForce.goesBy(observation, showMembers(configuration));
-    if (status.role === "leader") this.#measure(life, status);
+    if (isSettled(log, status))
+      this.membersInForce.usesConfiguration(observation, showMembers(configuration));
+    if (status.role === "leader") this.#measure(nodeProcess, status);
   }
 
-  #led(life: NodeProcess, seen: Seen, status: NodeStatus): void {
-    this.hearing.led(life, status);
+  #led(nodeProcess: NodeProcess, seen: Seen, status: NodeStatus): void {
+    this.raftObserver.led(nodeProcess, status);
     const { id: node, term, peers, configuration } = status;
-    const atMs = life.monotonicMs;
+    const atMs = nodeProcess.monotonicMs;
     for (const { id: peer, match, state } of peers) {
-      this.snapshotWaits.led(life, { node, term, to: peer, isWaiting: state === "snapshot", atMs });
+      this.snapshotWaits.led(nodeProcess, { node, term, to: peer, isWaiting: state === "snapshot", atMs });
       const incarnation = configuration.members.find(({ id }) => id === peer)?.about ?? "";
       const name = `${term} ${incarnation} ${match}`;
       if (seen.counted.get(peer) === name) continue;
       seen.counted.set(peer, name);
-      const matchTerm = match >= status.firstIndex ? life.log!.termOf(match) : undefined;
-      const peerTerm = this.#nodes.find(({ id }) => id === peer)?.life?.member?.status.term ?? term;
+      const matchTerm = match >= status.firstIndex ? nodeProcess.log!.termOf(match) : undefined;
+      const peerTerm = this.#nodes.find(({ id }) => id === peer)?.nodeProcess?.member?.status.term ?? term;
       this.#counted.push({ counted: { node, term, peer, incarnation, match, matchTerm, peerTerm }, seen });
     }
   }
 
-  #changedMembers(life: NodeProcess, status: NodeStatus, before: LogIndex): void {
+  #changedMembers(nodeProcess: NodeProcess, status: NodeStatus, before: LogIndex): void {
     const { id: node, term, commitIndex, configurationIndex: index } = status;
-    const commitTerm = life.log!.termOf(commitIndex);
+    const commitTerm = nodeProcess.log!.termOf(commitIndex);
     this.memberChanges.appended({ node, term, index, before, commitIndex, commitTerm });
   }
 
   /** Checks the size of a leader's uncommitted entries. A single proposal may exceed the limit. */
-  #measure(life: NodeProcess, { term, commitIndex, lastIndex }: NodeStatus): void {
+  #measure(nodeProcess: NodeProcess, { term, commitIndex, lastIndex }: NodeStatus): void {
     let count = 0;
     let bytes = 0;
     for (let index = lastIndex; index > commitIndex; index--) {
-      const entry = life.log!.cached(index, 0)?.[0];
+      const entry = nodeProcess.log!.cached(index, 0)?.[0];
       if (entry === undefined || entry.term !== term) break;
       if (entry.kind === entryKinds.configuration) continue;
       if (entry.payload.length > 0) count++;
       bytes += entry.payload.length;
     }
-    if (count > 1) this.bounds.measured(life.id, uncommittedBytes, bytes);
+    if (count > 1) this.bounds.measured(nodeProcess.id, uncommittedBytes, bytes);
   }
 
-  #observationOf(life: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): Observation {
-    const { log, member, saved, node } = life;
+  #observationOf(nodeProcess: NodeProcess, { role, term, vote, applyIndex }: NodeStatus): Observation {
+    const { log, member, saved, node } = nodeProcess;
     const { firstIndex, stableIndex, lastIndex } = log!;
     return {
       node: node.id,
       incarnation: String(node.incarnation),
-      boot: life.directory!.identity.boot,
+      boot: nodeProcess.directory!.identity.boot,
       ...{ role, term, vote, durableTerm: saved.term, durableVote: saved.vote },
       ...{ firstIndex, stableIndex, lastIndex, commitIndex: applyIndex, appliedIndex: member!.appliedIndex },
       termOf: (index) => (index >= firstIndex ? log!.termOf(index) : undefined),
-      hashOf: (index) => this.#hashOf(life, index),
+      hashOf: (index) => this.#hashOf(nodeProcess, index),
     };
   }
 
   /**
    * Returns an entry's hash. For an entry that is no longer in memory, it uses the hash recorded on arrival.
    */
-  #hashOf(life: NodeProcess, index: number): string | undefined {
-    const entry = life.log!.cached(index, 0)?.[0];
-    const name = `${life.log!.termOf(index)} ${index}`;
+  #hashOf(nodeProcess: NodeProcess, index: number): string | undefined {
+    const entry = nodeProcess.log!.cached(index, 0)?.[0];
+    const name = `${nodeProcess.log!.termOf(index)} ${index}`;
     if (entry === undefined) return this.#hashes.get(name);
     const hash = entryHash(entry as Entry);
     if (entry.kind === entryKinds.configuration && !this.#hashes.has(name))
@@ -358,9 +366,17 @@ export class ClusterObserver implements NodeObserver {
     return hash;
   }
 
-  #acknowledge({ index, life, quorum }: { index: number; life: NodeProcess; quorum: number }): void {
+  #acknowledge({
+    index,
+    nodeProcess,
+    quorum,
+  }: {
+    index: number;
+    nodeProcess: NodeProcess;
+    quorum: number;
+  }): void {
     if (index === 0) return;
-    const { placed } = life.member!;
+    const { placed } = nodeProcess.member!;
     this.#knowMembers(placed);
     const inForce = [...this.#members.values()].filter((known) => known.index >= placed.index);
     const quorums = inForce.map(({ voters }) => {
@@ -401,8 +417,8 @@ function hasMet({ met: known }: NodeProcess, other: NodeProcess): boolean {
   const { incarnation } = other;
   const boot = other.directory?.identity.boot ?? 0;
   const met = known.get(other.id);
-  if (met?.incarnation === incarnation && met.life !== other && boot <= met.boot) return false;
-  if (met?.life !== other) known.set(other.id, { incarnation, boot, life: other });
+  if (met?.incarnation === incarnation && met.nodeProcess !== other && boot <= met.boot) return false;
+  if (met?.nodeProcess !== other) known.set(other.id, { incarnation, boot, nodeProcess: other });
   return true;
 }
 

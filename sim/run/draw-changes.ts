@@ -12,25 +12,25 @@ export function drawChanges(
   nodes: readonly SimNode[],
   random: Prng,
 ): readonly Change[] {
-  const strangers = nodes.filter(({ id }) => members.every((member) => member.id !== id));
+  const nonMembers = nodes.filter(({ id }) => members.every((member) => member.id !== id));
   const kind = random.pick(["one", "one", "one", "one", "one", "replace", "leave"]);
   if (kind === "leave" && members.length > 0) return shuffled(members, random).map(remove);
-  if (kind === "replace" && strangers.length > 0 && members.length > 0) {
-    const { id, incarnation } = random.pick(strangers);
+  if (kind === "replace" && nonMembers.length > 0 && members.length > 0) {
+    const { id, incarnation } = random.pick(nonMembers);
     const about = String(incarnation);
     return [{ type: "addLearner", id, about }, { type: "promote", id }, remove(random.pick(members))];
   }
-  return drawOne(members, strangers, random);
+  return drawOne(members, nonMembers, random);
 }
 
-function drawOne(members: readonly Member[], strangers: readonly SimNode[], random: Prng): Change[] {
+function drawOne(members: readonly Member[], nonMembers: readonly SimNode[], random: Prng): Change[] {
   const learners = members.filter(({ isVoter }) => !isVoter);
   const voters = members.filter(({ isVoter }) => isVoter);
   // Additions are more likely than removals, or the cluster would soon have one voter for the rest of the
   // run.
   const kind = random.pick(["add", "add", "promote", "promote", "promote", "demote", "remove", "remove"]);
-  if (kind === "add" && strangers.length > 0) {
-    const { id, incarnation } = random.pick(strangers);
+  if (kind === "add" && nonMembers.length > 0) {
+    const { id, incarnation } = random.pick(nonMembers);
     return [{ type: "addLearner", id, about: String(incarnation) }];
   }
   if (kind === "promote" && learners.length > 0) return [{ type: "promote", id: random.pick(learners).id }];

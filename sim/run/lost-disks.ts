@@ -74,7 +74,7 @@ export class LostDisks {
     if (node.alive === undefined || node.alive.isClosing || others.length === 0 || node.ownDisk !== undefined)
       return;
     // A failing disk is repaired in place.
-    if (node.isDamaged || machine.isSpoilt) return;
+    if (node.isDamaged || machine.hasDiskFault) return;
     machine.crash(this.#random.pick(crashKinds), { isMachineOn: true });
     const other = this.#random.pick(others);
     this.#world.faults.count("foreign directory");
@@ -92,11 +92,11 @@ export class LostDisks {
    * vote. Cases that the others cannot detect are excluded: a copy that is started more often than the
    * original, a copy from when the node was alone, and peers that have not seen its later starts.
    */
-  goBack(machine: SimMachine): void {
+  rollBack(machine: SimMachine): void {
     const node = this.#nodeOf(machine);
     if (node.alive?.member?.inForce === undefined || node.alive.isClosing || node.ownDisk !== undefined)
       return;
-    if (machine.isSpoilt) return;
+    if (machine.hasDiskFault) return;
     const { copy } = node;
     if (copy === undefined || copy.incarnation !== node.incarnation) this.#copy(node);
     else if (this.#random.chance(0.3)) this.#takeOldVote(node, copy);
@@ -209,7 +209,7 @@ export class LostDisks {
   /** Gives a node an empty disk and a new incarnation. */
   #forget(node: SimNode): void {
     node.machine.wipe();
-    node.machine.isSpoilt = false;
+    node.machine.hasDiskFault = false;
     node.incarnation++;
     node.first = { members: [] };
     // Use a new map: messages still in flight from earlier processes keep what those processes knew.
@@ -256,11 +256,13 @@ export class LostDisks {
     const placed = this.#orders.leader?.member?.placed;
     if (this.#lost !== undefined || placed === undefined) return false;
     if (node.alive === undefined || node.alive.isClosing || node.ownDisk !== undefined) return false;
-    if (node.machine.isSpoilt) return false;
+    if (node.machine.hasDiskFault) return false;
     const { members } = placed.configuration;
     const isEven = this.#nodes
       .filter(({ id }) => members.some((member) => member.id === id))
-      .every(({ alive }) => alive?.member !== undefined && goesBy(alive.member, placed.configuration));
+      .every(
+        ({ alive }) => alive?.member !== undefined && usesConfiguration(alive.member, placed.configuration),
+      );
     const voters = members.filter(({ isVoter }) => isVoter);
     this.#wasMember = members.some(({ id }) => id === node.id);
     this.#wasVoter = voters.some(({ id }) => id === node.id);
@@ -283,25 +285,25 @@ export class LostDisks {
   #step(node: SimNode): boolean {
     const { id } = node;
     const about = String(node.incarnation);
-    const life = this.#orders.leader;
-    if (life === undefined) return false;
-    const { configuration, index } = life.member!.inForce;
+    const nodeProcess = this.#orders.leader;
+    if (nodeProcess === undefined) return false;
+    const { configuration, index } = nodeProcess.member!.inForce;
     const member = configuration.members.find((one) => one.id === id);
     // Compare indexes: for a configuration from a snapshot, Raft knows the snapshot's index and not the
     // original entry.
-    const isCommitted = index <= life.member!.appliedIndex;
+    const isCommitted = index <= nodeProcess.member!.appliedIndex;
     if (member?.about === about && member.isVoter === this.#wasVoter) return isCommitted;
-    if (member?.about === about) this.#orders.change(life, { type: "promote", id });
-    else if (member?.isVoter) this.#orders.change(life, { type: "demote", id, about });
-    else if (member !== undefined) this.#orders.change(life, { type: "remove", id });
-    else if (this.#wasMember) this.#orders.change(life, { type: "addLearner", id, about });
+    if (member?.about === about) this.#orders.change(nodeProcess, { type: "promote", id });
+    else if (member?.isVoter) this.#orders.change(nodeProcess, { type: "demote", id, about });
+    else if (member !== undefined) this.#orders.change(nodeProcess, { type: "remove", id });
+    else if (this.#wasMember) this.#orders.change(nodeProcess, { type: "addLearner", id, about });
     else return true;
     return false;
   }
 }
 
 /** Whether a member has applied this configuration and has no newer one in its log. */
-function goesBy({ placed, inForce }: Member, configuration: Configuration): boolean {
+function usesConfiguration({ placed, inForce }: Member, configuration: Configuration): boolean {
   const text = JSON.stringify(configuration);
   return JSON.stringify(placed.configuration) === text && JSON.stringify(inForce?.configuration) === text;
 }

@@ -49,7 +49,7 @@ export interface ConnectionEvents {
 export class NodeConnection implements Origin {
   readonly out: ReplyWriter;
   isGone = false;
-  readonly #life: NodeProcess;
+  readonly #nodeProcess: NodeProcess;
   readonly #replica: Replica;
   readonly #events: ConnectionEvents;
   readonly #decoder = new ReplyDecoder("bytes");
@@ -63,16 +63,16 @@ export class NodeConnection implements Origin {
   #isOffering = false;
   #watched: Watched[] = [];
 
-  constructor(life: NodeProcess, events: ConnectionEvents) {
-    this.#life = life;
-    this.#replica = life.durable!.replica;
+  constructor(nodeProcess: NodeProcess, events: ConnectionEvents) {
+    this.#nodeProcess = nodeProcess;
+    this.#replica = nodeProcess.durable!.replica;
     this.#events = events;
-    this.out = new ConnectionOutput(life.engine!, ({ bytes, from, to }, hasChanged) => {
-      const { revision, now: time } = life.engine!;
+    this.out = new ConnectionOutput(nodeProcess.engine!, ({ bytes, from, to }, hasChanged) => {
+      const { revision, now: time } = nodeProcess.engine!;
       const wire = bytes.toString("latin1", from, to);
       events.executed({ wire, out: this.out, revision, hasChanged, time });
     });
-    life.connections.add(this);
+    nodeProcess.connections.add(this);
   }
 
   get isWaiting(): boolean {
@@ -126,7 +126,7 @@ export class NodeConnection implements Origin {
     const command = commandOf(call.args);
     const refusal =
       refusalOf(this.#replica.trouble, command) ??
-      (this.#life.cache?.hasRoomFor(command) === false ? outOfMemory : undefined);
+      (this.#nodeProcess.cache?.hasRoomFor(command) === false ? outOfMemory : undefined);
     // A rejection must also be sent in request order.
     if (refusal !== undefined && this.isWaiting) return false;
     if (refusal !== undefined) {
@@ -153,7 +153,7 @@ export class NodeConnection implements Origin {
   #take(): void {
     this.#taken.push(this.#line.shift()!);
     const call = this.#taken.at(-1)!;
-    this.#unsettled.push(this.#events.settlement.asked(showCall(this.#life, call)));
+    this.#unsettled.push(this.#events.settlement.asked(showCall(this.#nodeProcess, call)));
   }
 
   #read(): void {

@@ -10,28 +10,28 @@ export const clientPort = 6_379;
 
 /** Starts a node's production server, for clients that use simulated sockets. */
 export function serverOf(
-  life: NodeProcess,
+  nodeProcess: NodeProcess,
   sockets: SimSockets,
   changes: Partial<ServerSettings> = {},
 ): Server {
-  const { clusterId } = life.node.options.identity;
+  const { clusterId } = nodeProcess.node.options.identity;
   const server = new Server(
     {
-      replica: life.durable!.replica,
-      clock: life.clock,
-      net: sockets.netOf(life.process),
+      replica: nodeProcess.durable!.replica,
+      clock: nodeProcess.clock,
+      net: sockets.netOf(nodeProcess.process),
       logger: silentLogger,
       relay: undefined,
-      nodeId: life.id,
+      nodeId: nodeProcess.id,
       clusterId: () => clusterId,
       writeQuorum: 0,
-      runId: life.id.padStart(40, "0"),
+      runId: nodeProcess.id.padStart(40, "0"),
       process: host,
       requestShutdown: () => {},
     },
     { ...settings, ...changes },
   );
-  void server.listen(life.id, clientPort);
+  void server.listen(nodeProcess.id, clientPort);
   return server;
 }
 

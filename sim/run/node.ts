@@ -20,30 +20,30 @@ import type { SimProcess } from "../machine/process.ts";
 import type { Knobs } from "../world/knobs.ts";
 import { type CacheOptions, NodeCache } from "./node-cache.ts";
 import type { NodeConnection } from "./node-connection.ts";
-import { type CarriedOut, type Execution, ObservedEngine } from "./observed-engine.ts";
+import { type ExecutedWrite, type Execution, ObservedEngine } from "./observed-engine.ts";
 
 /** Receives the events of all nodes. */
 export interface NodeObserver {
   /** Called when a node sends a message to another. */
-  sent(life: NodeProcess, message: PeerMessage): void;
+  sent(nodeProcess: NodeProcess, message: PeerMessage): void;
   /** Called just before a node processes a message from another. */
-  received(life: NodeProcess, message: PeerMessage): void;
-  taken(life: NodeProcess): void;
+  received(nodeProcess: NodeProcess, message: PeerMessage): void;
+  taken(nodeProcess: NodeProcess): void;
   /** Called when the node `by` has refused a connection from this one. */
-  wasRefused(life: NodeProcess, by: string): void;
-  executed(life: NodeProcess, execution: Execution): void;
-  partExecuted(life: NodeProcess, execution: Execution): void;
-  carriedOut(life: NodeProcess, write: CarriedOut): void;
+  wasRefused(nodeProcess: NodeProcess, by: string): void;
+  executed(nodeProcess: NodeProcess, execution: Execution): void;
+  partExecuted(nodeProcess: NodeProcess, execution: Execution): void;
+  executedWrite(nodeProcess: NodeProcess, write: ExecutedWrite): void;
   /** Called when keys of database 0 were evicted. */
-  evicted(life: NodeProcess, revision: number, keys: readonly string[]): void;
+  evicted(nodeProcess: NodeProcess, revision: number, keys: readonly string[]): void;
   /** Called between two entries, when the state reflects exactly the member's applied index. */
-  between(life: NodeProcess): void;
+  between(nodeProcess: NodeProcess): void;
   /** Called when a node refused or failed to start. */
-  refused(life: NodeProcess, error: unknown): void;
-  began(life: NodeProcess): void;
+  refused(nodeProcess: NodeProcess, error: unknown): void;
+  began(nodeProcess: NodeProcess): void;
   /** Called when a node has disconnected its clients during shutdown. */
-  closing(life: NodeProcess): void;
-  died(life: NodeProcess): void;
+  closing(nodeProcess: NodeProcess): void;
+  died(nodeProcess: NodeProcess): void;
 }
 
 export interface NodeOptions {
@@ -54,7 +54,7 @@ export interface NodeOptions {
    * Called when a process has created its engine and member, before they start. Returns its server, if it has
    * one.
    */
-  readonly opened: (life: NodeProcess) => Server | undefined;
+  readonly opened: (nodeProcess: NodeProcess) => Server | undefined;
 }
 
 /** An old copy of a data directory, with the boot number and the member ids at that time. */
@@ -68,7 +68,7 @@ export interface Copy {
 export interface Met {
   readonly incarnation: number;
   readonly boot: number;
-  readonly life: NodeProcess;
+  readonly nodeProcess: NodeProcess;
 }
 
 /** The paths of a node's data directory and of its vote file. */
@@ -80,7 +80,7 @@ export class SimNode {
   readonly id: string;
   machine!: SimMachine;
   /** The current or most recent process. */
-  life: NodeProcess | undefined;
+  nodeProcess: NodeProcess | undefined;
   /** Incremented whenever the node starts over with an empty disk. */
   incarnation = 1;
   /** Whether it has another node's disk, so that it must refuse to start. */
@@ -113,15 +113,15 @@ export class SimNode {
 
   /** The program that its machine runs at each process start. */
   start(platform: Platform): () => void {
-    const life = new NodeProcess(this, platform, this.#observer);
-    this.life = life;
-    void life.start();
-    return () => life.died();
+    const nodeProcess = new NodeProcess(this, platform, this.#observer);
+    this.nodeProcess = nodeProcess;
+    void nodeProcess.start();
+    return () => nodeProcess.died();
   }
 
   /** The current process, if it is alive. */
   get alive(): NodeProcess | undefined {
-    return this.life?.process.isAlive === true ? this.life : undefined;
+    return this.nodeProcess?.process.isAlive === true ? this.nodeProcess : undefined;
   }
 }
 
@@ -261,7 +261,7 @@ export class NodeProcess {
     engine.observer = {
       executed: (execution) => this.#observer.executed(this, execution),
       partExecuted: (execution) => this.#observer.partExecuted(this, execution),
-      carriedOut: (write) => this.#observer.carriedOut(this, write),
+      executedWrite: (write) => this.#observer.executedWrite(this, write),
       between: () => {
         this.#observer.between(this);
         this.#saveWhereDue();

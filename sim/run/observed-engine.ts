@@ -21,7 +21,7 @@ export interface Execution {
 }
 
 /** A session write that was executed. */
-export interface CarriedOut {
+export interface ExecutedWrite {
   readonly session: string;
   readonly sequence: number;
   readonly low: number;
@@ -35,7 +35,7 @@ export interface EngineObserver {
   /** Like `executed`, for one command of a transaction. */
   partExecuted(execution: Execution): void;
   /** Called when a session write was executed, as opposed to returning a stored reply. */
-  carriedOut(write: CarriedOut): void;
+  executedWrite(write: ExecutedWrite): void;
   /** Called before the next entry, when all earlier ones are completely applied. */
   between(): void;
 }
@@ -74,12 +74,12 @@ class ObservedExecutor extends Executor {
     const slice = super.execute(command, args, db, out);
     if (command.wrappedCommandAt !== undefined) this.#outer = undefined;
     if (command.wrappedCommandAt === undefined && slice === undefined)
-      for (const told of this.#engine.onCommand) told(command, args);
+      for (const listener of this.#engine.onCommand) listener(command, args);
     if (this.#outer !== undefined) return slice;
     const wire = wireOf(args);
     return (
       afterwards(command.isWrite ? slice : undefined, () =>
-        this.#tell(wire, out, this.#engine.now, before),
+        this.#notify(wire, out, this.#engine.now, before),
       ) ?? slice
     );
   }
@@ -96,7 +96,7 @@ class ObservedExecutor extends Executor {
       // The command has only blocked so far, and blocks again if the client retries it.
       if (this.#engine.waiters.findNumbered(Number(session), sequence) !== undefined) return;
       const { revision, now: time } = this.#engine;
-      this.#engine.observer?.carriedOut({
+      this.#engine.observer?.executedWrite({
         session,
         sequence,
         low,
@@ -148,26 +148,26 @@ class ObservedExecutor extends Executor {
   ): boolean | Slice {
     const isSure = super.read(command, args, db, out, estimate);
     if (isSure !== false)
-      this.#tell(wireOf(args), out, Math.max(0, this.#engine.now, estimate), this.#engine.revision);
+      this.#notify(wireOf(args), out, Math.max(0, this.#engine.now, estimate), this.#engine.revision);
     return isSure;
   }
 
-  #tell(wire: string, out: ReplyWriter, time: number, before: number): void {
+  #notify(wire: string, out: ReplyWriter, time: number, before: number): void {
     const { revision } = this.#engine;
     this.#engine.observer?.executed({ wire, out, revision, hasChanged: revision > before, time });
   }
 }
 
-/** Calls `tell` when a command is complete: immediately, or after its last slice. */
-function afterwards(slice: Slice | undefined, tell: () => void): Slice | undefined {
+/** Calls `notify` when a command is complete: immediately, or after its last slice. */
+function afterwards(slice: Slice | undefined, notify: () => void): Slice | undefined {
   if (slice !== undefined) {
     return () => {
       const isDone = slice();
-      if (isDone) tell();
+      if (isDone) notify();
       return isDone;
     };
   }
-  tell();
+  notify();
   return undefined;
 }
 

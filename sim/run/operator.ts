@@ -13,7 +13,7 @@ import type { NodeProcess, SimNode } from "./node.ts";
 import { Orders } from "./orders.ts";
 
 /** A process that has not shut down within this time is killed. */
-const patienceMs = 2_000;
+const timeoutMs = 2_000;
 /** The maximum number of consecutive leadership transfers, and the maximum delay between them. */
 const transfersMax = 8;
 const transferEveryMs = 300;
@@ -82,7 +82,7 @@ export class ClusterOperator implements Operator {
         this.#disks.mistake(machine);
         break;
       case "old directory":
-        this.#disks.goBack(machine);
+        this.#disks.rollBack(machine);
         break;
       case "bit flip":
         this.#disks.flip(machine);
@@ -97,7 +97,7 @@ export class ClusterOperator implements Operator {
 
   /** Makes a disk fail until it is repaired and the process is restarted, as an operator would have to do. */
   #spoil(kind: DiskFaultKind, machine: SimMachine): void {
-    if (!machine.isUp || machine.isSpoilt || machine.process!.isPaused) return;
+    if (!machine.isUp || machine.hasDiskFault || machine.process!.isPaused) return;
     this.#world.faults.count(kind);
     this.#world.trace.note(`${machine.id} has a ${kind}`);
     injectDiskFault(kind, machine, this.#random);
@@ -120,14 +120,14 @@ export class ClusterOperator implements Operator {
     const node = this.#nodes.find((one) => one.machine === machine)!;
     const isMember = node.alive?.member?.inForce.configuration.members.some(({ id }) => id === node.id);
     if (!isFixed || !isMember || machine.process!.isPaused) return;
-    const life = node.alive!;
-    life.reach(() => {
+    const nodeProcess = node.alive!;
+    nodeProcess.reach(() => {
       if (!isHealthy(node) || (this.#repaired !== undefined && !isHealthy(this.#repaired))) return;
       this.#repaired = node;
       this.#world.faults.count("state repair");
       this.#world.trace.note(`${node.id} takes its state for corrupt`);
-      life.durable!.supervisor.guard.check.cancel();
-      life.durable!.supervisor.guard.repair.begin(life.member!.appliedIndex);
+      nodeProcess.durable!.supervisor.guard.check.cancel();
+      nodeProcess.durable!.supervisor.guard.repair.begin(nodeProcess.member!.appliedIndex);
     });
   }
 
@@ -146,13 +146,15 @@ export class ClusterOperator implements Operator {
    * choice.
    */
   #transfer(): void {
-    const life = this.#orders.leaderOrAnybody;
-    if (life === undefined) return;
+    const nodeProcess = this.#orders.leaderOrAnybody;
+    if (nodeProcess === undefined) return;
     const to = this.#random.chance(0.6) ? this.#random.pick(this.#nodes).id : undefined;
     // Sometimes make the target unreachable.
-    if (to !== undefined && to !== life.id && this.#random.chance(0.25))
+    if (to !== undefined && to !== nodeProcess.id && this.#random.chance(0.25))
       this.#cutOff(to, "successor cut off");
-    this.#orders.give(life, "transfer", to ?? "anybody", () => life.member!.transferLeadership(to));
+    this.#orders.give(nodeProcess, "transfer", to ?? "anybody", () =>
+      nodeProcess.member!.transferLeadership(to),
+    );
   }
 
   // Membership
@@ -161,21 +163,21 @@ export class ClusterOperator implements Operator {
    * Requests one membership change, possibly from a partitioned leader, or a series of changes in sequence.
    */
   #changes(): void {
-    const life = this.#orders.leaderOrAnybody;
-    if (life === undefined) return;
-    if (this.#random.chance(0.25)) this.#cutOff(life.id, "asked while cut off");
-    const { configuration } = life.member!.status;
+    const nodeProcess = this.#orders.leaderOrAnybody;
+    if (nodeProcess === undefined) return;
+    if (this.#random.chance(0.25)) this.#cutOff(nodeProcess.id, "asked while cut off");
+    const { configuration } = nodeProcess.member!.status;
     const [first, ...others] = drawChanges(configuration, this.#nodes, this.#random);
     if (first === undefined) return;
-    this.#change(life, first, () => this.#goOn(others, triesMax));
+    this.#change(nodeProcess, first, () => this.#continueChange(others, triesMax));
   }
 
-  #change(life: NodeProcess, change: Change, then: () => void): void {
+  #change(nodeProcess: NodeProcess, change: Change, then: () => void): void {
     const { type, id } = change;
-    this.#orders.give(life, type, id, async () => {
+    this.#orders.give(nodeProcess, type, id, async () => {
       // The request may arrive late, after a disk was lost: see lost-disks.ts.
       if (this.#disks.isBusy) throw new Error("too late");
-      await life.member!.changeMembers(change);
+      await nodeProcess.member!.changeMembers(change);
       then();
       if (type === "remove") this.#endRemoved(id);
     });
@@ -191,20 +193,20 @@ export class ClusterOperator implements Operator {
   }
 
   /** Continues a series of changes, retrying each on the current leader until it succeeds. */
-  #goOn(changes: readonly Change[], tries: number): void {
+  #continueChange(changes: readonly Change[], tries: number): void {
     const [next, ...others] = changes;
     if (next === undefined || tries === 0) return;
     let isDone = false;
     this.#world.scheduler.after(this.#random.below(seriesEveryMs), () => {
       if (this.#isOver) return;
-      const life = this.#orders.leaderOrAnybody;
-      if (life !== undefined)
-        this.#change(life, next, () => {
+      const nodeProcess = this.#orders.leaderOrAnybody;
+      if (nodeProcess !== undefined)
+        this.#change(nodeProcess, next, () => {
           isDone = true;
-          this.#goOn(others, triesMax);
+          this.#continueChange(others, triesMax);
         });
       this.#world.scheduler.after(seriesEveryMs, () => {
-        if (!isDone) this.#goOn(changes, tries - 1);
+        if (!isDone) this.#continueChange(changes, tries - 1);
       });
     });
   }
@@ -230,24 +232,24 @@ export class ClusterOperator implements Operator {
    * snapshot.
    */
   #restart(machine: SimMachine): void {
-    const life = this.#nodes.find(({ id }) => id === machine.id)?.alive;
-    if (life === undefined || life.process.isPaused || life.isClosing) return;
+    const nodeProcess = this.#nodes.find(({ id }) => id === machine.id)?.alive;
+    if (nodeProcess === undefined || nodeProcess.process.isPaused || nodeProcess.isClosing) return;
     const { faults, trace, scheduler } = this.#world;
     faults.count("clean restart");
-    trace.note(`${life.id} is told to end`);
+    trace.note(`${nodeProcess.id} is told to end`);
     const [handsOver, saves] = [this.#random.chance(0.5), this.#random.chance(0.5)];
-    const end = (): void => this.#end(life, machine);
-    life.reach(() => {
-      life.close(handsOver, saves).then(() => {
+    const end = (): void => this.#end(nodeProcess, machine);
+    nodeProcess.reach(() => {
+      nodeProcess.close(handsOver, saves).then(() => {
         faults.count("clean restart done");
         scheduler.after(0, end);
       }, end);
     });
-    scheduler.after(patienceMs, end);
+    scheduler.after(timeoutMs, end);
   }
 
-  #end(life: NodeProcess, machine: SimMachine): void {
-    if (!life.process.isAlive) return;
+  #end(nodeProcess: NodeProcess, machine: SimMachine): void {
+    if (!nodeProcess.process.isAlive) return;
     machine.crash("process", { isMachineOn: true });
     const { scheduler, knobs } = this.#world;
     scheduler.after(drawMs(this.#random, knobs.faultFor), () => {

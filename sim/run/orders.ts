@@ -16,21 +16,21 @@ export class Orders {
   }
 
   /** Delivers a request as soon as the node's process runs. Its result is not relied on. */
-  give(life: NodeProcess, kind: string, what: string, order: () => Promise<void>): void {
+  give(nodeProcess: NodeProcess, kind: string, what: string, order: () => Promise<void>): void {
     const { faults, trace } = this.#world;
     faults.count(kind);
-    trace.note(`${life.id} is told: ${kind} ${what}`);
+    trace.note(`${nodeProcess.id} is told: ${kind} ${what}`);
     const done = (): void => {
       faults.count(`${kind} done`);
-      trace.note(`${life.id} has done: ${kind} ${what}`);
+      trace.note(`${nodeProcess.id} has done: ${kind} ${what}`);
     };
-    life.reach(() => {
+    nodeProcess.reach(() => {
       order().then(done, () => {});
     });
   }
 
-  change(life: NodeProcess, change: Change): void {
-    this.give(life, change.type, change.id, () => life.member!.changeMembers(change));
+  change(nodeProcess: NodeProcess, change: Change): void {
+    this.give(nodeProcess, change.type, change.id, () => nodeProcess.member!.changeMembers(change));
   }
 
   /** The leader with the highest term. */
@@ -41,17 +41,17 @@ export class Orders {
   /** A node that considers itself leader or, occasionally, any node. */
   get leaderOrAnybody(): NodeProcess | undefined {
     const leaders = this.#leaders;
-    const some = leaders.length > 0 && this.#random.chance(0.9) ? leaders : this.#lives;
+    const some = leaders.length > 0 && this.#random.chance(0.9) ? leaders : this.#nodeProcesses;
     return some.length > 0 ? this.#random.pick(some) : undefined;
   }
 
-  get #lives(): NodeProcess[] {
+  get #nodeProcesses(): NodeProcess[] {
     return this.#nodes.flatMap(({ alive }) =>
       alive?.member?.status === undefined || alive.isStray ? [] : [alive],
     );
   }
 
   get #leaders(): NodeProcess[] {
-    return this.#lives.filter(({ member }) => member!.status.role === "leader");
+    return this.#nodeProcesses.filter(({ member }) => member!.status.role === "leader");
   }
 }

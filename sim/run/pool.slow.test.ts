@@ -8,7 +8,7 @@ import type { RunResult } from "./run.ts";
 /** Calls `run` with a pool in which each node executes the code `deed` at its first tick. */
 async function poolAt(
   deed: string,
-  patienceMs: number,
+  timeoutMs: number,
   run: (pool: SeedPool) => Promise<void>,
 ): Promise<void> {
   using planted = new Planted({
@@ -16,7 +16,7 @@ async function poolAt(
     right: "tick(elapsed = 1) {",
     wrong: `tick(elapsed = 1) { ${deed}`,
   });
-  const pool = new SeedPool(1, { patienceMs, script: planted.seedWorker });
+  const pool = new SeedPool(1, { timeoutMs, script: planted.seedWorker });
   try {
     await run(pool);
   } finally {

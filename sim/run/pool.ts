@@ -6,7 +6,7 @@ import { SeedThread } from "./seed-thread.ts";
 
 export interface PoolOptions {
   /** The real time after which a seed without a result counts as stuck. */
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
   /** The worker script, to run another build. */
   readonly script?: string;
 }
@@ -21,11 +21,11 @@ export class SeedPool {
   constructor(
     size: number,
     {
-      patienceMs = simLimits.seedMsMax,
+      timeoutMs = simLimits.seedMsMax,
       script = join(import.meta.dirname, "seed-worker.js"),
     }: PoolOptions = {},
   ) {
-    this.#options = { patienceMs, script };
+    this.#options = { timeoutMs, script };
     for (let i = 0; i < size; i++) this.#idle.push(this.#start());
   }
 

@@ -36,8 +36,8 @@ export class RaftObserver {
   readonly #onVote: (vote: SentVote) => void;
   readonly #committedIndex: () => LogIndex;
   /** When each process last heard from a leader, and the shortest time after which it may give up on one. */
-  readonly #heardMs: WeakMap<NodeProcess, number> = new WeakMap();
-  readonly #patienceMs: number;
+  readonly #lastContactMs: WeakMap<NodeProcess, number> = new WeakMap();
+  readonly #timeoutMs: number;
 
   readonly #machines: () => readonly SimMachine[];
 
@@ -55,7 +55,7 @@ export class RaftObserver {
     this.succession = new Succession(electionTicksMin * tickMs + handOverLateMs);
     this.#onVote = onVote;
     this.#committedIndex = committedIndex;
-    this.#patienceMs = (electionTicksMin - 2) * tickMs;
+    this.#timeoutMs = (electionTicksMin - 2) * tickMs;
   }
 
   finish(): readonly Violation[] {
@@ -66,145 +66,164 @@ export class RaftObserver {
   }
 
   /** Records that a node knows no leader. */
-  leaderGone(life: NodeProcess): void {
-    this.preVotes.leaderGone(life);
-    this.readRounds.leaderGone(life);
+  leaderGone(nodeProcess: NodeProcess): void {
+    this.preVotes.leaderGone(nodeProcess);
+    this.readRounds.leaderGone(nodeProcess);
   }
 
-  sent(life: NodeProcess, { message: said, to, timeMs }: Saying): void {
-    const node = life.id;
-    this.preVotes.spoke(life, node);
-    if (said.type === "voteReply" && said.isGranted) this.#onVote({ node, term: said.term, candidate: to });
-    else if (said.type === "preVoteReply") this.#preVoted(life, said);
-    else if (said.type === "heartbeat") this.#leads(life, said.term, timeMs);
-    else if (said.type === "appendEntries")
-      this.leadership.commits(life, node, said.term, said.commitIndex, life.log!.termOf(said.commitIndex));
-    else if (said.type === "timeoutNow") this.#toldToCampaign(life, said.term, to);
-    else if (said.type === "readIndex") this.readRounds.asks(life, said, said.term);
+  sent(nodeProcess: NodeProcess, { message: raftMessage, to, timeMs }: SentMessage): void {
+    const node = nodeProcess.id;
+    this.preVotes.spoke(nodeProcess, node);
+    if (raftMessage.type === "voteReply" && raftMessage.isGranted)
+      this.#onVote({ node, term: raftMessage.term, candidate: to });
+    else if (raftMessage.type === "preVoteReply") this.#preVoted(nodeProcess, raftMessage);
+    else if (raftMessage.type === "heartbeat") this.#leads(nodeProcess, raftMessage.term, timeMs);
+    else if (raftMessage.type === "appendEntries")
+      this.leadership.commits(
+        nodeProcess,
+        node,
+        raftMessage.term,
+        raftMessage.commitIndex,
+        nodeProcess.log!.termOf(raftMessage.commitIndex),
+      );
+    else if (raftMessage.type === "timeoutNow") this.#sentTimeoutNow(nodeProcess, raftMessage.term, to);
+    else if (raftMessage.type === "readIndex")
+      this.readRounds.asks(nodeProcess, raftMessage, raftMessage.term);
     // The node had given up on its leader, even if it heard from it again in the same step.
-    else if (said.type === "preVote") this.readRounds.leaderGone(life);
-    else if (said.type === "readIndexReply") this.#tellsWhereToRead(life, said);
-    if (said.type === "preVote") this.patience.campaigns(life, node, said.term, life.awakeMs);
-    if (said.type !== "requestVote") return;
-    this.#onVote({ node, term: said.term, candidate: node });
-    if (!said.isTransfer) this.preVotes.campaigned(node, said.term, votersOf(configurationOf(life)));
+    else if (raftMessage.type === "preVote") this.readRounds.leaderGone(nodeProcess);
+    else if (raftMessage.type === "readIndexReply") this.#sentReadIndex(nodeProcess, raftMessage);
+    if (raftMessage.type === "preVote")
+      this.patience.campaigns(nodeProcess, node, raftMessage.term, nodeProcess.awakeMs);
+    if (raftMessage.type !== "requestVote") return;
+    this.#onVote({ node, term: raftMessage.term, candidate: node });
+    if (!raftMessage.isTransfer)
+      this.preVotes.campaigned(node, raftMessage.term, votersOf(configurationOf(nodeProcess)));
   }
 
-  #leads(life: NodeProcess, term: Term, timeMs: number): void {
-    const { id, awakeMs } = life;
+  #leads(nodeProcess: NodeProcess, term: Term, timeMs: number): void {
+    const { id, awakeMs } = nodeProcess;
     this.leadership.leads(
-      life,
+      nodeProcess,
       id,
       term,
-      votersOf(configurationOf(life)),
+      votersOf(configurationOf(nodeProcess)),
       awakeMs,
-      life.member!.consensus.marginMs,
+      nodeProcess.member!.consensus.marginMs,
     );
-    const { time } = life.node.machine;
+    const { time } = nodeProcess.node.machine;
     const upMs = time.upMs();
-    this.leadersTime.told(life, id, { term, timeMs, upMs, sleptMs: upMs - time.monotonicMs() });
-    const { wallAheadMs } = life.engine!;
+    this.leadersTime.reported(nodeProcess, id, { term, timeMs, upMs, sleptMs: upMs - time.monotonicMs() });
+    const { wallAheadMs } = nodeProcess.engine!;
     const clocks = this.#machines().map((machine) => ({
       offMs: timeMs + wallAheadMs - machine.time.wallMs(),
       stoodMs: machine.time.upMs() - machine.time.wallSetMs,
     }));
-    this.wallTime.told(life, id, { term, wallAheadMs, clocks });
-    const { role, configuration, configurationIndex, commitIndex } = life.member!.status;
+    this.wallTime.reported(nodeProcess, id, { term, wallAheadMs, clocks });
+    const { role, configuration, configurationIndex, commitIndex } = nodeProcess.member!.status;
     if (role === "leader" && configurationIndex <= commitIndex && !votersOf(configuration).includes(id))
       this.leadership.leadsWithoutVote(id, term);
   }
 
-  #tellsWhereToRead(life: NodeProcess, { to, boot, request, term, index }: ReadIndexReply): void {
-    const commitTerm = life.log!.termOf(life.member!.status.commitIndex);
+  #sentReadIndex(nodeProcess: NodeProcess, { to, boot, request, term, index }: ReadIndexReply): void {
+    const commitTerm = nodeProcess.log!.termOf(nodeProcess.member!.status.commitIndex);
     const question: ReadQuestion = { from: to, boot, request };
-    this.readRounds.answers(life, { ...question, node: life.id, term, index, commitTerm });
+    this.readRounds.answers(nodeProcess, { ...question, node: nodeProcess.id, term, index, commitTerm });
   }
 
   /** Records that a node has just become leader. */
-  wins(life: NodeProcess, { id, term, configuration }: NodeStatus): void {
-    this.elected.leads(life, id, term, votersOf(configuration));
+  wins(nodeProcess: NodeProcess, { id, term, configuration }: NodeStatus): void {
+    this.elected.leads(nodeProcess, id, term, votersOf(configuration));
   }
 
   /** Records a step of a leader. */
-  led(life: NodeProcess, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
-    if (to === undefined) this.succession.leadsOn(life);
-    else this.succession.handsOver(life, { node, term, to, lastIndex, atMs: life.awakeMs });
+  led(nodeProcess: NodeProcess, { id: node, term, successor: to, lastIndex }: NodeStatus): void {
+    if (to === undefined) this.succession.leadsOn(nodeProcess);
+    else this.succession.handsOver(nodeProcess, { node, term, to, lastIndex, atMs: nodeProcess.awakeMs });
   }
 
-  #toldToCampaign(life: NodeProcess, term: Term, to: NodeId): void {
-    const { id: node, role, term: own, successor, lastIndex, peers } = life.member!.status;
+  #sentTimeoutNow(nodeProcess: NodeProcess, term: Term, to: NodeId): void {
+    const { id: node, role, term: own, successor, lastIndex, peers } = nodeProcess.member!.status;
     // A leader that is no longer a voter picks the best follower itself, and has already stepped down.
     if (role !== "leader" || term !== own || successor !== to) return;
-    this.succession.told({ node, to, lastIndex }, peers.find(({ id }) => id === to)?.match ?? 0);
+    this.succession.sentTimeoutNow({ node, to, lastIndex }, peers.find(({ id }) => id === to)?.match ?? 0);
   }
 
-  received(life: NodeProcess, said: Message): void {
-    const { from, term } = said;
-    if (ofLeader.has(said.type)) this.#heardLeader(life);
-    if (said.type === "preVote") this.preVotes.asked(life, from, term, said.last);
-    else if (said.type === "appendReply" || said.type === "heartbeatReply")
-      this.leadership.heard(life, from, term, life.awakeMs);
-    else if (said.type === "heartbeat" && said.isConfirmed && term >= life.member!.consensus.term)
-      this.preVotes.confirmed(life, { leader: from, term, atMs: life.awakeMs });
-    else if (said.type === "voteReply" && said.isGranted) this.elected.given(life, from, term);
-    else if (said.type === "readIndex") this.readRounds.asked(life, term, said, this.#committedIndex());
-    else if (said.type === "readIndexReply" && said.boot === life.directory!.identity.boot)
-      this.readRounds.isTold(life, said.request);
+  received(nodeProcess: NodeProcess, raftMessage: Message): void {
+    const { from, term } = raftMessage;
+    if (ofLeader.has(raftMessage.type)) this.#recordLeaderContact(nodeProcess);
+    if (raftMessage.type === "preVote") this.preVotes.asked(nodeProcess, from, term, raftMessage.last);
+    else if (raftMessage.type === "appendReply" || raftMessage.type === "heartbeatReply")
+      this.leadership.received(nodeProcess, from, term, nodeProcess.awakeMs);
+    else if (
+      raftMessage.type === "heartbeat" &&
+      raftMessage.isConfirmed &&
+      term >= nodeProcess.member!.consensus.term
+    )
+      this.preVotes.confirmed(nodeProcess, { leader: from, term, atMs: nodeProcess.awakeMs });
+    else if (raftMessage.type === "voteReply" && raftMessage.isGranted)
+      this.elected.given(nodeProcess, from, term);
+    else if (raftMessage.type === "readIndex")
+      this.readRounds.asked(nodeProcess, term, raftMessage, this.#committedIndex());
+    else if (
+      raftMessage.type === "readIndexReply" &&
+      raftMessage.boot === nodeProcess.directory!.identity.boot
+    )
+      this.readRounds.answered(nodeProcess, raftMessage.request);
   }
 
   /** Records that another member is busy. That counts as contact only in the current term. */
-  busy(life: NodeProcess, { from, term, isLeader }: Busy): void {
-    const { awakeMs } = life;
-    const { consensus } = life.member!;
-    this.leadership.heard(life, from, term, awakeMs);
+  busy(nodeProcess: NodeProcess, { from, term, isLeader }: Busy): void {
+    const { awakeMs } = nodeProcess;
+    const { consensus } = nodeProcess.member!;
+    this.leadership.received(nodeProcess, from, term, awakeMs);
     if (!isLeader || term !== consensus.term || from !== consensus.leaderId) return;
-    this.patience.busy(life, { leader: from, term, atMs: awakeMs });
-    this.preVotes.busy(life, awakeMs);
+    this.patience.busy(nodeProcess, { leader: from, term, atMs: awakeMs });
+    this.preVotes.busy(nodeProcess, awakeMs);
   }
 
   /**
    * Records a message from a leader. After a long silence, the node had given up on it, possibly in the same
    * step.
    */
-  #heardLeader(life: NodeProcess): void {
-    const atMs = life.awakeMs;
-    const lastMs = this.#heardMs.get(life) ?? atMs;
-    this.#heardMs.set(life, atMs);
-    if (atMs - lastMs >= this.#patienceMs) this.readRounds.leaderGone(life);
+  #recordLeaderContact(nodeProcess: NodeProcess): void {
+    const atMs = nodeProcess.awakeMs;
+    const lastMs = this.#lastContactMs.get(nodeProcess) ?? atMs;
+    this.#lastContactMs.set(nodeProcess, atMs);
+    if (atMs - lastMs >= this.#timeoutMs) this.readRounds.leaderGone(nodeProcess);
   }
 
-  taken(life: NodeProcess): void {
-    this.preVotes.taken(life);
+  taken(nodeProcess: NodeProcess): void {
+    this.preVotes.taken(nodeProcess);
   }
 
-  #preVoted(life: NodeProcess, { to, isGranted }: PreVoteReply): void {
-    const { id: node, role, term, vote, leaderId, lastIndex, configuration } = life.member!.status;
-    const { log, saved } = life;
+  #preVoted(nodeProcess: NodeProcess, { to, isGranted }: PreVoteReply): void {
+    const { id: node, role, term, vote, leaderId, lastIndex, configuration } = nodeProcess.member!.status;
+    const { log, saved } = nodeProcess;
     // If these differ, a write to the log is still in flight.
     const isLogTrue = log!.lastIndex === lastIndex && saved.term === term && saved.vote === vote;
     const last = isLogTrue ? { term: log!.lastTerm, index: lastIndex } : undefined;
     const knowsMembers = configuration.members.length > 0;
-    const standing = {
+    const voterState = {
       node,
       role,
       term,
       leaderId,
       last,
       knowsMembers,
-      marginMs: life.member!.consensus.marginMs,
+      marginMs: nodeProcess.member!.consensus.marginMs,
     };
-    this.preVotes.answered(life, standing, to, isGranted, life.awakeMs);
+    this.preVotes.answered(nodeProcess, voterState, to, isGranted, nodeProcess.awakeMs);
   }
 }
 
-interface Saying {
+interface SentMessage {
   readonly message: Message;
   readonly to: NodeId;
   readonly timeMs: number;
 }
 
-function configurationOf(life: NodeProcess): Configuration {
-  return life.member!.consensus.configuration;
+function configurationOf(nodeProcess: NodeProcess): Configuration {
+  return nodeProcess.member!.consensus.configuration;
 }
 
 export function votersOf({ members }: Configuration): string[] {

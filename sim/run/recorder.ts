@@ -9,7 +9,7 @@ import {
 } from "../history/history.ts";
 import { type Commands, type Numbered, wireOfPart } from "../history/wire.ts";
 import type { Scheduler } from "../world/scheduler.ts";
-import type { CarriedOut } from "./observed-engine.ts";
+import type { ExecutedWrite } from "./observed-engine.ts";
 
 /** An operation in flight, and what is known about it so far. */
 export interface Pending {
@@ -37,7 +37,7 @@ export interface Pending {
   committedBefore: LogIndex;
   index: number;
   /** For a session write, the lowest sequence number declared by the attempt that was executed. */
-  lowCarriedOut: number | undefined;
+  lowExecuted: number | undefined;
   isEnded: boolean;
 }
 
@@ -87,7 +87,7 @@ export class Recorder {
         clock: undefined,
         committedBefore: 0,
         index: 0,
-        lowCarriedOut: undefined,
+        lowExecuted: undefined,
         isEnded: false,
       },
     };
@@ -113,10 +113,10 @@ export class Recorder {
   }
 
   /** Records that a session write was executed, as opposed to returning a stored reply. */
-  carriedOut({ session, sequence, low, revision, hasChanged, time }: CarriedOut): void {
+  executedWrite({ session, sequence, low, revision, hasChanged, time }: ExecutedWrite): void {
     for (const attempt of this.#byNumber.get(`${session}/${sequence}`) ?? []) {
       attempt.revision = revision;
-      attempt.lowCarriedOut = low;
+      attempt.lowExecuted = low;
       attempt.hasChanged = hasChanged;
       attempt.clock ??= time;
     }
@@ -164,7 +164,7 @@ export class Recorder {
     else {
       pending.revision = attempts[0]!.revision;
       pending.hasChanged = attempts[0]!.hasChanged;
-      pending.lowCarriedOut = attempts[0]!.lowCarriedOut;
+      pending.lowExecuted = attempts[0]!.lowExecuted;
       attempts.push(pending);
     }
   }
@@ -213,8 +213,8 @@ function isOfHistory(pending: Pending): pending is Pending & { readonly action: 
  * Returns the session fields of an attempt. `low` is included only if it matches that of the executed
  * attempt.
  */
-function numberOf({ lowCarriedOut }: Pending, { session, sequence, low }: Numbered): Partial<Numbered> {
-  return { session, sequence, ...((lowCarriedOut ?? low) === low && { low }) };
+function numberOf({ lowExecuted }: Pending, { session, sequence, low }: Numbered): Partial<Numbered> {
+  return { session, sequence, ...((lowExecuted ?? low) === low && { low }) };
 }
 
 function nameOf({ session, sequence }: Numbered): string {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testSize } from "../../test/support/test-size.ts";
 import { SimRun } from "./run.ts";
-import { soundRun } from "./sound-run.ts";
+import { runChecked } from "./run-checked.ts";
 
 /** KVORUM_SEED and KVORUM_SEEDS select other seeds. Use `npm run sim` for longer runs, as .ci/run does. */
 const first = Number(process.env.KVORUM_SEED ?? 1);
@@ -27,7 +27,7 @@ test("a seed is a run: the same one twice has one trace, another one has another
 test(`clusters keep every promise under all faults (seeds ${first} to ${first + count - 1})`, async () => {
   const known: number[] = [];
   for (let seed = first; seed < first + count; seed++) {
-    known.push((await soundRun(seed)).operations.known);
+    known.push((await runChecked(seed)).operations.known);
   }
   // A run in which clients get no replies cannot find bugs.
   const median = known.sort((a, b) => a - b)[known.length >> 1]!;

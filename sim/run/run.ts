@@ -104,8 +104,8 @@ export class SimRun {
       convergeWithinUs: convergeMsMax * 1000,
     });
     this.recorder = new Recorder(this.world.scheduler, () => this.#watch.clusterTime);
-    this.#watch.onDied = (life) => this.#died(life);
-    this.#watch.onRefused = (life, error) => this.#refused(life, error);
+    this.#watch.onDied = (nodeProcess) => this.#died(nodeProcess);
+    this.#watch.onRefused = (nodeProcess, error) => this.#refused(nodeProcess, error);
     this.world.leading = () => this.#leading;
     const usual = drawPrograms(seed);
     const { programs = usual.programs, applications = usual.applications } = options;
@@ -186,9 +186,9 @@ export class SimRun {
       this.#violations.add("Keys that end at a point of the calendar go by the clocks of a minority.");
     const isDone = (): boolean => this.#isSettled && !this.#operator.isBusy;
     if (!(await this.#until(isDone, scheduler.nowMs + restMsMax)))
-      this.#violations.add(`The nodes do not come to the same state: ${this.#standing}.`);
+      this.#violations.add(`The nodes do not come to the same state: ${this.#stateSummary}.`);
     else {
-      for (const { life } of this.#members) this.#watch.hash(life!);
+      for (const { nodeProcess } of this.#members) this.#watch.hash(nodeProcess!);
       this.#judgeState();
       await this.#rest();
     }
@@ -196,7 +196,7 @@ export class SimRun {
 
   /** Checks the final state on one member, since all have the same state. */
   #judgeState(): void {
-    const engine = this.#members[0]!.life!.engine!;
+    const engine = this.#members[0]!.nodeProcess!.engine!;
     const isWhole =
       this.#workload.flushChance === 0 && this.world.knobs.cache?.policy.startsWith("allkeys") !== true;
     this.#ofLists = [journalKey, queueKey].flatMap((key) =>
@@ -210,10 +210,10 @@ export class SimRun {
    * it.
    */
   get #followsWall(): boolean {
-    return this.#members.every(({ life }) => {
-      const wallMs = life?.wallMs;
+    return this.#members.every(({ nodeProcess }) => {
+      const wallMs = nodeProcess?.wallMs;
       if (wallMs === undefined) return true;
-      const voters = votersOf(life!.member!.status.configuration);
+      const voters = votersOf(nodeProcess!.member!.status.configuration);
       const offMs = this.#nodes
         .filter(({ id }) => voters.includes(id))
         .map(({ machine }) => machine.time.wallMs() - wallMs);
@@ -243,8 +243,8 @@ export class SimRun {
   }
 
   get #terms(): string {
-    const states = this.#members.map(({ id, life }) => {
-      const { role, term } = life!.member!.status;
+    const states = this.#members.map(({ id, nodeProcess }) => {
+      const { role, term } = nodeProcess!.member!.status;
       return `${id} ${role} in term ${term}`;
     });
     return states.join(", ");
@@ -270,11 +270,11 @@ export class SimRun {
     );
   }
 
-  get #standing(): string {
+  get #stateSummary(): string {
     return this.#nodes
-      .map(({ id, life }) => {
-        const { role, term, lastIndex, commitIndex } = life?.member?.status ?? {};
-        return `${id} ${role} term ${term} last ${lastIndex} committed ${commitIndex} applied ${life?.member?.appliedIndex}`;
+      .map(({ id, nodeProcess }) => {
+        const { role, term, lastIndex, commitIndex } = nodeProcess?.member?.status ?? {};
+        return `${id} ${role} term ${term} last ${lastIndex} committed ${commitIndex} applied ${nodeProcess?.member?.appliedIndex}`;
       })
       .join("; ");
   }
@@ -342,7 +342,7 @@ export class SimRun {
     };
     for (const { id } of [...members, ...spares]) {
       const first = { members: members.some((one) => one.id === id) ? members : [] };
-      const opened = (life: NodeProcess) => this.#programs?.opened(life);
+      const opened = (nodeProcess: NodeProcess) => this.#programs?.opened(nodeProcess);
       const node = new SimNode(id, { knobs, identity, first, opened }, this.#watch);
       node.machine = this.world.add(id, (platform) => node.start(platform));
       this.#nodes.push(node);
@@ -368,31 +368,31 @@ export class SimRun {
     }
   }
 
-  #died(life: NodeProcess): void {
-    if (!life.process.isAlive) this.#programs?.died(life);
-    for (const client of this.#clients) client.lost(life, true);
+  #died(nodeProcess: NodeProcess): void {
+    if (!nodeProcess.process.isAlive) this.#programs?.died(nodeProcess);
+    for (const client of this.#clients) client.lost(nodeProcess, true);
   }
 
-  #refused(life: NodeProcess, error: unknown): void {
-    if (life.node.isForeign && String(error).includes("belongs to node")) {
+  #refused(nodeProcess: NodeProcess, error: unknown): void {
+    if (nodeProcess.node.isForeign && String(error).includes("belongs to node")) {
       this.world.faults.count("foreign directory refused");
       return;
     }
-    if (life.node.hasOldVote && String(error).includes("hard-state is inconsistent")) {
+    if (nodeProcess.node.hasOldVote && String(error).includes("hard-state is inconsistent")) {
       this.world.faults.count("old vote refused");
       return;
     }
-    if (life.node.isDamaged) {
-      life.node.wasRefused = true;
+    if (nodeProcess.node.isDamaged) {
+      nodeProcess.node.wasRefused = true;
       this.world.faults.count("damage refused");
       return;
     }
-    if (life.node.machine.isSpoilt) {
+    if (nodeProcess.node.machine.hasDiskFault) {
       this.world.faults.count("start refused by the disk");
       return;
     }
     this.#violations.add(
-      `${life.id} does not start: ${error instanceof Error ? error.stack : String(error)}`,
+      `${nodeProcess.id} does not start: ${error instanceof Error ? error.stack : String(error)}`,
     );
   }
 }

@@ -17,12 +17,12 @@ interface Loss {
 export class SeedThread {
   /** Whether the thread has been terminated while running a seed. */
   isLost = false;
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
   readonly #worker: Worker;
   readonly #progress = sharedProgress();
 
-  constructor({ patienceMs, script }: Required<PoolOptions>) {
-    this.#patienceMs = patienceMs;
+  constructor({ timeoutMs, script }: Required<PoolOptions>) {
+    this.#timeoutMs = timeoutMs;
     this.#worker = new Worker(script, {
       workerData: this.#progress,
       resourceLimits: { maxOldGenerationSizeMb: simLimits.threadMemoryMb },
@@ -53,7 +53,7 @@ export class SeedThread {
       const ended = (text: string): void => resolve({ text, traceLines: [] });
       worker.on("message", (message: RunResult | "started") => {
         // The time that a new thread takes to load its modules does not count.
-        if (message === "started") timer = setTimeout(resolve, this.#patienceMs, undefined);
+        if (message === "started") timer = setTimeout(resolve, this.#timeoutMs, undefined);
         else resolve(message);
       });
       worker.once("error", (error) => ended(`The thread has failed: ${error.stack ?? error}`));
@@ -62,14 +62,14 @@ export class SeedThread {
     });
     clearTimeout(timer);
     for (const event of ["message", "error", "exit"]) worker.removeAllListeners(event);
-    return first ?? this.#stands();
+    return first ?? this.#describeStall();
   }
 
-  async #stands(): Promise<Loss> {
+  async #describeStall(): Promise<Loss> {
     const [ms = 0, events = 0] = this.#progress;
     const there = await whereIs(this.#worker, "seedWorker.traceLines");
     const text = [
-      `Stands still: no end after ${this.#patienceMs / 1000} s (--patience). It has come to ${ms.toFixed(3)} ms of simulated time, ${events} events;`,
+      `Stands still: no end after ${this.#timeoutMs / 1000} s (--patience). It has come to ${ms.toFixed(3)} ms of simulated time, ${events} events;`,
       ...(there === undefined
         ? ["it does not even hear a debugger: perhaps it is in a circle of promises."]
         : ["it is in", ...there.calls]),

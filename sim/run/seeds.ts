@@ -11,7 +11,7 @@ export interface SeedsOptions {
   readonly minutes: number;
   readonly threads: number;
   /** The real time after which a seed counts as stuck. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   readonly shrinks: boolean;
   readonly run: RunOptions;
   readonly print: (line: string) => void;
@@ -23,14 +23,14 @@ const progressEveryMs = 10_000;
 
 /** Runs seeds on several threads and prints the results. Resolves to true if all passed. */
 export async function runSeeds(options: SeedsOptions): Promise<boolean> {
-  const { first, count, minutes, threads, patienceMs, print } = options;
+  const { first, count, minutes, threads, timeoutMs, print } = options;
   const startMs = performance.now();
   const untilMs = startMs + minutes * 60_000;
-  const pool = new SeedPool(threads, { patienceMs });
+  const pool = new SeedPool(threads, { timeoutMs });
   const totals = new Totals();
   const failures: RunResult[] = [];
   let next = first;
-  let toldMs = startMs;
+  let reportedMs = startMs;
   const work = async (): Promise<void> => {
     while (next < first + count && performance.now() < untilMs) {
       const result = await pool.run(next++, options.run);
@@ -39,8 +39,8 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
         failures.push(result);
         print(describeFailure(result, options.run));
       }
-      if (performance.now() < toldMs + progressEveryMs) continue;
-      toldMs = performance.now();
+      if (performance.now() < reportedMs + progressEveryMs) continue;
+      reportedMs = performance.now();
       print(`… seed ${next - 1}: ${totals.seeds} run, ${totals.failed} failed`);
     }
   };

@@ -5,7 +5,7 @@ import type { NodeProcess } from "./node.ts";
 
 /** A node's state when it was last shown to the checkers, and the step count of its process. */
 export class Seen {
-  life: NodeProcess | undefined;
+  nodeProcess: NodeProcess | undefined;
   steps = -1;
   /**
    * Whether a snapshot has replaced its log but not yet its engine state, so the last observation is

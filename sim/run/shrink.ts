@@ -38,7 +38,7 @@ export async function shrink(
   const drawn = new SimRun(seed, options).size;
   let best: [RunResult, RunOptions] = [failure, options];
   /** Applies one kind of reduction, if the run still fails with it. */
-  const goes = async (way: (typeof ways)[number]): Promise<boolean> => {
+  const tryReduction = async (way: (typeof ways)[number]): Promise<boolean> => {
     for (const less of way({ ...drawn, ...best[1] })) {
       const candidate = { ...best[1], ...less };
       const result = await pool.run(seed, candidate);
@@ -51,7 +51,7 @@ export async function shrink(
   };
   for (let isSmaller = true; isSmaller; ) {
     isSmaller = false;
-    for (const way of ways) while (await goes(way)) isSmaller = true;
+    for (const way of ways) while (await tryReduction(way)) isSmaller = true;
   }
   return best;
 }

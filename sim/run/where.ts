@@ -2,7 +2,7 @@ import { Session } from "node:inspector";
 import type { Worker } from "node:worker_threads";
 
 /** The timeout for a thread that does not even respond to the debugger. */
-const patienceMs = 5_000;
+const timeoutMs = 5_000;
 const callsShown = 12;
 
 /** What the debugger reads from a paused thread. */
@@ -26,7 +26,7 @@ export async function whereIs(worker: Worker, expression: string): Promise<Where
     return await Promise.race([
       ask(session, worker, expression),
       new Promise<undefined>((resolve) => {
-        timer = setTimeout(resolve, patienceMs, undefined);
+        timer = setTimeout(resolve, timeoutMs, undefined);
       }),
     ]);
   } finally {

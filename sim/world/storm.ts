@@ -25,11 +25,11 @@ const callMsMax = 0.2;
  */
 const snapshotFiles = ["/received.partial", "/received.partial", "/new.partial"] as const;
 /** The number of syncs after that rename until the log is consistent with the snapshot. */
-const syncsBehindSnapshot = 4;
+const syncsAfterSnapshot = 4;
 
 /** How often, and how soon, a restarted process may crash again. */
-const shortLivesMax = 4;
-const shortLifeMsMax = 300;
+const crashLoopsMax = 4;
+const crashLoopUptimeMsMax = 300;
 
 /** Performs administrative actions on the nodes at the worst possible moments. */
 export interface Operator {
@@ -127,17 +127,17 @@ export class Storm {
         return this.#crash(machine, fault === "crash");
       case "pause":
         machine.pause();
-        return goOnWith(machine);
+        return resumeMachine(machine);
       case "block":
         return this.#block(machine);
       case "long command":
         return this.#longCommand(machine);
       case "suspend":
         machine.suspend();
-        return goOnWith(machine);
+        return resumeMachine(machine);
       case "sleep":
         machine.sleep();
-        return goOnWith(machine);
+        return resumeMachine(machine);
       case "partition":
         return this.#part(machine);
       case "slow link":
@@ -198,25 +198,25 @@ export class Storm {
       crash();
       this.#startAgain(
         machine,
-        this.#random.pick([0, 0, 0, 1 + this.#random.below(shortLivesMax)]),
+        this.#random.pick([0, 0, 0, 1 + this.#random.below(crashLoopsMax)]),
         isMachineOn,
       );
     };
   }
 
   /**
-   * Restarts a machine and crashes it quickly `shortLives` more times, so that peers barely notice the
+   * Restarts a machine and crashes it quickly `crashLoops` more times, so that peers barely notice the
    * restarts.
    */
-  #startAgain(machine: SimMachine, shortLives: number, isMachineOn: boolean): void {
+  #startAgain(machine: SimMachine, crashLoops: number, isMachineOn: boolean): void {
     startAgain(machine);
-    if (shortLives === 0) return;
+    if (crashLoops === 0) return;
     const { process } = machine;
-    this.#world.scheduler.after(this.#random.below(shortLifeMsMax), () => {
+    this.#world.scheduler.after(this.#random.below(crashLoopUptimeMsMax), () => {
       if (this.#isOver || machine.process !== process || process?.isAlive !== true) return;
       this.#world.faults.count("crash again");
       machine.crash(this.#random.pick(crashKinds), { isMachineOn });
-      this.#startAgain(machine, shortLives - 1, isMachineOn);
+      this.#startAgain(machine, crashLoops - 1, isMachineOn);
     });
   }
 
@@ -229,7 +229,7 @@ export class Storm {
       disk.onCall = undefined;
       const delayMs = drawMs(this.#random, {
         minMs: 0,
-        meanMs: syncsBehindSnapshot * knobs.disk.sync.meanMs,
+        meanMs: syncsAfterSnapshot * knobs.disk.sync.meanMs,
       });
       scheduler.after(delayMs, () => {
         if (this.#isOver || machine.process !== process || !process.isAlive) return;
@@ -270,7 +270,7 @@ export class Storm {
     const ends = all
       .filter(({ process }) => process?.isAlive === true && !process.isPaused)
       .map((machine) => {
-        const end = goOnWith(machine);
+        const end = resumeMachine(machine);
         machine.beginLongCommand();
         return end;
       });
@@ -325,7 +325,7 @@ function startAgain(machine: SimMachine): void {
 }
 
 /** Returns a function that resumes the currently paused process, but not a later one. */
-function goOnWith(machine: SimMachine): () => void {
+function resumeMachine(machine: SimMachine): () => void {
   const { process } = machine;
   return () => {
     if (machine.process === process && process!.isPaused) machine.resume();

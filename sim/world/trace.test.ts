@@ -66,10 +66,10 @@ test("every difference changes the hash, also one that no line shows any more", 
 });
 
 test("whoever listens hears each line", () => {
-  const heard: string[] = [];
+  const events: string[] = [];
   const trace = new Trace();
-  trace.onLine = (line) => heard.push(line);
+  trace.onLine = (line) => events.push(line);
   trace.note("a");
   trace.message("x", message, 0);
-  assert.deepEqual(heard, trace.lines);
+  assert.deepEqual(events, trace.lines);
 });

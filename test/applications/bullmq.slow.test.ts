@@ -35,11 +35,11 @@ const program: Application = async ({ addresses, loseLeader }) => {
   let limitedFrom = 0;
   const repeated = (): number => order.filter(({ name }) => name === "repeated").length;
   const all: { close(): Promise<void> }[] = [queue, events, ...workers, limited, caller];
-  const troubles: string[] = [];
-  const complain = (error: Error): void => void troubles.push(String(error));
-  for (const one of [queue, limited]) one.on("error", complain);
-  for (const worker of [...workers, caller]) worker.on("error", complain);
-  events.on("error", complain);
+  const errors: string[] = [];
+  const onError = (error: Error): void => void errors.push(String(error));
+  for (const one of [queue, limited]) one.on("error", onError);
+  for (const worker of [...workers, caller]) worker.on("error", onError);
+  events.on("error", onError);
   try {
     await events.waitUntilReady();
     const first = await queue.add("first", {});
@@ -71,7 +71,7 @@ const program: Application = async ({ addresses, loseLeader }) => {
     await until(() => repeated() >= 3 && calls.length === 10);
     assert.ok(calls[9]! - limitedFrom > 900, "ten calls, four in each half second");
     assert.equal(repeated(), 3);
-    assert.deepEqual(troubles, []);
+    assert.deepEqual(errors, []);
   } finally {
     await Promise.all(all.map((one) => one.close()));
   }

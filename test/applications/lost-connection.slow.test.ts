@@ -110,10 +110,10 @@ function socketIo(adapterOf: (way: Way, name: string) => Parameters<Server["adap
     const visitor = io(`http://127.0.0.1:${(listener.address() as AddressInfo).port}`, {
       transports: ["websocket"],
     });
-    const heard = new Set<string>();
-    visitor.on("said", (text: string) => heard.add(text));
+    const received = new Set<string>();
+    visitor.on("said", (text: string) => received.add(text));
     const say = (text: string): Promise<void> =>
-      until(() => servers[1]!.emit("said", text) && heard.has(text), 200);
+      until(() => servers[1]!.emit("said", text) && received.has(text), 200);
     try {
       await say("before");
       await loseLeader();

@@ -21,9 +21,9 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
     const servers: Server[] = [];
     const visitors: Socket[] = [];
     const clients: Redis[] = [];
-    const heard: string[][] = [[], [], []];
+    const received: string[][] = [[], [], []];
     try {
-      for (const [i, messages] of heard.entries()) {
+      for (const [i, messages] of received.entries()) {
         const client = new Redis(addresses[i % addresses.length]!);
         const subscriber = client.duplicate();
         clients.push(client, subscriber);
@@ -49,22 +49,22 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
       // The servers must discover each other before a request can reach all of them.
       for (const server of servers)
         while ((await server.fetchSockets().catch(() => [])).length < 3) await pause();
-      const hears = async (expected: readonly string[][]): Promise<void> => {
-        while (heard.some((messages, i) => messages.length < expected[i]!.length)) await pause();
-        assert.deepEqual(heard, expected);
+      const expectMessages = async (expected: readonly string[][]): Promise<void> => {
+        while (received.some((messages, i) => messages.length < expected[i]!.length)) await pause();
+        assert.deepEqual(received, expected);
       };
       servers[2]!.emit("said", "to all");
-      await hears([["to all"], ["to all"], ["to all"]]);
+      await expectMessages([["to all"], ["to all"], ["to all"]]);
       await loseLeader();
       visitors[0]!.emit("say", "hall", "to the hall");
-      await hears([["to all"], ["to all", "to the hall"], ["to all"]]);
+      await expectMessages([["to all"], ["to all", "to the hall"], ["to all"]]);
       const answers = await servers[1]!.timeout(5_000).emitWithAck("question");
       assert.deepEqual(answers.sort(), [0, 1, 2]);
       await servers[1]!.in("cellar").socketsJoin("hall");
       while ((await servers[0]!.in("hall").fetchSockets()).length < 3) await pause();
       for (let i = 0; i < 50; i++) servers[i % 3]!.to("hall").emit("said", String(i));
-      while (heard.some((messages) => !messages.includes("49") || messages.length < 51)) await pause();
-      for (const messages of heard)
+      while (received.some((messages) => !messages.includes("49") || messages.length < 51)) await pause();
+      for (const messages of received)
         assert.equal(new Set(messages).size, messages.length, "nothing comes twice");
     } finally {
       for (const visitor of visitors) visitor.disconnect();

@@ -1,5 +1,5 @@
 import { type Action, isWrite, type PartAction, type ReadMode } from "../../sim/history/history.ts";
-import { type Told, toldBy, wordsOf } from "../../sim/history/wire.ts";
+import { outcomeOfAnswer, type ReplyOutcome, wordsOf } from "../../sim/history/wire.ts";
 import type { Prng } from "../../sim/prng.ts";
 import { ClientSession, type SessionWrite } from "../../sim/run/client-session.ts";
 import { ActionSource, type Numbers, type WorkloadOptions } from "../../sim/run/workload.ts";
@@ -101,10 +101,10 @@ export class ChaosClient {
     };
     if (write !== undefined) write.isUnderWay = true;
     const ended = (reply: Reply | undefined): void => {
-      const told = toldOf(action, reply);
-      this.#parts.history.end(begun, told);
-      if (write !== undefined) this.#session!.answered(write, told);
-      if (told.outcome === "known") this.#learn(action, told.reply);
+      const result = outcomeOfReply(action, reply);
+      this.#parts.history.end(begun, result);
+      if (write !== undefined) this.#session!.answered(write, result);
+      if (result.outcome === "known") this.#learn(action, result.reply);
     };
     if (action.type === "exec") this.#sendTransaction(connection, action.argument, ended);
     else {
@@ -152,9 +152,9 @@ export class ChaosClient {
   }
 }
 
-function toldOf(action: Action, reply: Reply | undefined): Told {
+function outcomeOfReply(action: Action, reply: Reply | undefined): ReplyOutcome {
   if (reply === undefined) return { outcome: "unknown", error: "closed" };
-  return toldBy(action, reply);
+  return outcomeOfAnswer(action, reply);
 }
 
 function isWriting(action: Action): boolean {

@@ -17,7 +17,7 @@ const patienceMs = 60_000;
 let fleets = 0;
 
 /** One process of a node, from start to exit. */
-interface Life {
+interface ProcessRun {
   readonly process: ChildProcess;
   readonly serves: Promise<void>;
   readonly ended: Promise<void>;
@@ -26,7 +26,7 @@ interface Life {
   isEnding: boolean;
   hasServed: boolean;
   /** Whether a disk fault was ever injected. */
-  wasWounded: boolean;
+  hadDiskFault: boolean;
 }
 
 /**
@@ -39,7 +39,7 @@ export class Fleet {
   readonly #net: string;
   readonly #founders: readonly NodeId[];
   readonly #namespaces: Namespaces | undefined;
-  readonly #lives: Map<NodeId, Life> = new Map();
+  readonly #processRuns: Map<NodeId, ProcessRun> = new Map();
   readonly #proxies: Map<NodeId, PeerProxy> = new Map();
   /** How each node joined the cluster. */
   readonly #places: Map<NodeId, readonly string[]> = new Map();
@@ -64,12 +64,12 @@ export class Fleet {
   }
 
   get alive(): NodeId[] {
-    return [...this.#lives].filter(([, life]) => isAlive(life)).map(([id]) => id);
+    return [...this.#processRuns].filter(([, run]) => isAlive(run)).map(([id]) => id);
   }
 
   /** The nodes that have neither exited nor been paused. */
   get awake(): NodeId[] {
-    return this.alive.filter((id) => !this.#lives.get(id)!.isPaused);
+    return this.alive.filter((id) => !this.#processRuns.get(id)!.isPaused);
   }
 
   /** The advertised peer address of a node. */
@@ -111,18 +111,18 @@ export class Fleet {
     );
     closeSync(log);
     child.on("message", (answer: Answer) => this.#orders.get(answer.number)?.(answer));
-    const ended = once(child, "exit").then(([code, signal]) => this.#ended(id, life, code ?? signal));
+    const ended = once(child, "exit").then(([code, signal]) => this.#ended(id, run, code ?? signal));
     const serves = new Promise<void>((resolve) => {
       child.on("message", (answer: Answer) => answer.number === 0 && resolve());
     });
-    const life: Life = {
+    const run: ProcessRun = {
       ...{ process: child, serves, ended },
-      ...{ isPaused: false, isEnding: false, hasServed: false, wasWounded: false },
+      ...{ isPaused: false, isEnding: false, hasServed: false, hadDiskFault: false },
     };
     void serves.then(() => {
-      life.hasServed = true;
+      run.hasServed = true;
     });
-    this.#lives.set(id, life);
+    this.#processRuns.set(id, run);
     if (this.#namespaces === undefined) await this.#proxyOf(id).open();
   }
 
@@ -131,7 +131,7 @@ export class Fleet {
    * times out.
    */
   async serving(id: NodeId): Promise<void> {
-    const { serves, ended } = this.#lives.get(id)!;
+    const { serves, ended } = this.#processRuns.get(id)!;
     await within(patienceMs, Promise.race([serves, ended]), `${id} does not serve: see ${id}.log`);
   }
 
@@ -147,23 +147,23 @@ export class Fleet {
   /** Marks the node as about to be removed from the cluster, after which it exits by itself. */
   retire(id: NodeId): void {
     this.#retired.add(id);
-    this.#lives.get(id)!.isEnding = true;
+    this.#processRuns.get(id)!.isEnding = true;
   }
 
   pause(id: NodeId): void {
-    this.#lives.get(id)!.isPaused = true;
-    this.#lives.get(id)!.process.kill("SIGSTOP");
+    this.#processRuns.get(id)!.isPaused = true;
+    this.#processRuns.get(id)!.process.kill("SIGSTOP");
   }
 
   resume(id: NodeId): void {
-    this.#lives.get(id)!.process.kill("SIGCONT");
-    this.#lives.get(id)!.isPaused = false;
+    this.#processRuns.get(id)!.process.kill("SIGCONT");
+    this.#processRuns.get(id)!.isPaused = false;
   }
 
   /** Blocks traffic between these nodes and all others, in the given directions. */
   cut(ids: readonly NodeId[], directions: "both" | "out" | "in" = "both"): void {
     for (const id of ids)
-      for (const other of this.#lives.keys()) {
+      for (const other of this.#processRuns.keys()) {
         if (ids.includes(other)) continue;
         if (directions !== "in") this.links.set(id, other, "cut");
         if (directions !== "out") this.links.set(other, id, "cut");
@@ -180,7 +180,7 @@ export class Fleet {
   }
 
   async disk(id: NodeId, state: DiskState): Promise<void> {
-    this.#lives.get(id)!.wasWounded = true;
+    this.#processRuns.get(id)!.hadDiskFault = true;
     await this.#wound(id, { type: "disk", state });
   }
 
@@ -239,19 +239,19 @@ export class Fleet {
   }
 
   async #end(id: NodeId, signal: "SIGKILL" | "SIGTERM"): Promise<void> {
-    const life = this.#lives.get(id)!;
-    life.isEnding = true;
-    if (life.isPaused && signal === "SIGTERM") this.resume(id);
-    life.process.kill(signal);
-    await within(patienceMs, life.ended, `${id} does not end: see ${id}.log`);
+    const run = this.#processRuns.get(id)!;
+    run.isEnding = true;
+    if (run.isPaused && signal === "SIGTERM") this.resume(id);
+    run.process.kill(signal);
+    await within(patienceMs, run.ended, `${id} does not end: see ${id}.log`);
   }
 
-  #ended(id: NodeId, life: Life, how: number | NodeJS.Signals): void {
+  #ended(id: NodeId, run: ProcessRun, how: number | NodeJS.Signals): void {
     this.#proxies.get(id)?.close();
     // A node whose disk fails during startup reports that and exits. A node that is already serving keeps
     // running and replies to what it can.
-    const isExcused = life.wasWounded && !life.hasServed;
-    if (!life.isEnding && !isExcused) this.deaths.push(`${id} has ended by itself (${how}): see ${id}.log`);
+    const isExcused = run.hadDiskFault && !run.hasServed;
+    if (!run.isEnding && !isExcused) this.deaths.push(`${id} has ended by itself (${how}): see ${id}.log`);
   }
 
   /**
@@ -263,12 +263,12 @@ export class Fleet {
   }
 
   async #order(id: NodeId, order: Order, waitMs: number = patienceMs): Promise<NodeState | undefined> {
-    const life = this.#lives.get(id)!;
-    if (!isAlive(life)) throw new Error(`${id} is not running`);
+    const run = this.#processRuns.get(id)!;
+    if (!isAlive(run)) throw new Error(`${id} is not running`);
     const number = ++this.#orderNumber;
     const answered = new Promise<Answer>((resolve) => this.#orders.set(number, resolve));
-    life.process.send({ ...order, number }, () => {});
-    const end = life.ended.then((): Answer => ({ number, error: `${id} has ended` }));
+    run.process.send({ ...order, number }, () => {});
+    const end = run.ended.then((): Answer => ({ number, error: `${id} has ended` }));
     try {
       const answer = await within(waitMs, Promise.race([answered, end]), `${id} does not answer`);
       if ("error" in answer) throw new Error(answer.error);
@@ -309,7 +309,7 @@ export class Fleet {
   }
 }
 
-function isAlive({ process }: Life): boolean {
+function isAlive({ process }: ProcessRun): boolean {
   return process.exitCode === null && process.signalCode === null;
 }
 

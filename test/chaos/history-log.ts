@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import type { Action, Operation, Reply } from "../../sim/history/history.ts";
 import { lineOf } from "../../sim/history/history-file.ts";
-import type { Numbered, Told } from "../../sim/history/wire.ts";
+import type { Numbered, ReplyOutcome } from "../../sim/history/wire.ts";
 
 /** An operation in flight. */
 export interface Begun {
@@ -27,13 +27,13 @@ export class HistoryLog {
     return Math.floor(performance.now() * 1000);
   }
 
-  end({ number, ...begun }: Begun, told: Told): void {
+  end({ number, ...begun }: Begun, result: ReplyOutcome): void {
     const end = HistoryLog.now() + 1;
-    const reply: Reply = told.outcome === "known" ? told.reply : null;
-    this.operations.push({ ...begun, ...number, outcome: told.outcome, reply, end });
-    this.counts[told.outcome]++;
-    if (told.outcome === "known") this.longestMs = Math.max(this.longestMs, (end - begun.start) / 1000);
-    else this.failed(told.error);
+    const reply: Reply = result.outcome === "known" ? result.reply : null;
+    this.operations.push({ ...begun, ...number, outcome: result.outcome, reply, end });
+    this.counts[result.outcome]++;
+    if (result.outcome === "known") this.longestMs = Math.max(this.longestMs, (end - begun.start) / 1000);
+    else this.failed(result.error);
   }
 
   failed(error: string): void {

@@ -5,8 +5,8 @@ import { addSettingOptions, readConfigOf } from "../../src/cli/setting-options.t
 import { startNode } from "../../src/node/node.ts";
 import { systemPlatform } from "../../src/platform/platform.ts";
 import { DurableReplica } from "../../src/replica/durable-replica.ts";
+import { FaultInjectingDisk } from "./fault-injecting-disk.ts";
 import type { Answer, NodeState, Numbered } from "./orders.ts";
-import { WoundedDisk } from "./wounded-disk.ts";
 
 /**
  * One node of a chaos run: `kvorum start` with fault injection for the disk and the clock. It takes the same
@@ -17,7 +17,7 @@ command.parse();
 const { config, refusals } = await readConfigOf(command);
 assert.deepEqual(refusals, []);
 
-const disk = new WoundedDisk(systemPlatform.disk);
+const disk = new FaultInjectingDisk(systemPlatform.disk);
 let jumpedMs = 0;
 const clock = { ...systemPlatform.clock, wallMs: () => systemPlatform.clock.wallMs() + jumpedMs };
 const node = await startNode(config, createLogger(config.loglevel, config.id), {
@@ -30,9 +30,9 @@ const durable: DurableReplica = replica;
 
 process.on("message", (order: Numbered) => {
   const { number } = order;
-  carryOut(order).then(
-    () => tell({ number, state: stateOf(order.type === "state" && order.hashes) }),
-    (error: unknown) => tell({ number, error: String(error) }),
+  execute(order).then(
+    () => sendToParent({ number, state: stateOf(order.type === "state" && order.hashes) }),
+    (error: unknown) => sendToParent({ number, error: String(error) }),
   );
 });
 // The parent process is gone, so nothing else would ever stop this one.
@@ -41,14 +41,14 @@ process.on("SIGTERM", () => void node.stop());
 // Runs after a failed start has reported its error. A failed start also stops the node.
 void node.stopped.then((ending) => setImmediate(() => ended(ending?.reason ?? "stopped")));
 node.ready.then(
-  () => tell({ number: 0, state: stateOf(false) }),
+  () => sendToParent({ number: 0, state: stateOf(false) }),
   (error: unknown) => {
     process.stderr.write(`kvorum: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exit(1);
   },
 );
 
-async function carryOut(order: Numbered): Promise<void> {
+async function execute(order: Numbered): Promise<void> {
   switch (order.type) {
     case "disk":
       disk.state = order.state;
@@ -87,6 +87,6 @@ function ended(reason: string): void {
   process.exit(reason === "stopped" ? 0 : 1);
 }
 
-function tell(answer: Answer): void {
+function sendToParent(answer: Answer): void {
   if (process.connected) process.send!(answer);
 }

@@ -99,8 +99,8 @@ export class PeerProxy {
     const from = dialerPattern.exec(greeting.toString("latin1"))?.groups?.id ?? "stranger";
     dialer.unshift(greeting);
     await Promise.all([
-      carry(dialer, target, this.#links.between(from, this.#id)),
-      carry(target, dialer, this.#links.between(this.#id, from)),
+      forward(dialer, target, this.#links.between(from, this.#id)),
+      forward(target, dialer, this.#links.between(this.#id, from)),
     ]);
   }
 }
@@ -125,7 +125,7 @@ async function oneOf(socket: net.Socket, ...events: readonly string[]): Promise<
   listening.abort();
 }
 
-async function carry(from: net.Socket, to: net.Socket, link: Link): Promise<void> {
+async function forward(from: net.Socket, to: net.Socket, link: Link): Promise<void> {
   try {
     for await (const chunk of from as AsyncIterable<Buffer>) {
       await link.passes(chunk.length);

@@ -115,11 +115,11 @@ export const strikes: Readonly<Record<StrikeName, Strike>> = {
   },
   "full-disk": {
     says: "a disk fills up, and then has free space again",
-    strike: (fleet, random) => wounded(fleet, random, random.pick(fleet.alive), "full"),
+    strike: (fleet, random) => withDiskFault(fleet, random, random.pick(fleet.alive), "full"),
   },
   "failing-disk": {
     says: "a disk fails every call, and is repaired while the node is down",
-    strike: (fleet, random) => wounded(fleet, random, random.pick(fleet.alive), "failing"),
+    strike: (fleet, random) => withDiskFault(fleet, random, random.pick(fleet.alive), "failing"),
   },
   "hung-disk": {
     says: "the disk of whoever leads answers nothing for some seconds",
@@ -210,7 +210,12 @@ async function healed(fleet: Fleet, random: Prng): Promise<void> {
 }
 
 /** A node whose disk has failed takes no further part until it is started again. */
-async function wounded(fleet: Fleet, random: Prng, id: string, state: "full" | "failing"): Promise<void> {
+async function withDiskFault(
+  fleet: Fleet,
+  random: Prng,
+  id: string,
+  state: "full" | "failing",
+): Promise<void> {
   await fleet.disk(id, state);
   await someTime(random);
   await fleet.disk(id, "fine");

@@ -473,8 +473,8 @@ test("a port in use and an unknown host are each reported in one line", async ()
     /:\d+ is in use: stop the other/,
   );
   holder.close();
-  const stranger = ["start", "--memory", "--insecure", "--listen", "no-such-host.invalid:7000"];
-  failedWith(await runKvorum(stranger), 1, /no-such-host\.invalid/);
+  const unknownHost = ["start", "--memory", "--insecure", "--listen", "no-such-host.invalid:7000"];
+  failedWith(await runKvorum(unknownHost), 1, /no-such-host\.invalid/);
 });
 
 /** Resolves when a client of this Redis waits in a blocking command. */

@@ -11,8 +11,8 @@ if (process.platform !== "win32") {
     const command = 'ulimit -n 200 && exec "$0" "$@"';
     const args = ["start", "--listen", "127.0.0.1:0", "--data", join(folder.path, "data")];
     const node = new Running("bash", ["-c", command, process.execPath, program, ...args], {});
-    const told = /maxclients has been reduced from 10000 to (\d+)/;
-    const reduced = told.exec(await node.sees(told, "stderr"))![1]!;
+    const message = /maxclients has been reduced from 10000 to (\d+)/;
+    const reduced = message.exec(await node.sees(message, "stderr"))![1]!;
     const address = /127\.0\.0\.1:(\d+)/;
     const port = Number(address.exec(await node.sees(address))![1]);
     const max = Number(reduced);

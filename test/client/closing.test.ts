@@ -3,15 +3,15 @@ import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
-import { type Said, status } from "../support/clients/replies.ts";
+import { type MockReply, status } from "../support/clients/replies.ts";
 
 /** Members that leave, clients that are closed during discovery, and servers that reject clients. */
 
 /** Behaves like a normal member, but reports the topology that the test specifies. */
-function member(tells: () => Said, gate?: () => Promise<void>): Answer {
+function member(reply: () => MockReply, gate?: () => Promise<void>): Answer {
   return ([name, sub]) => {
     if (name === "HELLO") return undefined;
-    if (name === "KVORUM") return gate === undefined ? tells() : gate().then(tells);
+    if (name === "KVORUM") return gate === undefined ? reply() : gate().then(reply);
     if (name === "CONSISTENCY") return sub === "AWAIT" ? 1 : "+OK";
     if (name === "GET") return "x";
     return name === "SESSION" && sub === "OPEN" ? 7 : "+OK";
@@ -21,10 +21,10 @@ function member(tells: () => Said, gate?: () => Promise<void>): Answer {
 test("stale reads continue when the member that acknowledged the last write is gone", async () => {
   let isGone = false;
   const both = (): Record<string, string> => ({ n1: first.address, n2: second.address });
-  const tells = (id: string): Said =>
+  const reply = (id: string): MockReply =>
     isGone ? status("n2", 2, "n2", { n2: second.address }) : status(id, 1, "n1", both());
-  await using first: BadServer = await BadServer.start(member(() => tells("n1")));
-  await using second: BadServer = await BadServer.start(member(() => tells("n2")));
+  await using first: BadServer = await BadServer.start(member(() => reply("n1")));
+  await using second: BadServer = await BadServer.start(member(() => reply("n2")));
   await using client = new KvClient({ addresses: [second.address], refreshInterval: 100 });
   await client.connect();
   await client.set("a", 1);
@@ -48,15 +48,15 @@ test("a client that is destroyed during leader discovery opens no more connectio
   const asked = once(steps, "asked");
   const told = once(steps, "told");
   let isFirst = true;
-  const tells = (): Said =>
+  const reply = (): MockReply =>
     isFirst ? status("n1", 1, "n1", { n1: first.address, n2: second.address }) : "-LOADING not yet";
   const gate = async (): Promise<void> => {
     if (isFirst) return;
     steps.emit("asked");
     await told;
   };
-  await using first: BadServer = await BadServer.start(member(tells, gate));
-  await using second: BadServer = await BadServer.start(member(tells));
+  await using first: BadServer = await BadServer.start(member(reply, gate));
+  await using second: BadServer = await BadServer.start(member(reply));
   const client = new KvClient({ addresses: [first.address], refreshInterval: 100, readFrom: "leader" });
   await client.connect();
   isFirst = false;

@@ -3,9 +3,9 @@ import { after, before, test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import { BadServer } from "../support/clients/bad-server.ts";
-import type { Said } from "../support/clients/replies.ts";
+import type { MockReply } from "../support/clients/replies.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
-import { Meddler } from "./meddler.ts";
+import { FaultProxy } from "./fault-proxy.ts";
 
 /** The client's hashes, lists, sets and sorted sets, against a real node. */
 let node: SpawnedNode;
@@ -197,20 +197,20 @@ test("a pop whose reply was lost gives the same element again, and takes no othe
   await client.list("queue").push(["first", "second"]);
   await client.setOf("bag").add(["a", "b", "c"]);
   await client.sortedSet("line").add({ first: 1, second: 2 });
-  await using meddler = await Meddler.before(node.port);
+  await using proxy = await FaultProxy.before(node.port);
   // No other address is given, so all connections go through the proxy.
-  await using other = new KvClient({ addresses: [meddler.address], translateAddress: () => meddler.address });
+  await using other = new KvClient({ addresses: [proxy.address], translateAddress: () => proxy.address });
   /** Drops the reply to `pop`, which the node executes, leaving `size` elements. */
   const losing = async <T>(pop: () => Promise<T>, size: () => Promise<number>, left: number): Promise<T> => {
     // Opens the connections for writes and for reads: while replies are held, none can be opened.
     await Promise.all([other.set("a", 1), other.get("a")]);
     const { retries } = other.stats;
-    meddler.begin("hold");
+    proxy.begin("hold");
     const popped = pop();
     popped.catch(() => {});
     while ((await size()) !== left) await new Promise(setImmediate);
-    meddler.begin("kill");
-    meddler.begin("none");
+    proxy.begin("kill");
+    proxy.begin("none");
     await popped.finally(() => assert.ok(other.stats.retries > retries, "it was sent again"));
     assert.equal(await size(), left);
     return popped;
@@ -288,7 +288,7 @@ test("invalid arguments from untyped code are rejected, and no element is lost",
 });
 
 test("a RESP2-only server gives the same results", async () => {
-  const said: Readonly<Record<string, Said>> = {
+  const said: Readonly<Record<string, MockReply>> = {
     HGETALL: ["name", "Ada", "visits", "3"],
     SMEMBERS: ["a", "b"],
     ZRANGE: ["Ada", "1.5", "Bob", "inf"],

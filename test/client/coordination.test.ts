@@ -100,13 +100,13 @@ test("keys expire with their lease, and the program is notified when the lease i
 
 test("a program may have many leases, at once and one after the other", async () => {
   const warnings: Error[] = [];
-  const hear = (warning: Error): void => void warnings.push(warning);
-  process.on("warning", hear);
+  const onWarning = (warning: Error): void => void warnings.push(warning);
+  process.on("warning", onWarning);
   const leases = await Promise.all(Array.from({ length: 12 }, () => client.lease()));
   for (const lease of leases) await lease.release();
   for (let i = 0; i < 12; i++) await (await client.lease()).release();
   await new Promise(setImmediate);
-  process.off("warning", hear);
+  process.off("warning", onWarning);
   assert.deepEqual(warnings, []);
 });
 

@@ -9,7 +9,7 @@ import { sameAs } from "../../src/client/options/other-clients.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 const root = join(import.meta.dirname, "../../..");
-const door = join(import.meta.dirname, "../../src/client/index.js");
+const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
 const page = readFileSync(join(root, "docs/guides/client.md"), "utf8");
 const examples = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map((match) => match[1]!);
 
@@ -19,7 +19,7 @@ test("every example of docs/guides/client.md runs, and prints what it says", asy
   for (const example of examples) {
     const address = `127.0.0.1:${node.port}`;
     const program = withoutTypes(example)
-      .replace('"kvorum"', JSON.stringify(door))
+      .replace('"kvorum"', JSON.stringify(entryPoint))
       .replace("new KvClient()", `new KvClient("${address}")`)
       .replace("new KvClient({", `new KvClient({ addresses: ["${address}"],`)
       .replace(/127\.0\.0\.1:63(79|80)/g, address);

@@ -14,9 +14,9 @@ async function underLoad(work: (cluster: Cluster, load: Load) => Promise<void>):
   await using client = new KvClient({ addresses: ids.map((id) => cluster.clientsOf(id)), timeout: 60_000 });
   const load = new Load(client, 24);
   try {
-    await load.goesOn(500);
+    await load.progresses(500);
     await work(cluster, load);
-    await load.goesOn(500);
+    await load.progresses(500);
   } finally {
     await load.stop();
   }
@@ -29,7 +29,7 @@ test("a leader crash delays callers without errors, and nothing is applied twice
   underLoad(async (cluster, load) => {
     const leader = await cluster.leader("n1");
     await cluster.kill(leader);
-    await load.goesOn(500);
+    await load.progresses(500);
     cluster.start(leader);
     await cluster.serving(leader);
   }));
@@ -40,7 +40,7 @@ test("leadership transfers back and forth are invisible to callers", () =>
       // The target may lag a little, and leadership may have moved meanwhile.
       let reply: unknown;
       while (reply !== "OK") reply = await cluster.call(await cluster.leader("n1"), "KVORUM", "TRANSFER");
-      await load.goesOn(300);
+      await load.progresses(300);
     }
   }));
 
@@ -48,7 +48,7 @@ test("the client fails over from a paused leader whose connections stay open", (
   underLoad(async (cluster, load) => {
     const leader = await cluster.leader("n1");
     cluster.pause(leader);
-    await load.goesOn(500);
+    await load.progresses(500);
     cluster.resume(leader);
   }));
 
@@ -58,7 +58,7 @@ test("followers that die one after the other do not affect callers", () =>
       if (id === (await cluster.leader("n1"))) continue;
       if (id === "n1") continue;
       await cluster.kill(id);
-      await load.goesOn(300);
+      await load.progresses(300);
       cluster.start(id);
       await cluster.serving(id);
     }

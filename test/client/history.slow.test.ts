@@ -4,7 +4,7 @@ import { evidenceOf } from "../../sim/checkers/evidence.ts";
 import { checkHistory } from "../../sim/checkers/history.ts";
 import { showOperation } from "../../sim/checkers/show.ts";
 import type { Action, Operation, PartAction } from "../../sim/history/history.ts";
-import { type Told, toldBy, wordsOf } from "../../sim/history/wire.ts";
+import { outcomeOfAnswer, type ReplyOutcome, wordsOf } from "../../sim/history/wire.ts";
 import { Prng } from "../../sim/prng.ts";
 import { ActionSource, Numbers, type WorkloadOptions } from "../../sim/run/workload.ts";
 import { KvClient } from "../../src/client/api/client.ts";
@@ -67,13 +67,13 @@ abstract class Caller {
         ...{ position, action, mode: isStale ? "stale" : "linearizable", node: "", number: undefined },
         start: HistoryLog.now(),
       };
-      const { revision, ...told } = await this.#told(action, isStale);
-      this.#history.end(begun, told);
+      const { revision, ...verdict } = await this.#perform(action, isStale);
+      this.#history.end(begun, verdict);
       if (revision !== undefined) {
         const { operations } = this.#history;
         operations.push({ ...operations.pop()!, revision });
       }
-      if (told.outcome === "known") this.#learn(drawn, told.reply);
+      if (verdict.outcome === "known") this.#learn(drawn, verdict.reply);
       // The checker tries the orderings of all concurrent operations, so this reduces concurrency.
       await new Promise((resolve) => setTimeout(resolve, 4));
     }
@@ -84,14 +84,14 @@ abstract class Caller {
   protected abstract asSent(action: Action, name: string, position: number): Action;
   protected abstract send(action: Action, isStale: boolean): Promise<Answered>;
 
-  async #told(action: Action, isStale: boolean): Promise<Told & { revision?: number }> {
+  async #perform(action: Action, isStale: boolean): Promise<ReplyOutcome & { revision?: number }> {
     try {
       const { answer, revision } = await this.send(action, isStale);
-      return { ...toldBy(action, answer), ...(revision === undefined ? {} : { revision }) };
+      return { ...outcomeOfAnswer(action, answer), ...(revision === undefined ? {} : { revision }) };
     } catch (error) {
       assert.ok(error instanceof KvClientError, String(error));
       if (error.applied === "maybe") return { outcome: "unknown", error: error.message };
-      return toldBy(action, new ReplyError(error.message));
+      return outcomeOfAnswer(action, new ReplyError(error.message));
     }
   }
 
@@ -215,7 +215,7 @@ test("the history is linearizable and has no errors while leaders are killed, pa
   const fleet = new Fleet(folder.path, ids);
   const random = new Prng(6);
   const history = new HistoryLog();
-  const told = new HistoryLog();
+  const ownHistory = new HistoryLog();
   const numbers = new Numbers();
   const clients: KvClient[] = [];
   try {
@@ -230,7 +230,7 @@ test("the history is linearizable and has no errors while leaders are killed, pa
       const own = new Prng(random.uint32());
       return i < 8
         ? new PlainCaller(`c${i}`, clients[i % 2]!, own, numbers, history)
-        : new TellingCaller(`c${i}`, clients[i % 2]!, own, numbers, told);
+        : new TellingCaller(`c${i}`, clients[i % 2]!, own, numbers, ownHistory);
     });
     const calling = Promise.all(callers.map((caller) => caller.run()));
     for (const name of struck) {
@@ -245,7 +245,7 @@ test("the history is linearizable and has no errors while leaders are killed, pa
     for (const client of clients) client.destroy();
     for (const id of fleet.alive) await fleet.kill(id);
   }
-  for (const { operations, errors, counts, longestMs } of [history, told]) {
+  for (const { operations, errors, counts, longestMs } of [history, ownHistory]) {
     const violations = [...checkHistory(operations)].flatMap((judgement) =>
       judgement.violations.map(({ text }) => text),
     );
@@ -253,10 +253,10 @@ test("the history is linearizable and has no errors while leaders are killed, pa
     assert.deepEqual([...errors], [], "no error was reported");
     t.diagnostic(`${counts.known} operations, the longest took ${Math.round(longestMs)} ms`);
   }
-  const stale = told.operations.filter(({ mode }) => mode === "stale");
+  const stale = ownHistory.operations.filter(({ mode }) => mode === "stale");
   assert.ok(stale.length > 50, "there were stale reads");
   const clientOf = (process: string): number => Number(/^c(\d+)/.exec(process)![1]) % 2;
-  assert.deepEqual(forgetful(told.operations, clientOf), [], "a stale read sees its client's writes");
+  assert.deepEqual(forgetful(ownHistory.operations, clientOf), [], "a stale read sees its client's writes");
 });
 
 /** n1's proxy is at 127.x.y.1, n1 itself at 127.x.y.101. */

@@ -18,7 +18,7 @@ export class Load {
   }
 
   /** Resolves when the given number of further operations have completed. */
-  async goesOn(operations: number): Promise<void> {
+  async progresses(operations: number): Promise<void> {
     const until = this.#done + operations;
     while (this.#done < until && this.errors.length === 0)
       await new Promise((resolve) => setTimeout(resolve, 5));

@@ -12,7 +12,7 @@ setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
 /** At a fixed interval of key commands, a member does this instead of executing the command. */
-const trouble: readonly [every: number, (socket: net.Socket) => string | undefined][] = [
+const fault: readonly [every: number, (socket: net.Socket) => string | undefined][] = [
   [1_009, (socket) => void socket.resetAndDestroy()],
   [83, () => `-NOT_LEADER leader=${leader.address}`],
   [97, () => "-BUSY too much waits already"],
@@ -33,7 +33,7 @@ function member(id: string): Answer {
     if (name === "CONSISTENCY") return sub === "AWAIT" ? commands : "+OK";
     if (name === "PING" || sub === "CLOSE") return "+OK";
     commands++;
-    for (const [every, does] of trouble) if (commands % every === 0) return does(socket);
+    for (const [every, does] of fault) if (commands % every === 0) return does(socket);
     return name === "GET" ? "value" : sub === "ID" ? 1 : "+OK";
   };
 }

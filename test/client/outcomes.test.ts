@@ -6,7 +6,7 @@ import { limits } from "../../src/base/limits.ts";
 import { KvClient } from "../../src/client/api/client.ts";
 import type { KvClientOptions } from "../../src/client/options/options.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
-import { type Said, status } from "../support/clients/replies.ts";
+import { type MockReply, status } from "../support/clients/replies.ts";
 
 /**
  * The outcome of a write that is refused, lost or resent, against a mock server with a scripted reply for
@@ -17,7 +17,7 @@ import { type Said, status } from "../support/clients/replies.ts";
  * A leader that opens sessions 1, 2, … and replies to the n-th attempt of a write with the n-th scripted
  * reply.
  */
-function leader(...copies: readonly (Said | ((socket: net.Socket) => void))[]): Answer {
+function leader(...copies: readonly (MockReply | ((socket: net.Socket) => void))[]): Answer {
   let sessions = 0;
   const left = [...copies];
   return (words, socket) => {
@@ -138,7 +138,7 @@ test("transient refusals are retried", () =>
 test("a write refused because of a member's disk goes to another member, even without a sequence number", async () => {
   const members: Record<string, string> = {};
   const member =
-    (id: string, said: Said): Answer =>
+    (id: string, said: MockReply): Answer =>
     ([name]) => {
       if (name === "KVORUM") return status(id, 1, "n1", members);
       if (name === "HELLO") return undefined;

@@ -17,7 +17,7 @@ import { SpawnedNode } from "../support/server/spawned-node.ts";
 
 /** The client in its environment: the package, the process, threads, TLS and listeners. */
 let node: SpawnedNode;
-const door = join(import.meta.dirname, "../../src/client/index.js");
+const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
 
 before(async () => {
   node = await SpawnedNode.start();
@@ -41,7 +41,7 @@ test("the entry point imports only base, protocol and platform, and no package",
       else outside.add(target);
     }
   };
-  walk(door);
+  walk(entryPoint);
   const rooms = new Set([...seen].map((file) => file.slice(root.length).split("/")[2]));
   assert.deepEqual([...rooms].sort(), ["base", "client", "platform", "protocol"]);
   assert.deepEqual(
@@ -52,7 +52,7 @@ test("the entry point imports only base, protocol and platform, and no package",
 
 /** Runs a separate program that imports the package's entry point, and returns its output. */
 async function run(program: string): Promise<string> {
-  const source = `import { KvClient } from ${JSON.stringify(door)};\n${program}`;
+  const source = `import { KvClient } from ${JSON.stringify(entryPoint)};\n${program}`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", source], {
     timeout: 60_000,
   });
@@ -71,7 +71,7 @@ test("a program exits once it closes its client, and waits for pending operation
 
 test("a client works in a worker thread", async () => {
   const source = `const { parentPort } = require("node:worker_threads");
-    import(${JSON.stringify(door)}).then(async ({ KvClient }) => {
+    import(${JSON.stringify(entryPoint)}).then(async ({ KvClient }) => {
       const client = new KvClient("${address()}");
       await client.set("thread", "yes");
       parentPort.postMessage(await client.get("thread"));
@@ -116,8 +116,8 @@ test("TLS: a certificate that is trusted lets operations through, any other one 
     const value = "x".repeat(300_000);
     assert.equal(await client.set("secret", value), true);
     assert.equal(await client.get("secret"), value);
-    await using stranger = new KvClient({ ...options, tls: true, timeout: 1_000 });
-    await assert.rejects(stranger.get("secret"), { code: "TIMEOUT", message: /self-signed certificate/ });
+    await using untrusting = new KvClient({ ...options, tls: true, timeout: 1_000 });
+    await assert.rejects(untrusting.get("secret"), { code: "TIMEOUT", message: /self-signed certificate/ });
   } finally {
     for (const socket of sockets) socket.destroy();
     server.close();

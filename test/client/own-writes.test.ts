@@ -3,11 +3,11 @@ import type net from "node:net";
 import { test } from "node:test";
 import { KvClient } from "../../src/client/api/client.ts";
 import { type Answer, BadServer } from "../support/clients/bad-server.ts";
-import { type Said, status } from "../support/clients/replies.ts";
+import { type MockReply, status } from "../support/clients/replies.ts";
 
 /** Read-your-writes for stale reads, against mock servers that report how far they have applied. */
 
-const common = (name: string | undefined, sub: string | undefined): Said | undefined =>
+const common = (name: string | undefined, sub: string | undefined): MockReply | undefined =>
   sub === "OPEN" ? 1 : name === "CONSISTENCY" ? "+OK" : undefined;
 
 for (const readFrom of ["least-in-flight", "leader"] as const) {
@@ -54,7 +54,7 @@ test("a stale read waits for earlier writes, but not for concurrent ones", async
     // Replies after the next two writes, the first of which has been acknowledged by then.
     if (sub === "AWAIT") return new Promise((resolve) => waiting.push(() => resolve(writes)));
     if (name === "GET") return "value";
-    if (sub === "ID" && ++writes % 2 === 0) for (const tell of waiting.splice(0)) tell();
+    if (sub === "ID" && ++writes % 2 === 0) for (const release of waiting.splice(0)) release();
     return common(name, sub) ?? "+OK";
   };
   await using server = await BadServer.start(answer);
@@ -72,7 +72,10 @@ test("a stale read waits for earlier writes, but not for concurrent ones", async
  * A leader that replies to its n-th write with the n-th scripted reply. Also returns the commands that it
  * received from the first read on.
  */
-async function questionsAfter(work: (client: KvClient) => Promise<unknown>, said: Said): Promise<string[]> {
+async function questionsAfter(
+  work: (client: KvClient) => Promise<unknown>,
+  said: MockReply,
+): Promise<string[]> {
   const answer: Answer = ([name, sub, ...more]) => {
     if (name === "HELLO") return undefined;
     if (name === "KVORUM") return status("n1", 1, "n1", { n1: "" });
@@ -152,20 +155,20 @@ test("closing one of several connections to a node keeps what the client knows a
 });
 
 test("a stale read that reaches its member after a restart is retried", async () => {
-  let life = 1;
+  let boot = 1;
   const opened: (() => void)[] = [];
   const lags = new WeakSet<net.Socket>();
   const answer: Answer = ([name, sub, how, ...more], socket) => {
     if (name === "HELLO") return undefined;
     if (name === "KVORUM") return status("n1", 1, "n1", { n1: "" });
-    if (sub === "AWAIT") return life === 1 ? 1 : 0;
+    if (sub === "AWAIT") return boot === 1 ? 1 : 0;
     if (how === "stale") {
       lags.add(socket);
       // The read connection opens only after the member has restarted.
-      if (more.length > 0 && life === 1) return new Promise((resolve) => opened.push(() => resolve("+OK")));
+      if (more.length > 0 && boot === 1) return new Promise((resolve) => opened.push(() => resolve("+OK")));
     }
     if (name === "BREAK") socket.resetAndDestroy();
-    if (name === "GET") return life === 2 && lags.has(socket) ? "old" : "new";
+    if (name === "GET") return boot === 2 && lags.has(socket) ? "old" : "new";
     return common(name, sub) ?? "+OK";
   };
   await using server = await BadServer.start(answer);
@@ -175,7 +178,7 @@ test("a stale read that reaches its member after a restart is retried", async ()
   const lease = await client.acquire();
   const read = client.get("k", { consistency: "stale", maxLag: 1_000 });
   while (opened.length === 0) await new Promise(setImmediate);
-  life = 2;
+  boot = 2;
   await assert.rejects(lease.call("BREAK"), { code: "CLOSED" });
   opened[0]!();
   assert.equal(await read, "new");

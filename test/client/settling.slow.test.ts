@@ -8,16 +8,16 @@ import { KvClientError } from "../../src/client/errors.ts";
 import { Cluster } from "../support/cluster.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 import { Everything } from "./everything.ts";
-import { Meddler, type Trouble } from "./meddler.ts";
+import { FaultProxy, type ProxyFault } from "./fault-proxy.ts";
 
 /**
  * Every operation settles exactly once, whatever happens between the client and its server: connections are
  * killed, data stops, arrives late or in pieces, replies are garbage, or the link is cut for a while.
  */
 
-const troubles: readonly Trouble[] = ["kill", "hold", "cut", "slow", "garbage", "halve", "refuse"];
+const faults: readonly ProxyFault[] = ["kill", "hold", "cut", "slow", "garbage", "halve", "refuse"];
 const plan = fc.record({
-  troubles: fc.array(fc.constantFrom(...troubles), { minLength: 1, maxLength: 4 }),
+  faults: fc.array(fc.constantFrom(...faults), { minLength: 1, maxLength: 4 }),
   callers: fc.integer({ min: 1, max: 40 }),
   exactlyOnce: fc.boolean(),
   operationsBetween: fc.integer({ min: 1, max: 150 }),
@@ -27,11 +27,11 @@ test("every operation settles exactly once, and numbered increments are applied 
   await using node = await SpawnedNode.start();
   let run = 0;
   await fc.assert(
-    fc.asyncProperty(plan, async ({ troubles: list, callers, exactlyOnce, operationsBetween }) => {
+    fc.asyncProperty(plan, async ({ faults: list, callers, exactlyOnce, operationsBetween }) => {
       const key = `n${++run}`;
-      await using meddler = await Meddler.before(node.port);
+      await using proxy = await FaultProxy.before(node.port);
       const client = new KvClient({
-        ...{ addresses: [`127.0.0.1:${meddler.port}`], exactlyOnce },
+        ...{ addresses: [`127.0.0.1:${proxy.port}`], exactlyOnce },
         ...{ silence: 150, connectTimeout: 300, heartbeat: 100, timeout: 30_000 },
       });
       let begun = 0;
@@ -56,13 +56,13 @@ test("every operation settles exactly once, and numbered increments are applied 
         }
       };
       const all = Array.from({ length: callers }, call);
-      for (const trouble of list) {
+      for (const fault of list) {
         const until = over + operationsBetween;
         while (over < until) await new Promise(setImmediate);
-        meddler.begin(trouble);
+        proxy.begin(fault);
         // Long enough for the client to drop a connection and try the next one.
         await new Promise((resolve) => setTimeout(resolve, 200));
-        meddler.begin("none");
+        proxy.begin("none");
       }
       isStopping = true;
       await Promise.all(all);
@@ -97,7 +97,7 @@ test("a client that is destroyed under load settles everything, and leaves nothi
 
 const endings = ["quiet", "close", "destroy", "close in trouble", "destroy in trouble"] as const;
 const clusterPlan = fc.record({
-  troubles: fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...troubles), fc.integer({ min: 20, max: 250 })), {
+  faults: fc.array(fc.tuple(fc.nat(2), fc.constantFrom(...faults), fc.integer({ min: 20, max: 250 })), {
     minLength: 2,
     maxLength: 5,
   }),
@@ -117,9 +117,9 @@ test("operations of every kind, with deadlines and signals, settle exactly once 
   const count = (): void => void ended++;
   subscribe("kvorum:client:operation", count);
   await fc.assert(
-    fc.asyncProperty(clusterPlan, async ({ troubles: list, callers, exactlyOnce, ending, seed }) => {
-      const ways: Meddler[] = [];
-      for (const id of ids) ways.push(await Meddler.before(6379, cluster.hostOf(id)));
+    fc.asyncProperty(clusterPlan, async ({ faults: list, callers, exactlyOnce, ending, seed }) => {
+      const ways: FaultProxy[] = [];
+      for (const id of ids) ways.push(await FaultProxy.before(6379, cluster.hostOf(id)));
       const hosts = ids.map((id) => cluster.clientsOf(id));
       const client = new KvClient({
         ...{ addresses: ways.map(({ address }) => address), exactlyOnce, timeout: 20_000 },
@@ -130,8 +130,8 @@ test("operations of every kind, with deadlines and signals, settle exactly once 
       const all = new Everything(client, `run${++run}`, new Prng(seed >>> 0));
       const calling = all.run(callers);
       let closing: Promise<void> | undefined;
-      for (const [i, [node, trouble, lastsMs]] of list.entries()) {
-        ways[node]!.begin(trouble);
+      for (const [i, [node, fault, lastsMs]] of list.entries()) {
+        ways[node]!.begin(fault);
         await new Promise((resolve) => setTimeout(resolve, lastsMs));
         if (i !== list.length - 1) continue;
         if (ending === "destroy in trouble") client.destroy();

@@ -76,17 +76,17 @@ for (const redirect of ["forward", "moved"] as const) {
     if (redirect === "forward")
       clients.push(ioredisPlain(cluster, survivor), await nodeRedisPlain(cluster, survivor));
     const writings = clients.map((client) => new Writing(client));
-    const allGoOn = async (): Promise<void> => {
-      await Promise.all(writings.map((writing) => writing.goesOn(20)));
+    const allProgress = async (): Promise<void> => {
+      await Promise.all(writings.map((writing) => writing.progresses(20)));
     };
     try {
-      await allGoOn();
+      await allProgress();
       await cluster.kill(leader);
-      await allGoOn();
+      await allProgress();
       cluster.start(leader, "--cluster", cluster.list, "--redirect", redirect);
       await cluster.serving(leader);
       await transferLead(cluster, survivor);
-      await allGoOn();
+      await allProgress();
       for (const writing of writings) {
         const { client, errors, failures, acknowledged, longestMs } = writing;
         assert.deepEqual(errors, [], client.name);

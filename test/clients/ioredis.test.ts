@@ -220,9 +220,9 @@ for (const protocol of [3, 2] as const) {
       await using guarded = await LiveServer.start({ requirepass: "sesame" });
       const friend = open({ port: guarded.port, password: "sesame" });
       assert.equal(await friend.set("k", "v"), "OK");
-      const stranger = open({ port: guarded.port, retryStrategy: null });
-      stranger.on("error", () => {});
-      await assert.rejects(stranger.get("k"), /NOAUTH/);
+      const unauthenticated = open({ port: guarded.port, retryStrategy: null });
+      unauthenticated.on("error", () => {});
+      await assert.rejects(unauthenticated.get("k"), /NOAUTH/);
       const liar = open({ port: guarded.port, password: "wrong", retryStrategy: null });
       liar.on("error", () => {});
       await assert.rejects(liar.get("k"), /WRONGPASS|NOAUTH/);

@@ -31,7 +31,7 @@ describe("clients write at once while the leader dies, and lose nothing", {
 }, () => {
   let cluster: Cluster;
   let leader: string;
-  let othersGoOn: Promise<unknown>;
+  let othersProgress: Promise<unknown>;
   const clients: WritingClient[] = [];
   const writings: Writing[] = [];
 
@@ -49,10 +49,10 @@ describe("clients write at once while the leader dies, and lose nothing", {
     for (const { name, mode, connect } of cases)
       clients.push({ ...(await connect(mode, addresses[mode])), name });
     writings.push(...clients.map((client) => new Writing(client)));
-    await Promise.all(writings.map((writing) => writing.goesOn(20)));
+    await Promise.all(writings.map((writing) => writing.progresses(20)));
     await killAsLeader(cluster, leader);
-    othersGoOn = Promise.all(
-      writings.filter((_, i) => !cases[i]!.stays).map((writing) => writing.goesOn(10)),
+    othersProgress = Promise.all(
+      writings.filter((_, i) => !cases[i]!.stays).map((writing) => writing.progresses(10)),
     );
   });
 
@@ -66,10 +66,10 @@ describe("clients write at once while the leader dies, and lose nothing", {
     test(stays ? `${name}, once the dead member is back` : name, { timeout: 120_000 }, async (t) => {
       const writing = writings[i]!;
       if (stays) {
-        await othersGoOn;
+        await othersProgress;
         startMember(cluster, leader);
       }
-      await writing.goesOn(20);
+      await writing.progresses(20);
       assert.deepEqual(await writing.stop(), [], "acknowledged writes are lost");
       const { errors, acknowledged, longestMs, failures } = writing;
       assert.deepEqual(errors, []);

@@ -185,7 +185,7 @@ excess("one host that takes all HTTP connections, and a long unauthenticated req
 
 excess("an unauthenticated client on the Sentinel port", async () => {
   const sentinel = { host: cluster.hostOf(leader), port: ports.sentinel };
-  using stranger = await RawClient.connect(sentinel.port, sentinel.host);
+  using unauthenticated = await RawClient.connect(sentinel.port, sentinel.host);
   const refused = [
     "SENTINEL MASTERS",
     "INFO",
@@ -194,11 +194,11 @@ excess("an unauthenticated client on the Sentinel port", async () => {
     "AUTH wrong",
     "HELLO 3 AUTH default wrong",
   ];
-  stranger.send(
+  unauthenticated.send(
     `${refused.map((line) => encodeRequest(line.split(" "))).join("")}*2\r\n$4\r\nAUTH\r\n$${mib}\r\n`,
   );
   assert.match(
-    (await stranger.rest()).replies.join("\n"),
+    (await unauthenticated.rest()).replies.join("\n"),
     /^(-NOAUTH.*\n){4}(-WRONGPASS.*\n){2}.*unauthenticated bulk length$/,
   );
   const client = new Redis({ sentinels: [sentinel], name: "mymaster", password, sentinelPassword: password });
@@ -211,13 +211,13 @@ excess("an unauthenticated client on the Sentinel port", async () => {
 
 excess("an unauthenticated client on the etcd port, with long requests and many calls", async () => {
   const host = cluster.hostOf(leader);
-  await using stranger = await GrpcClient.connect(ports.etcd, host);
+  await using unauthenticated = await GrpcClient.connect(ports.etcd, host);
   const long = { name: "root", password: "x".repeat(2 * limits.unauthenticatedRequestBytesMax) };
   const logIn = (login: typeof long) =>
-    stranger.call("Auth/Authenticate", ["AuthenticateRequest", login], "AuthenticateResponse");
+    unauthenticated.call("Auth/Authenticate", ["AuthenticateRequest", login], "AuthenticateResponse");
   await assert.rejects(logIn(long), { code: 8 });
   for (let i = 0; i < limits.unauthenticatedCallsMax; i++)
-    stranger.open("Auth/Authenticate", "Nothing", "Nothing");
+    unauthenticated.open("Auth/Authenticate", "Nothing", "Nothing");
   await assert.rejects(logIn({ name: "root", password }), /REFUSED_STREAM/);
   const request = { method: "POST", body: JSON.stringify(long) };
   assert.equal((await fetch(`http://${host}:${ports.etcd}/v3/auth/authenticate`, request)).status, 413);

@@ -11,23 +11,23 @@ async function agesAt(client: RawClient, lease: string): Promise<Record<string, 
   const [pending] = (await client.call("XPENDING", "jobs", "workers", "-", "+", "1")) as unknown[][];
   const [field] = (await client.call("HPTTL", "cart", "FIELDS", "1", "item")) as number[];
   return {
-    key: lifeMs - Number(await client.call("PTTL", "session")),
-    field: lifeMs - field!,
-    lease: lifeMs - Number(await client.call("LEASE", "TTL", lease)),
+    key: ttlMs - Number(await client.call("PTTL", "session")),
+    field: ttlMs - field!,
+    lease: ttlMs - Number(await client.call("LEASE", "TTL", lease)),
     pending: Number(pending![2]),
-    script: lifeMs - Number(await client.call("EVAL_RO", "return redis.call('pttl', 'session')", "0")),
+    script: ttlMs - Number(await client.call("EVAL_RO", "return redis.call('pttl', 'session')", "0")),
   };
 }
 
-const lifeMs = 3_600_000;
+const ttlMs = 3_600_000;
 const passedMs = 300;
 
 test("time advances for reads in a cluster without writes, in every read mode", async () => {
   await using cluster = await Cluster.start(...ids);
-  const lease = String(await cluster.call("n1", "LEASE", "GRANT", String(lifeMs)));
+  const lease = String(await cluster.call("n1", "LEASE", "GRANT", String(ttlMs)));
   for (const words of [
-    `SET session 1 PX ${lifeMs}`,
-    `HSETEX cart PX ${lifeMs} FIELDS 1 item 1`,
+    `SET session 1 PX ${ttlMs}`,
+    `HSETEX cart PX ${ttlMs} FIELDS 1 item 1`,
     "XADD jobs 1 do this",
     "XGROUP CREATE jobs workers 0",
     "XREADGROUP GROUP workers first STREAMS jobs >",
@@ -43,7 +43,7 @@ test("time advances for reads in a cluster without writes, in every read mode", 
       using client = await cluster.client(id);
       assert.equal(await client.call("CONSISTENCY", "READ", mode), "OK");
       for (const [what, ageMs] of Object.entries(await agesAt(client, lease)))
-        assert.ok(ageMs >= passedMs && ageMs < lifeMs, `${what} is ${ageMs} ms old at ${id}, read ${mode}`);
+        assert.ok(ageMs >= passedMs && ageMs < ttlMs, `${what} is ${ageMs} ms old at ${id}, read ${mode}`);
     }
 });
 
@@ -83,7 +83,7 @@ test("CLIENT UNBLOCK returns an error without a majority, and works when the maj
 test("a partitioned member counts a key's TTL down to the last ms, and keeps the key", async () => {
   await using cluster = await Cluster.start(...ids);
   using client = await cluster.client("n1");
-  await cluster.call("n1", "SET", "lasting", "1", "PX", String(lifeMs));
+  await cluster.call("n1", "SET", "lasting", "1", "PX", String(ttlMs));
   await client.call("SET", "session", "1", "PX", "4000");
   await client.call("CONSISTENCY", "READ", "STALE");
   await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);

@@ -38,9 +38,10 @@ class Counter {
   }
 
   /** Resolves when the counter has advanced. */
-  async goesOn(): Promise<void> {
+  async progresses(): Promise<void> {
     const from = this.count;
-    while (this.count < from + 20) await Promise.race([this.#done, new Promise((go) => setTimeout(go, 10))]);
+    while (this.count < from + 20)
+      await Promise.race([this.#done, new Promise((resolve) => setTimeout(resolve, 10))]);
   }
 
   async close(): Promise<void> {
@@ -58,7 +59,7 @@ test("members of the first release are replaced one by one while clients write",
   assert.equal(await cluster.call("n1", "SET", "before", "v", "PXAT", inTwoMinutes), "OK");
   assert.equal(await cluster.call("n1", "SET", "quiet", "v"), "OK");
   const counter = new Counter(ids.map((id) => cluster.clientsOf(id)));
-  await counter.goesOn();
+  await counter.progresses();
 
   cluster.program = laterProgram;
   for (const id of ids) {
@@ -66,7 +67,7 @@ test("members of the first release are replaced one by one while clients write",
     assert.equal(await cluster.stop(id), 0);
     cluster.start(id);
     await cluster.serving(id);
-    await counter.goesOn();
+    await counter.progresses();
     // The old members cannot apply a command that they do not know.
     const reply = String(await cluster.call(id, "SHOUT", "quiet"));
     if (id === ids.at(-1)) assert.equal(reply, "1");
@@ -76,10 +77,10 @@ test("members of the first release are replaced one by one while clients write",
     if (id === ids.at(-1)) assert.equal(taken, "OK");
     else
       assert.match(taken, /^-ERR 'set of \d+ bytes' needs a newer release than n\d runs: upgrade n\d first$/);
-    await counter.goesOn();
+    await counter.progresses();
   }
   for (const id of ids) await cluster.logs(id, new RegExp(`upgraded to engine version ${engineVersionMax}:`));
-  await counter.goesOn();
+  await counter.progresses();
   await counter.close();
 
   assert.equal(await cluster.call("n1", "GET", "quiet"), "V");
@@ -118,7 +119,7 @@ test(
       assert.equal(typeof (await cluster.call(id, "EVALSHA", sha, "1", "depths")), "number");
       assert.equal(typeof (await cluster.call(id, "FCALL", "add", "1", "hash")), "number");
       assert.match(String(await cluster.call(id, "XADD", "stream", "*", "member", id)), /^\d+-\d+$/);
-      await counter.goesOn();
+      await counter.progresses();
     };
 
     cluster.program = undefined;
@@ -127,7 +128,7 @@ test(
       assert.equal(await cluster.stop(id), 0);
       cluster.start(id, "--cluster", cluster.list, "--state-check-interval", "1");
       await cluster.serving(id);
-      await counter.goesOn();
+      await counter.progresses();
     }
     for (const id of ids)
       await cluster.logs(id, new RegExp(`upgraded to engine version ${engineVersionMax}:`));

@@ -1,7 +1,7 @@
 import { lower, nameOf, type Step, step } from "./conversation.ts";
 
 /** Cancels CLIENT REPLY OFF and SKIP in any connection state. In a transaction it would only be queued. */
-export const speakAgain: readonly Step[] = [step("DISCARD"), step("CLIENT", "REPLY", "ON")];
+export const enableReplies: readonly Step[] = [step("DISCARD"), step("CLIENT", "REPLY", "ON")];
 
 /**
  * The connection state that a client can know without reading: whether a reply will come, and whether it is
@@ -28,7 +28,7 @@ export class Book {
   }
 
   /** Whether no reply confirms that the last command has been executed. */
-  get isUnheard(): boolean {
+  get areRepliesOff(): boolean {
     return !this.isClosed && (this.isMute || !this.#wasAnswered);
   }
 

@@ -1,5 +1,5 @@
 import { commandNamed } from "../../src/protocol/commands/table.ts";
-import { Book, speakAgain } from "./book.ts";
+import { Book, enableReplies } from "./book.ts";
 import { type Conversation, lower, type Step, step, type Turn } from "./conversation.ts";
 import { setsExpired } from "./deadlines.ts";
 import { isOmitted } from "./exceptions.ts";
@@ -43,7 +43,7 @@ export class Censor {
   endTurn(connection: number): void {
     const book = this.#bookOf(connection);
     if (book.isClosed) this.#books.delete(connection);
-    else if (book.isUnheard) for (const said of speakAgain) book.send(said);
+    else if (book.areRepliesOff) for (const said of enableReplies) book.send(said);
   }
 
   #watching(): Book[] {

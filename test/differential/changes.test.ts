@@ -123,8 +123,8 @@ test("changes have the names and the order of Redis' keyspace notifications", re
   await listener.call("psubscribe", "__keyevent@*", "end");
   await listener.reply();
   const client = new EngineClient();
-  const heard: string[] = [];
-  client.engine.changes.listen((changes) => heard.push(...changes.filter(({ key }) => key).map(noticeOf)));
+  const received: string[] = [];
+  client.engine.changes.listen((changes) => received.push(...changes.filter(({ key }) => key).map(noticeOf)));
   const chance = new Chance(3);
   let count = 0;
   for (let i = 0; i < 2_000; i++) {
@@ -142,7 +142,7 @@ test("changes have the names and the order of Redis' keyspace notifications", re
       notices.push(`${db} ${event} ${key}`);
     }
     count += notices.length;
-    assert.deepEqual(heard.splice(0), notices, words.join(" ").slice(0, 100));
+    assert.deepEqual(received.splice(0), notices, words.join(" ").slice(0, 100));
   }
   assert.ok(count > 1_000, `${count} notices`);
 });

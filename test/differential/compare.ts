@@ -1,4 +1,4 @@
-import { Book, speakAgain } from "./book.ts";
+import { Book, enableReplies } from "./book.ts";
 import {
   type Conversation,
   lower,
@@ -93,9 +93,9 @@ class Comparison {
     const steps = turn.steps.map((s, i) => (i === first ? { ...s, isInline: false } : s));
     for (const { args } of steps) this.said.add(nameOf(args));
     const answered = steps.filter((s) => book.send(s));
-    if (book.isUnheard) {
-      steps.push(...speakAgain);
-      answered.push(...speakAgain.filter((s) => book.send(s)));
+    if (book.areRepliesOff) {
+      steps.push(...enableReplies);
+      answered.push(...enableReplies.filter((s) => book.send(s)));
     }
     const [left, right] = await both(this.#pair, (system) =>
       system.send({ ...turn, steps }, book.isClosed ? "all" : answered.length),

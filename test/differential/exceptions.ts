@@ -1,7 +1,6 @@
 import type { Book } from "./book.ts";
 import { lower, nameOf, type Step } from "./conversation.ts";
 import { leavesToTheClock } from "./deadlines.ts";
-import type { ReplyTree } from "./reply-tree.ts";
 import {
   atMost,
   bothRefuse,
@@ -22,7 +21,8 @@ import {
   sameShape,
   sameTree,
   withNumbers,
-} from "./sameness.ts";
+} from "./equivalence.ts";
+import type { ReplyTree } from "./reply-tree.ts";
 
 /**
  * Everything that the differential test ignores. This is the only such list in code: README.md names each

@@ -13,12 +13,12 @@ import {
   toBytes,
   type Word,
 } from "./conversation.ts";
+import { expiringKeys } from "./expiring-keys.ts";
 import { geoCommands } from "./geo-commands.ts";
 import { hashCommands } from "./hash-commands.ts";
 import { hyperloglogCommands } from "./hyperloglog-commands.ts";
 import { keyCommands, scanOptions } from "./key-commands.ts";
 import { listCommands } from "./list-commands.ts";
-import { mortals } from "./mortals.ts";
 import type { Probe } from "./probes.ts";
 import { serverCommands } from "./server-commands.ts";
 import { setCommands } from "./set-commands.ts";
@@ -125,7 +125,7 @@ class Generator {
     if (share < 95) {
       return { kind: "pop", connection, key: toBytes(words.keyOf("set")), count: this.#chance.below(30) };
     }
-    if (share < 97) return { kind: "expiry", connection, ...mortals(words) };
+    if (share < 97) return { kind: "expiry", connection, ...expiringKeys(words) };
     if (share < 99) return { kind: "garbage", connection, bytes: toBytes(this.#chance.pick(garbage)) };
     return { kind: "kill", connection };
   }

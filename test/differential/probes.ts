@@ -84,7 +84,7 @@ async function kill(system: System, { connection }: Kill): Promise<string[]> {
   return [...replies.map((reply) => reply.toString("latin1")), end];
 }
 
-const expiryPatienceMs = 5_000;
+const expiryTimeoutMs = 5_000;
 const expiryPauseMs = 5;
 
 async function expiry(system: System, { connection, steps, keys }: Expiry): Promise<string[]> {
@@ -92,7 +92,7 @@ async function expiry(system: System, { connection, steps, keys }: Expiry): Prom
   const lines = replies.map((reply) => reply.kind + textOf(reply));
   const startMs = performance.now();
   let left = "";
-  while (performance.now() - startMs < expiryPatienceMs) {
+  while (performance.now() - startMs < expiryTimeoutMs) {
     left = (await system.ask(connection, step("EXISTS", ...keys))).head;
     if (left === "0") return [...lines, "gone"];
     await new Promise((resolve) => setTimeout(resolve, expiryPauseMs));

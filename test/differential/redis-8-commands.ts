@@ -111,8 +111,8 @@ function trimming(w: Words): Word[] {
 function deletion(w: Words): Word[] {
   const references = w.flags("KEEPREF", "DELREF", "ACKED", "ACKED");
   const ids = (): Word[] => counted(w, "IDS", () => [id(w)]);
-  const behind = w.chance.percent(15) ? options(w, [...references, ids]) : [];
-  return [...options(w, references), ...ids(), ...behind];
+  const trailing = w.chance.percent(15) ? options(w, [...references, ids]) : [];
+  return [...options(w, references), ...ids(), ...trailing];
 }
 
 /** Mutually exclusive options. Occasionally picks more than one. */

@@ -1,6 +1,6 @@
 import { type Step, step } from "./conversation.ts";
+import { isSameEncoding, shortNumber } from "./equivalence.ts";
 import type { ReplyTree } from "./reply-tree.ts";
-import { isSameEncoding, shortNumber } from "./sameness.ts";
 import type { System } from "./system.ts";
 
 interface KeyState {

@@ -34,7 +34,7 @@ export class Subscribers {
   /**
    * The new messages of each subscriber. Waits for `least` of them, which may be in flight between members.
    */
-  heard(least: number): Promise<Reply[][]> {
+  received(least: number): Promise<Reply[][]> {
     return Promise.all(
       this.#clients.map(async (client) => [...(await client.replies(least)), ...(await messagesOf(client))]),
     );

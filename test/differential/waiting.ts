@@ -135,9 +135,9 @@ async function compare(
   for (const [i, step] of conversation.entries()) {
     let [expected, found] = await Promise.all([theirs.take(step), ours.take(step)]);
     if (expected === found && (/PUBLISH/.test(JSON.stringify(step)) || i === conversation.length - 1)) {
-      const messages = await theirSubscribers.heard(0);
+      const messages = await theirSubscribers.received(0);
       expected = JSON.stringify(messages);
-      found = JSON.stringify(await ourSubscribers.heard(messages[0]!.length));
+      found = JSON.stringify(await ourSubscribers.received(messages[0]!.length));
     }
     if (expected !== found) {
       const said = conversation.slice(0, i + 1).map((each) => JSON.stringify(each));

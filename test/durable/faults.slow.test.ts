@@ -24,7 +24,7 @@ const count = 8;
 const saves: readonly number[] = [3, 6];
 
 /** The replies that a client got for its increments. */
-class Told {
+class IncrementReplies {
   acknowledged = 0;
   unknown = 0;
 
@@ -37,17 +37,17 @@ class Told {
 }
 
 /** Starts a node and lets it work, as far as the disk allows. */
-async function live(disk: SimDisk): Promise<Told> {
-  const told = new Told();
+async function live(disk: SimDisk): Promise<IncrementReplies> {
+  const replies = new IncrementReplies();
   const run = await DurableRun.start(disk, { segmentBytes }).catch(refusedByDisk);
-  if (run === undefined) return told;
+  if (run === undefined) return replies;
   const client = run.client();
   for (let i = 1; i <= count; i++) {
-    await told.increment(client, String(i).repeat(2_500));
+    await replies.increment(client, String(i).repeat(2_500));
     if (saves.includes(i)) await run.durable.save(true).catch(refusedByDisk);
   }
   await run.close().catch(refusedByDisk);
-  return told;
+  return replies;
 }
 
 /** A disk failure must not be reported as corruption, or the operator would discard good data. */
@@ -72,15 +72,15 @@ for (const code of codes) {
     for (let nth = 1; ; nth++) {
       const disk = new SimDisk({ seed: nth });
       disk.inject({ nth, code });
-      const told = await live(disk);
+      const replies = await live(disk);
       if (disk.calls < nth) break;
-      acknowledged += told.acknowledged;
-      unknown += told.unknown;
+      acknowledged += replies.acknowledged;
+      unknown += replies.unknown;
       for (const kind of crashes) {
         const found = await valueAfter(disk.afterCrash(kind));
-        const { acknowledged: least } = told;
+        const { acknowledged: least } = replies;
         assert.ok(
-          found >= least && found <= least + told.unknown,
+          found >= least && found <= least + replies.unknown,
           `call ${nth}, ${kind}: ${found}, not ${least}`,
         );
       }

@@ -18,7 +18,7 @@ const clients = 3;
 /** Commands that one client sends in one piece. */
 const pipeline = 40;
 /** The maximum delay between the start of the load and the kill. */
-const lifeMsMax = 60;
+const uptimeMsMax = 60;
 /** Once in this many rounds, a node is killed during startup, at most this long after its process began. */
 const killedStarts = 6;
 const startMsMax = 300;
@@ -42,7 +42,7 @@ export async function killAgainAndAgain(seed: number, loop: readonly KillRounds[
     );
     // On a busy machine, the random delay alone ends most rounds before any write is acknowledged.
     if (round % 2 === 0) await until(() => loads.every((load) => load.sets >= pipeline), 1);
-    await new Promise((resolve) => setTimeout(resolve, chance.below(lifeMsMax)));
+    await new Promise((resolve) => setTimeout(resolve, chance.below(uptimeMsMax)));
     await node.kill();
     for (const load of loads) acknowledged.push(await load.ended());
   }
@@ -83,7 +83,7 @@ class Load {
   private constructor(name: string, client: RawClient) {
     this.#name = name;
     this.#client = client;
-    this.#work = this.#go();
+    this.#work = this.#run();
     // Notified when the node has exited.
     this.#work.catch(() => {});
   }
@@ -109,7 +109,7 @@ class Load {
     };
   }
 
-  async #go(): Promise<void> {
+  async #run(): Promise<void> {
     for (let from = 0; ; from += pipeline) {
       const commands = Array.from({ length: pipeline }, (_, i) => setCommand(this.#name, from + i));
       this.#client.send(Buffer.concat([...commands, encodeRequest(["INCR", `count:${this.#name}`])]));

@@ -29,7 +29,7 @@ function openLog(directory: string): Promise<Wal> {
 }
 
 /** Starts a node on a directory, has it execute lines of the text protocol, and stops it. */
-async function inOneLife(data: string, ...lines: readonly string[]): Promise<string[]> {
+async function inOneProcess(data: string, ...lines: readonly string[]): Promise<string[]> {
   await using node = await SpawnedNode.startIn(data);
   const replies: string[] = [];
   using client = await RawClient.connect(node.port);
@@ -59,15 +59,15 @@ test("wal append and replay", async () => {
 test("persistence across restart", async () => {
   using folder = new TemporaryFolder();
   const data = join(folder.path, "n1");
-  assert.deepEqual(await inOneLife(data, "SET name Alice", "SET age 30"), ["OK", "OK"]);
-  assert.deepEqual(await inOneLife(data, "GET name", "GET age"), ["VALUE Alice", "VALUE 30"]);
+  assert.deepEqual(await inOneProcess(data, "SET name Alice", "SET age 30"), ["OK", "OK"]);
+  assert.deepEqual(await inOneProcess(data, "GET name", "GET age"), ["VALUE Alice", "VALUE 30"]);
 });
 
 test("delete persistence", async () => {
   using folder = new TemporaryFolder();
   const data = join(folder.path, "n1");
-  assert.deepEqual(await inOneLife(data, "SET temp value", "DELETE temp"), ["OK", "OK"]);
-  assert.deepEqual(await inOneLife(data, "GET temp"), ["NOT_FOUND"]);
+  assert.deepEqual(await inOneProcess(data, "SET temp value", "DELETE temp"), ["OK", "OK"]);
+  assert.deepEqual(await inOneProcess(data, "GET temp"), ["NOT_FOUND"]);
 });
 
 test("wal file size grows", async () => {

@@ -187,15 +187,15 @@ test("if an operation has two puts, the one that was checked is executed", async
 
 test("an unauthenticated client's requests are limited in size and number", async () => {
   await using guarded = await Front.start({ requirepass: password });
-  await using stranger = await GrpcClient.connect(guarded.port);
+  await using unauthenticated = await GrpcClient.connect(guarded.port);
   const long = "x".repeat(2 * limits.unauthenticatedRequestBytesMax);
-  await rejects(logIn(stranger, "root", long), { code: 8 });
+  await rejects(logIn(unauthenticated, "root", long), { code: 8 });
   const body = JSON.stringify({ name: "root", password: long });
   equal(
     (await fetch(`http://127.0.0.1:${guarded.port}/v3/auth/authenticate`, { method: "POST", body })).status,
     413,
   );
   for (let i = 0; i < limits.unauthenticatedCallsMax; i++)
-    stranger.open("Auth/Authenticate", "Nothing", "Nothing");
-  await rejects(logIn(stranger, "root", password), /REFUSED_STREAM/);
+    unauthenticated.open("Auth/Authenticate", "Nothing", "Nothing");
+  await rejects(logIn(unauthenticated, "root", password), /REFUSED_STREAM/);
 });

@@ -95,7 +95,7 @@ test("Kubernetes' API server misses nothing while the leader of its store is kil
   const { metadata } = await server.call("GET", maps);
   const watch = server.watch(`${maps}?watch=1&resourceVersion=${metadata.resourceVersion}`);
   const names = Array.from({ length: 60 }, (_, i) => `m${i}`);
-  const told = take(watch, names.length);
+  const received = take(watch, names.length);
   const leader = await cluster.leader("n1");
   for (const name of names) {
     if (name === "m20") void cluster.kill(leader);
@@ -106,7 +106,7 @@ test("Kubernetes' API server misses nothing while the leader of its store is kil
     }
   }
   deepEqual(
-    (await told).map(({ type, object }) => `${type} ${object.metadata.name}`),
+    (await received).map(({ type, object }) => `${type} ${object.metadata.name}`),
     names.map((name) => `ADDED ${name}`),
   );
   await watch.return();

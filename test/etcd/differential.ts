@@ -47,7 +47,7 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
   const both = [reference, subject];
   const random = new RandomRequests(new Chance(seed));
   let compacted = 0n;
-  let told = 0;
+  let received = 0;
   async function send(request: AnyRequest): Promise<void> {
     const [answer] = await Promise.all(both.map((client) => ask(client, request)));
     if (!("revision" in answer!)) return;
@@ -89,10 +89,10 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
       const [expected, answered] = await Promise.all(calls[i]!.map((read) => read(last)));
       const difference = firstDifference(answered, expected);
       if (difference !== "") fail(`seed ${seed}, round ${round}, watch ${shown(watch)}: ${difference}`);
-      told += expected!.events.length;
+      received += expected!.events.length;
     }
   }
-  ok(told > 10 * rounds, `only ${told} events`);
+  ok(received > 10 * rounds, `only ${received} events`);
 }
 
 const noDelete = 1;

@@ -12,10 +12,10 @@ test("etcd3 keeps its watch, lock and election while the leader is killed", asyn
   const client = new Etcd3({ hosts: endpoints(cluster, leader).map((address) => `http://${address}`) });
   try {
     const watcher = await client.watch().prefix("w/").create();
-    const told: string[] = [];
+    const received: string[] = [];
     const isComplete = new Promise<void>((resolve) => {
       watcher.on("put", ({ key }) => {
-        told.push(String(key));
+        received.push(String(key));
         if (String(key) === "w/end") resolve();
       });
     });
@@ -32,7 +32,7 @@ test("etcd3 keeps its watch, lock and election while the leader is killed", asyn
     await isComplete;
     // A write whose response was lost with the leader is retried, and then reported twice.
     deepEqual(
-      told.filter((key, i) => key !== told[i - 1]),
+      received.filter((key, i) => key !== received[i - 1]),
       written,
     );
 

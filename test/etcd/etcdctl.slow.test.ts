@@ -98,9 +98,9 @@ test("a watch misses and repeats nothing while the leader is killed", etcdctl, a
   const last = acknowledged.at(-1)!;
   await watching.sees(`${last}\n`);
   watching.child.kill();
-  const told: readonly string[] = watching.output.match(/^w\/\d+$/gm) ?? [];
-  deepEqual(told, [...new Set(told)], "nothing twice");
-  for (const key of acknowledged) ok(told.includes(key), `${key} was delivered`);
+  const received: readonly string[] = watching.output.match(/^w\/\d+$/gm) ?? [];
+  deepEqual(received, [...new Set(received)], "nothing twice");
+  for (const key of acknowledged) ok(received.includes(key), `${key} was delivered`);
 });
 
 test("a lock has one holder at a time, even while the leader is killed", etcdctl, async () => {

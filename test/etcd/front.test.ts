@@ -84,15 +84,15 @@ test("with a password, clients need a token, which any member accepts", async ()
 
 test("ACL users log in, and need all permissions", async () => {
   await using front = await Front.start();
-  await using guest = await GrpcClient.connect(front.port);
+  await using anonymous = await GrpcClient.connect(front.port);
   const call = (token?: string) =>
-    guest.call(
+    anonymous.call(
       ...(["KV/Range", ["RangeRequest", { key: bytes("a") }], "RangeResponse"] as const),
       token === undefined ? {} : { token },
     );
   const logIn = async (name: string, password: string) =>
     (
-      await guest.call(
+      await anonymous.call(
         "Auth/Authenticate",
         ["AuthenticateRequest", { name, password }],
         "AuthenticateResponse",

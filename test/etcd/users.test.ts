@@ -91,10 +91,10 @@ test("a copy of the store is not enough to forge a token", async () => {
   };
   await using member = await start("of the cluster");
   await using other = await start("of the cluster");
-  await using stranger = await start("");
+  await using unauthenticated = await start("");
   // All have the same hashes, as a copy would.
   const passwordsOf = ({ redis }: Front) => redis.server.access.users.get("ann")!.rules.passwords;
-  for (const copy of [other, stranger].map(passwordsOf)) {
+  for (const copy of [other, unauthenticated].map(passwordsOf)) {
     copy.clear();
     for (const hash of passwordsOf(member)) copy.add(hash);
   }
@@ -107,7 +107,10 @@ test("a copy of the store is not enough to forge a token", async () => {
   const read = (token: string) =>
     client.call("KV/Range", ["RangeRequest", { key: bytes("a") }], "RangeResponse", { token });
   await read(await tokenOf(other));
-  await rejects(read(await tokenOf(stranger)), { code: 16, message: "etcdserver: invalid auth token" });
+  await rejects(read(await tokenOf(unauthenticated)), {
+    code: 16,
+    message: "etcdserver: invalid auth token",
+  });
 });
 
 const isOfServer = (name: string): boolean => name === "header" || name.endsWith("_revision");

@@ -43,9 +43,13 @@ test("a watch reports the changes after its creation revision, in order", async 
   await put("w/a", "2");
   const request = { key: bytes("w/"), range_end: bytes("w0") };
   await client.call("KV/DeleteRange", ["DeleteRangeRequest", request], "DeleteRangeResponse");
-  const told: string[] = [];
-  while (told.length < 3) told.push(...shown(await next()));
-  deepEqual(told, [`PUT w/a 1@${first}`, `PUT w/a 2@${first + 2n} was 1`, `DELETE w/a @${first + 3n} was 2`]);
+  const received: string[] = [];
+  while (received.length < 3) received.push(...shown(await next()));
+  deepEqual(received, [
+    `PUT w/a 1@${first}`,
+    `PUT w/a 2@${first + 2n} was 1`,
+    `DELETE w/a @${first + 3n} was 2`,
+  ]);
   call.cancel();
 });
 
@@ -70,13 +74,13 @@ test("filters omit changes, and several watches share a stream", async () => {
   equal((await next()).watch_id, 7n);
   const at = await put("f", "1");
   await client.call("KV/DeleteRange", ["DeleteRangeRequest", { key: bytes("f") }], "DeleteRangeResponse");
-  const told = new Map<bigint, string[]>();
-  while (told.size < 2) {
+  const received = new Map<bigint, string[]>();
+  while (received.size < 2) {
     const message = await next();
-    told.set(message.watch_id, shown(message));
+    received.set(message.watch_id, shown(message));
   }
   deepEqual(
-    told,
+    received,
     new Map(
       [
         [7n, [`PUT f 1@${at}`]],

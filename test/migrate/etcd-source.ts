@@ -33,7 +33,7 @@ export class EtcdKeys implements AsyncDisposable {
     await this.client.call("Lease/LeaseGrant", ["LeaseGrantRequest", { ID, TTL }], "LeaseGrantResponse");
   }
 
-  life(ID: bigint): Promise<Message<"LeaseTimeToLiveResponse">> {
+  timeToLive(ID: bigint): Promise<Message<"LeaseTimeToLiveResponse">> {
     const draft = { ID, keys: true };
     return this.client.call(
       "Lease/LeaseTimeToLive",

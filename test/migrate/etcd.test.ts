@@ -28,12 +28,12 @@ test("a running etcd is imported with its revision order and its leases", etcd, 
   const copied = await importFrom(url, port);
   match(copied.stdout, /^copied 7 keys in [\d.]+ s\n$/, copied.stderr);
   deepEqual(await ours.orders(), await theirs.orders());
-  const life = await ours.life(77n);
-  deepEqual([life.grantedTTL, life.keys.map(String)], [1_000n, ["lock/a", "lock/b"]]);
-  ok(life.TTL > 900n && life.TTL <= 1_000n);
+  const timeToLive = await ours.timeToLive(77n);
+  deepEqual([timeToLive.grantedTTL, timeToLive.keys.map(String)], [1_000n, ["lock/a", "lock/b"]]);
+  ok(timeToLive.TTL > 900n && timeToLive.TTL <= 1_000n);
   // A lease without keys is imported too, with its remaining TTL.
-  ok((await ours.life(78n)).TTL <= (await theirs.life(78n)).TTL + 2n);
-  equal((await ours.life(78n)).grantedTTL, 9n);
+  ok((await ours.timeToLive(78n)).TTL <= (await theirs.timeToLive(78n)).TTL + 2n);
+  equal((await ours.timeToLive(78n)).grantedTTL, 9n);
   const { code, stdout, stderr } = await importFrom(url, port, "--verify");
   deepEqual([code, stdout, stderr], [0, "7 keys are the same\n", ""]);
 });

@@ -69,8 +69,9 @@ test("an import that is interrupted says so in one line", redis, async () => {
   while ((await ours.dbsize()) < 1_000) await new Promise((resolve) => setTimeout(resolve, 5));
   running.process.kill("SIGTERM");
   const { code, stdout, stderr } = await running.ended;
-  const told = "kvorum: interrupted: the copied keys are kept; run the same command again to continue\n";
-  assert.deepEqual([code, stdout, stderr], [1, "", told]);
+  const expectedMessage =
+    "kvorum: interrupted: the copied keys are kept; run the same command again to continue\n";
+  assert.deepEqual([code, stdout, stderr], [1, "", expectedMessage]);
 });
 
 test("--verify lists keys that differ or exist on only one side", redis, async () => {

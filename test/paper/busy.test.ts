@@ -13,7 +13,7 @@ function ledByN1(): Cluster {
 }
 
 /** Ticks only `id` for five election timeouts, and reports before each tick that `from` is busy. */
-function hearsBusy(cluster: Cluster, id: string, from: string, term: number, isLeader: boolean): void {
+function receiveBusy(cluster: Cluster, id: string, from: string, term: number, isLeader: boolean): void {
   for (let i = 0; i < 100; i++) {
     cluster.act(id, (node) => node.reportBusy(from, term, isLeader));
     cluster.tick(id);
@@ -22,7 +22,7 @@ function hearsBusy(cluster: Cluster, id: string, from: string, term: number, isL
 
 test("a follower waits for a busy leader, rejects pre-votes meanwhile, and campaigns when the reports end", () => {
   const cluster = ledByN1();
-  hearsBusy(cluster, "n2", "n1", 1, true);
+  receiveBusy(cluster, "n2", "n1", 1, true);
   assert.equal(cluster.node("n2").leaderId, "n1");
   const [reply] = cluster.hand(say("n3", "n2", 1).preVote("1/1"));
   assert.ok(reply?.type === "preVoteReply" && !reply.isGranted, texts([reply!]).join());
@@ -37,16 +37,16 @@ test("a follower does not wait for a busy member that is not its leader in this 
     ["n1", 0, true],
   ] as const) {
     const cluster = ledByN1();
-    hearsBusy(cluster, "n2", from, term, isLeader);
+    receiveBusy(cluster, "n2", from, term, isLeader);
     assert.equal(cluster.node("n2").role, "preCandidate", `${from} ${term} ${isLeader}`);
   }
 });
 
 test("a leader counts a busy follower of its term toward its quorum", () => {
   const cluster = ledByN1();
-  hearsBusy(cluster, "n1", "n2", 1, false);
+  receiveBusy(cluster, "n1", "n2", 1, false);
   assert.equal(cluster.node("n1").role, "leader");
-  hearsBusy(cluster, "n1", "n2", 0, false);
+  receiveBusy(cluster, "n1", "n2", 0, false);
   assert.notEqual(cluster.node("n1").role, "leader");
 });
 
@@ -54,7 +54,7 @@ test("a busy follower neither commits an entry nor confirms a read", () => {
   const cluster = ledByN1();
   const { commitIndex } = cluster.node("n1");
   cluster.propose("n1", "x");
-  hearsBusy(cluster, "n1", "n2", 1, false);
+  receiveBusy(cluster, "n1", "n2", 1, false);
   cluster.read("n1", 7);
   assert.equal(cluster.node("n1").commitIndex, commitIndex);
   assert.deepEqual(cluster.reads, []);

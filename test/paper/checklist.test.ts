@@ -35,7 +35,7 @@ test("checklist 1: entries of an earlier term are not committed by counting; the
 });
 
 test("checklist 2: members change after a commit in the leader's own term, one at a time, and back on truncation", () => {
-  const cluster = new Cluster({ voters: 3, logs: { n1: [1], n2: [1], n3: [1] }, strangers: 1 });
+  const cluster = new Cluster({ voters: 3, logs: { n1: [1], n2: [1], n3: [1] }, nonMembers: 1 });
   cluster.act("n1", (node) => node.campaign());
   cluster.hand(say("n2", "n1", 1).preVoteReply(2, true));
   cluster.hand(say("n2", "n1", 2).voteReply(true));
@@ -298,7 +298,7 @@ test("checklist 16: who was promised more than a log holds finds out: an acknowl
 });
 
 test("checklist 17: an empty disk knows no members: it does not vote, does not campaign, and comes back as a learner", () => {
-  const cluster = new Cluster({ voters: 2, strangers: 1 });
+  const cluster = new Cluster({ voters: 2, nonMembers: 1 });
   assert.deepEqual(texts(cluster.hand(say("n1", "n3", 5).requestVote("9/4"))), [
     "n1: VOTE_RESPONSE term=5 granted=false",
   ]);
@@ -443,7 +443,7 @@ test("checklist 24: the core forwards no proposal and keeps none: what is refuse
 });
 
 test("checklist 25: members are what the log and the snapshot say, and nothing else survives a restart", () => {
-  const cluster = led({ voters: 3, strangers: 1 });
+  const cluster = led({ voters: 3, nonMembers: 1 });
   cluster.change("n1", { type: "addLearner", id: "n4", about: "" });
   cluster.settle();
   cluster.member("n1").compact(3);
@@ -460,6 +460,6 @@ test("checklist 25: members are what the log and the snapshot say, and nothing e
     cluster.start(id);
     assert.deepEqual(cluster.node(id).configuration, configuration, id);
   }
-  const fresh = new Cluster({ voters: 0, strangers: 1 });
+  const fresh = new Cluster({ voters: 0, nonMembers: 1 });
   assert.deepEqual(fresh.node("n1").configuration, emptyConfiguration);
 });

@@ -179,8 +179,8 @@ test("5.2: whoever follows a leader of this term gives no other its vote", () =>
 test("5.2: an elected leader tells all others at once, and then at each heartbeat", () => {
   const cluster = candidate(3);
   cluster.lose();
-  const told = cluster.hand(say("n2", "n1", 1).voteReply(true));
-  assert.deepEqual(texts(told), [
+  const output = cluster.hand(say("n2", "n1", 1).voteReply(true));
+  assert.deepEqual(texts(output), [
     "n2: REPLICATE term=1 leader=n1 previous=0/0 entries=1/1 commit=0",
     "n3: REPLICATE term=1 leader=n1 previous=0/0 entries=1/1 commit=0",
   ]);

@@ -12,8 +12,8 @@ import { say, texts } from "../support/raft/messages.ts";
 
 /** Cluster membership: thesis 4, with the correction of 2015 ("bug in single-server membership changes"). */
 
-function led(voters: number, learners = 0, strangers = 0): Cluster {
-  const cluster = new Cluster({ voters, learners, strangers });
+function led(voters: number, learners = 0, nonMembers = 0): Cluster {
+  const cluster = new Cluster({ voters, learners, nonMembers });
   cluster.elect("n1");
   return cluster;
 }
@@ -67,7 +67,7 @@ test("4.1: one change at a time: the next waits for the commit of the one before
 });
 
 test("4.1, as corrected: no change before an entry of the leader's own term is committed", () => {
-  const cluster = new Cluster({ voters: 3, strangers: 1 });
+  const cluster = new Cluster({ voters: 3, nonMembers: 1 });
   cluster.act("n1", (node) => node.campaign());
   for (let i = 0; i < 4; i++) cluster.deliver();
   assert.equal(cluster.node("n1").role, "leader");
@@ -346,11 +346,11 @@ test("4.1: messages for a member are not sent to the node that has its name afte
     cluster.propose("n1", "x");
     cluster.settle();
     // A heartbeat, which says what n3 has acknowledged, and the change are in one bundle.
-    const told = cluster.act("n1", (node) => {
+    const output = cluster.act("n1", (node) => {
       node.tick(2);
       return node.proposeChange(change);
     });
-    assert.equal(told, 3);
+    assert.equal(output, 3);
     const heartbeats = cluster.network.filter(({ type }) => type === "heartbeat");
     assert.deepEqual(
       heartbeats.map(({ to }) => to),

@@ -265,7 +265,7 @@ test("a refused connection to another member than the leader means nothing, nor 
 });
 
 test("who knows no members has lost its disk, or is new: it neither votes nor campaigns", () => {
-  const cluster = new Cluster({ voters: 2, strangers: 1 });
+  const cluster = new Cluster({ voters: 2, nonMembers: 1 });
   assert.deepEqual(cluster.node("n3").configuration, emptyConfiguration);
   assert.deepEqual(texts(cluster.hand(say("n1", "n3", 1).preVote("9/9"))), [
     "n1: PRE_VOTE_RESPONSE term=0 for=2 granted=false",

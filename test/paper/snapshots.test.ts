@@ -36,7 +36,7 @@ test("7: a follower whose next entries are compacted gets the snapshot, and then
 });
 
 test("7: a snapshot brings the members along", () => {
-  const cluster = new Cluster({ voters: 1, strangers: 1 });
+  const cluster = new Cluster({ voters: 1, nonMembers: 1 });
   cluster.elect("n1");
   cluster.change("n1", { type: "addLearner", id: "n2", about: "" });
   cluster.lose();

@@ -52,8 +52,8 @@ test("messages reach the subscribers of all members, also after the leader is ki
   await cluster.kill(leader);
   // Messages need no leader.
   for (let i = 0; i < 10; i++) await speakers.get(one!)!.call("publish", "news", `without a leader ${i}`);
-  const heard = await listeners.get(other!)!.replies(20);
-  assert.deepEqual(heard.at(-2), ["message", "news", "without a leader 9"]);
+  const received = await listeners.get(other!)!.replies(20);
+  assert.deepEqual(received.at(-2), ["message", "news", "without a leader 9"]);
   await speakers.get(one!)!.call("readwrite");
   await becomes(speakers.get(one!)!, ["pubsub", "numsub", "news"], ["news", 2]);
   cluster.start(leader);
@@ -83,8 +83,8 @@ test("each subscriber receives an event once, on any member", async () => {
   assert.equal(await clients[0]!.call("set", "a", "1", "px", "50"), "OK");
   assert.equal(await clients[2]!.call("get", "absent"), null);
   for (const listener of listeners) {
-    const heard = (await listener.replies(4)).map((reply) => (reply as string[]).slice(2));
-    assert.deepEqual(heard.sort(), [
+    const received = (await listener.replies(4)).map((reply) => (reply as string[]).slice(2));
+    assert.deepEqual(received.sort(), [
       ["__keyevent@0__:expire", "a"],
       ["__keyevent@0__:expired", "a"],
       ["__keyevent@0__:keymiss", "absent"],

@@ -39,7 +39,7 @@ function taking(seed: number): MakeReplica {
   return (replica, clock) => new LateReplica(replica, clock, new Chance(seed), lateness);
 }
 
-function heardBy(conversation: Conversation, client: number): Reply[] {
+function receivedBy(conversation: Conversation, client: number): Reply[] {
   const decoder = new ReplyDecoder("text");
   decoder.push(conversation.clients[client]!.received);
   const replies: Reply[] = [];
@@ -58,9 +58,9 @@ test("in a pipeline, a message follows the writes before it, and delays none aft
     ]);
     say(conversation, speaker, ...commands.flat());
     const replies = Array.from({ length: count }, (_, i) => ["OK", 2, String(i)]);
-    assert.deepEqual(heardBy(conversation, speaker), replies.flat());
+    assert.deepEqual(receivedBy(conversation, speaker), replies.flat());
     const messages = Array.from({ length: count }, (_, i) => ["message", "news", String(i)]);
-    assert.deepEqual(heardBy(conversation, listener), [["subscribe", "news", 1], ...messages]);
+    assert.deepEqual(receivedBy(conversation, listener), [["subscribe", "news", 1], ...messages]);
   }
 });
 
@@ -77,8 +77,8 @@ test("what a client has published before it disconnected reaches the others", as
     });
     if (isTransaction) say(conversation, speaker, ["MULTI"], ["SET", "k", 1], publish, ["EXEC"]);
     else say(conversation, speaker, ["SET", "k", 1], publish);
-    assert.deepEqual(heardBy(conversation, speaker), []);
-    assert.deepEqual(heardBy(conversation, listener).at(-1), ["message", "news", "last words"]);
+    assert.deepEqual(receivedBy(conversation, speaker), []);
+    assert.deepEqual(receivedBy(conversation, listener).at(-1), ["message", "news", "last words"]);
   }
   assert.ok(waiting > 10, String(waiting));
 });
@@ -93,8 +93,8 @@ test("a subscriber that does not read is disconnected at a limit, and others are
   say(conversation, speaker, ["PUBLISH", "news", message], ["PUBLISH", "news", message]);
   assert.equal(conversation.clients[idler]!.isClosed, true);
   say(conversation, speaker, ["PUBLISH", "news", "x"]);
-  assert.deepEqual(heardBy(conversation, speaker), [...new Array(fitting + 1).fill(2), 1, 1]);
-  assert.equal(heardBy(conversation, listener).length, fitting + 4);
+  assert.deepEqual(receivedBy(conversation, speaker), [...new Array(fitting + 1).fill(2), 1, 1]);
+  assert.equal(receivedBy(conversation, listener).length, fitting + 4);
 });
 
 test("a subscriber that lags for too long is disconnected, and one that catches up is not", async () => {

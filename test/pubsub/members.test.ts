@@ -56,7 +56,7 @@ class RelayTwin implements Relay {
 
 /** A client that records what it receives. */
 class Listener {
-  readonly heard: string[] = [];
+  readonly received: string[] = [];
   readonly subscriptions: Subscriptions;
   readonly member: number;
 
@@ -70,7 +70,7 @@ class Listener {
   }
 
   push({ body }: PushMessage): void {
-    this.heard.push(body.toString("latin1").split("\r\n").at(-2)!);
+    this.received.push(body.toString("latin1").split("\r\n").at(-2)!);
   }
 }
 
@@ -153,10 +153,10 @@ test("a message reaches each subscriber of all members once, in the order of its
       if (chance.percent(20)) setting.rest();
     }
     setting.rest();
-    for (const { heard } of listeners) {
-      assert.equal(heard.length, count);
+    for (const { received } of listeners) {
+      assert.equal(received.length, count);
       for (const member of [0, 1, 2]) {
-        const numbers = heard
+        const numbers = received
           .filter((text) => text.startsWith(`${member} `))
           .map((text) => Number(text.split(" ")[1]));
         assert.deepEqual(
@@ -176,7 +176,7 @@ test("a client that subscribes on one member and publishes on another receives i
   // The second member has not heard of the subscription.
   second!.publish("channel", Buffer.from("a"), Buffer.from("hello"));
   setting.rest();
-  assert.deepEqual(listener.heard, ["hello"]);
+  assert.deepEqual(listener.received, ["hello"]);
 });
 
 test("messages from a faulty member are dropped, along with its counts", () => {
@@ -198,7 +198,7 @@ test("members agree on a setting that is changed several times in one millisecon
         relay: hub.settingRelay,
         clock: setting.clock,
         isActive: () => true,
-        onValues: (heard) => void values.splice(i, 1, heard["notify-keyspace-events"]!),
+        onValues: (received) => void values.splice(i, 1, received["notify-keyspace-events"]!),
         onLeaderEvicts() {},
       }),
   );

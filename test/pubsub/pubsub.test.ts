@@ -58,13 +58,13 @@ test("clients receive each other's messages as in Redis", redis, async () => {
       const isSpeaking = chance.percent(40);
       const client = isSpeaking ? 0 : 1 + chance.below(count - 1);
       const commands = isSpeaking ? [["publish", chance.pick(channels), `${turn}`]] : anyTurn(chance);
-      const [expected, heard] = await Promise.all(
+      const [expected, received] = await Promise.all(
         [reference, subject].map((scene) => scene.turn(client, commands)),
       );
       // Client ids differ between servers.
       if (commands[0]![0] === "hello") continue;
-      assert.deepEqual(heard, expected, `client ${client}: ${JSON.stringify(commands)}`);
-      for (const one of heard!) messages += one.messages.length;
+      assert.deepEqual(received, expected, `client ${client}: ${JSON.stringify(commands)}`);
+      for (const one of received!) messages += one.messages.length;
     }
   }
   assert.ok(messages > 500, String(messages));

@@ -6,7 +6,7 @@ import { RawClient } from "../support/server/raw-client.ts";
 export type Words = readonly string[];
 
 /** What one client received in a step: replies to its own commands, and messages. */
-export interface Heard {
+export interface Received {
   readonly replies: readonly string[];
   readonly messages: readonly string[];
 }
@@ -28,15 +28,15 @@ export class Scene {
   }
 
   /** One client sends commands at once. Returns what each client has received since the previous turn. */
-  async turn(client: number, commands: readonly Words[]): Promise<Heard[]> {
+  async turn(client: number, commands: readonly Words[]): Promise<Received[]> {
     const bytes = commands.map((words) => encodeRequest(words.map((word) => Buffer.from(word, "latin1"))));
     this.#clients[client]!.send(Buffer.concat(bytes));
     const end = `end of turn ${++this.#turns}`;
-    const heard: Heard[] = [];
+    const received: Received[] = [];
     // The sender is read first, because messages for the others were sent before its last reply.
     for (const i of [client, ...this.#clients.keys()])
-      heard[i] = joined(heard[i], await this.#hear(this.#clients[i]!, `${end} ${i}`));
-    return heard;
+      received[i] = joined(received[i], await this.#receive(this.#clients[i]!, `${end} ${i}`));
+    return received;
   }
 
   [Symbol.dispose](): void {
@@ -44,7 +44,7 @@ export class Scene {
   }
 
   /** Everything up to the reply to a PING, which clients may send in every state. */
-  async #hear(client: RawClient, end: string): Promise<Heard> {
+  async #receive(client: RawClient, end: string): Promise<Received> {
     client.send(encodeRequest(["PING", end]));
     const replies: string[] = [];
     const messages: string[] = [];
@@ -60,7 +60,7 @@ export class Scene {
 
 const messageKinds: readonly string[] = ["message", "pmessage", "smessage", "invalidate"];
 
-function joined(one: Heard | undefined, other: Heard): Heard {
+function joined(one: Received | undefined, other: Received): Received {
   if (one === undefined) return other;
   return {
     replies: [...one.replies, ...other.replies],

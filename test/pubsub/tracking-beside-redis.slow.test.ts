@@ -4,12 +4,12 @@ import { limits } from "../../src/base/limits.ts";
 import { redis, startRedis } from "../support/redis-server.ts";
 import { LiveServer } from "../support/server/live-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { tellsAsRedis } from "./tracking-beside-redis.ts";
+import { invalidatesLikeRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking.slow.test.ts` has the other modes. */
 for (const [mode, choice] of [[""], ["optin", "yes"]])
   test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
-    tellsAsRedis(mode!, choice),
+    invalidatesLikeRedis(mode!, choice),
   );
 
 test("a client is notified when its redirect target has disconnected", redis, async () => {

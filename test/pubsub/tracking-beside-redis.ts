@@ -49,7 +49,7 @@ const endsSoon = /\b(?:\w*expire\w*|p?ex(?:at)?|px(?:at)?|p?setex|restore|swapdb
  * given mode. Both servers must send the same invalidations to the same clients. `choice` is the argument of
  * CLIENT CACHING.
  */
-export async function tellsAsRedis(mode: string, choice: string = ""): Promise<void> {
+export async function invalidatesLikeRedis(mode: string, choice: string = ""): Promise<void> {
   await using theirs = await startRedis();
   await using ours = await LiveServer.start();
   using reference = await Scene.open(theirs.port, 5);
@@ -68,7 +68,7 @@ export async function tellsAsRedis(mode: string, choice: string = ""): Promise<v
     await scene.turn(3, [["client", "tracking", "on", "redirect", id, ...options]]);
   }
   const chance = new Chance(11);
-  let told = 0;
+  let invalidationCount = 0;
   for (let i = 0; i < 500; i++) {
     const client = chance.below(4);
     const isRead = client > 0 && chance.percent(70);
@@ -78,14 +78,16 @@ export async function tellsAsRedis(mode: string, choice: string = ""): Promise<v
     const said = commands.map((words) => words.join(" ")).join("; ");
     // With BCAST, Redis 7.0 ignores NOLOOP for the writes of a script.
     if (endsSoon.test(said) || (mode.startsWith("bcast noloop") && said.includes("EVAL"))) continue;
-    const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(client, commands)));
-    const [theirMessages, ourMessages] = [expected, heard].map((all) => all!.map(({ messages }) => messages));
+    const [expected, received] = await Promise.all(scenes.map((scene) => scene.turn(client, commands)));
+    const [theirMessages, ourMessages] = [expected, received].map((all) =>
+      all!.map(({ messages }) => messages),
+    );
     assert.deepEqual(ourMessages, theirMessages, `${i}: client ${client}: ${said.slice(0, 200)}`);
-    told += ourMessages!.flat().length;
+    invalidationCount += ourMessages!.flat().length;
   }
-  assert.ok(told > 50, String(told));
+  assert.ok(invalidationCount > 50, String(invalidationCount));
   await Promise.all(scenes.map((scene) => scene.turn(0, [["set", "k", "1"]])));
-  const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(0, [["flushall"]])));
-  assert.deepEqual(heard, expected);
-  assert.equal(heard!.filter(({ messages }) => messages.length === 1).length, 3);
+  const [expected, received] = await Promise.all(scenes.map((scene) => scene.turn(0, [["flushall"]])));
+  assert.deepEqual(received, expected);
+  assert.equal(received!.filter(({ messages }) => messages.length === 1).length, 3);
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { redis } from "../support/redis-server.ts";
-import { tellsAsRedis } from "./tracking-beside-redis.ts";
+import { invalidatesLikeRedis } from "./tracking-beside-redis.ts";
 
 /** `tracking-beside-redis.slow.test.ts` has the default modes. */
 for (const [mode, choice] of [
@@ -12,7 +12,7 @@ for (const [mode, choice] of [
   ["bcast noloop prefix k prefix s0 prefix has"],
 ])
   test(`CLIENT TRACKING ON ${mode} invalidates the same keys as Redis`, redis, () =>
-    tellsAsRedis(mode!, choice),
+    invalidatesLikeRedis(mode!, choice),
   );
 
 test("clients of all members get invalidations, and flush their caches when their member is partitioned", async () => {

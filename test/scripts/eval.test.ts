@@ -22,14 +22,14 @@ test("a script is known by its hash from EVAL or SCRIPT LOAD until SCRIPT FLUSH"
 
 test("a script publishes, unless it is rolled back or read-only", () => {
   const client = clientWithTimeLimit(10);
-  const heard: string[] = [];
-  client.engine.changes.messages.deliver = ({ message }) => void heard.push(String(message));
+  const received: string[] = [];
+  client.engine.changes.messages.deliver = ({ message }) => void received.push(String(message));
   const publish = "redis.call('publish', 'news', ARGV[1])";
   assert.match(client.run("EVAL", `while true do ${publish} end`, 0, "undone"), /^-TOO_LARGE/);
   assert.match(client.run("EVAL_RO", publish, 0, "read"), /^-ERR Write commands are not allowed/);
   assert.match(client.run("EVAL", `${publish} error('late')`, 0, "failed"), /late/);
   assert.equal(client.run("EVAL", `return ${publish}`, 0, "done"), "0");
-  assert.deepEqual(heard, ["failed", "done"]);
+  assert.deepEqual(received, ["failed", "done"]);
 });
 
 test("a script that never ends is stopped and leaves nothing behind", () => {

@@ -19,10 +19,10 @@ test("redis.log writes to the log of the node, and not again when the node start
     [copy, []],
   ] as const) {
     const lines: string[] = [];
-    const tell = (level: string) => (message: string) => lines.push(`${level} ${message}`);
+    const logAt = (level: string) => (message: string) => lines.push(`${level} ${message}`);
     const flags = { listen: "127.0.0.1:0", data };
     const node = await startNode(readConfig({ flags, environment: {} }).config, {
-      ...{ error: tell("error"), info: tell("info"), debug: tell("debug") },
+      ...{ error: logAt("error"), info: logAt("info"), debug: logAt("debug") },
     });
     try {
       await node.ready;

@@ -91,8 +91,8 @@ test("messages of a transaction and its scripts keep their order, even among key
   );
   await client.call("PUBLISH", "c", 3);
   await client.call("EXEC");
-  const heard = (await listener.replies(5)).map((reply) => (reply as string[])[3]);
-  assert.deepEqual(heard, ["1", "set", "2", "del", "3"]);
+  const received = (await listener.replies(5)).map((reply) => (reply as string[])[3]);
+  assert.deepEqual(received, ["1", "set", "2", "del", "3"]);
 });
 
 test("a queued script does not write if memory is full by the time of EXEC", async () => {

@@ -188,11 +188,11 @@ test("with certificate-only login, the holder of a user's certificate never beco
       .resume(),
   );
 
-  const guest = connect(as("client-guest", node.port));
-  assert.match(await call(guest, "PING"), /PONG/);
+  const anonymous = connect(as("client-guest", node.port));
+  assert.match(await call(anonymous, "PING"), /PONG/);
   await call(admin, "ACL SETUSER default resetpass");
-  assert.match(await call(guest, "PING"), /^-NOAUTH/);
-  guest.destroy();
+  assert.match(await call(anonymous, "PING"), /^-NOAUTH/);
+  anonymous.destroy();
   assert.match(await put("client-guest"), /^400/);
   admin.destroy();
   let metrics = "";

@@ -62,24 +62,24 @@ test("Sentinel clients follow the leader through a crash and a transfer", python
     ),
   ];
   const writings = clients.map((client) => new Writing(client));
-  const allGoOn = async (): Promise<void> => {
-    await Promise.all(writings.map((writing) => writing.goesOn(20)));
+  const allProgress = async (): Promise<void> => {
+    await Promise.all(writings.map((writing) => writing.progresses(20)));
   };
   try {
-    await allGoOn();
+    await allProgress();
     const leader = await cluster.leader("n1");
     assert.ok((await clientsAt(cluster, leader)).includes("ioredis-false"));
     await cluster.kill(leader);
-    await allGoOn();
+    await allProgress();
     startMember(cluster, leader);
     await cluster.serving(leader);
     const survivor = ids.find((id) => id !== leader)!;
     const second = await transferLead(cluster, survivor);
     // Connections to a member that has lost leadership are closed, and the clients find the new leader.
     const third = await cluster.leader(survivor, second);
-    while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allGoOn();
+    while (!(await clientsAt(cluster, third)).includes("ioredis-false")) await allProgress();
     assert.ok(!(await clientsAt(cluster, second)).includes("ioredis-false"));
-    await allGoOn();
+    await allProgress();
     for (const writing of writings) {
       const { client, errors, failures, acknowledged, longestMs } = writing;
       assert.deepEqual(errors, [], client.name);

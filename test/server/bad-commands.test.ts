@@ -140,8 +140,8 @@ test("an expiry of 0, below it or past 2^53 is refused, or deletes, as in Redis,
 /** A command with a key over the limit at position `at`, and as few arguments as its definition allows. */
 function withLongKey(command: Command, at: number): Buffer[] {
   // BLPOP has a timeout after its last key.
-  const behind = Math.max(1, -command.lastKey);
-  const words = Array.from({ length: Math.max(Math.abs(command.arity), at + behind) }, () =>
+  const trailing = Math.max(1, -command.lastKey);
+  const words = Array.from({ length: Math.max(Math.abs(command.arity), at + trailing) }, () =>
     Buffer.from("1"),
   );
   for (const [i, name] of command.fullName.split("|").entries()) words[i] = Buffer.from(name);

@@ -49,7 +49,7 @@ const read: fc.Arbitrary<Words> = fc.oneof(
   words(word("KEYS"), word("*")),
 );
 
-const ownAffair: fc.Arbitrary<Words> = fc.oneof(
+const connectionCommand: fc.Arbitrary<Words> = fc.oneof(
   words(word("PING")),
   words(word("ECHO"), value),
   words(word("SELECT"), fc.constantFrom("0", "1", "15", "16", "x")),
@@ -82,7 +82,7 @@ const anyWords: fc.Arbitrary<Words> = fc.oneof(
   { weight: 6, arbitrary: write },
   { weight: 6, arbitrary: read },
   { weight: 4, arbitrary: transactional },
-  { weight: 3, arbitrary: ownAffair },
+  { weight: 3, arbitrary: connectionCommand },
   { weight: 2, arbitrary: mistake },
   { weight: 1, arbitrary: changesTheConnection },
 );
@@ -91,7 +91,7 @@ const anyWords: fc.Arbitrary<Words> = fc.oneof(
 const transaction: fc.Arbitrary<Words[]> = fc
   .tuple(
     fc.array(words(word("WATCH"), key), { maxLength: 1 }),
-    fc.array(fc.oneof(ownAffair, changesTheConnection, words(word("WATCH"), key), anyWords), {
+    fc.array(fc.oneof(connectionCommand, changesTheConnection, words(word("WATCH"), key), anyWords), {
       maxLength: 5,
     }),
     fc.constantFrom("EXEC", "EXEC", "DISCARD"),

@@ -31,7 +31,7 @@ const commands: Buffer = Buffer.concat(
   ].map((words) => encodeRequest(words)),
 );
 
-interface Heard {
+interface Received {
   readonly replies: readonly Reply[];
   readonly messages: readonly Reply[];
 }
@@ -45,7 +45,7 @@ async function listen(
   makeReplica: MakeReplica,
   seed: number,
   bytes: number,
-): Promise<Heard> {
+): Promise<Received> {
   const conversation = new Conversation(makeReplica, seed);
   await conversation.open(1);
   // This gives each slice of the long read its own event loop iteration.
@@ -80,10 +80,10 @@ for (const protocol of [2, 3] as const)
     assert.equal(replies.length, 12);
     for (let seed = 1; seed <= 4; seed++)
       for (const makeReplica of [local, late(seed)]) {
-        const heard = await listen(protocol, makeReplica, seed, seed % 2 === 0 ? 20_000 : 5);
-        assert.deepEqual(heard.replies, replies);
+        const received = await listen(protocol, makeReplica, seed, seed % 2 === 0 ? 20_000 : 5);
+        assert.deepEqual(received.replies, replies);
         assert.deepEqual(
-          heard.messages.map((message) => Number.parseInt((message as string[])[2]!, 10)),
+          received.messages.map((message) => Number.parseInt((message as string[])[2]!, 10)),
           Array.from({ length: 100 }, (_, i) => i),
         );
       }

@@ -366,7 +366,7 @@ for (const [name, makeReplica] of replicas) {
 }
 
 /** Each command and its reply. It arrives while earlier writes are still unanswered. */
-const behindWrites: readonly (readonly [line: Line, reply: string])[] = [
+const afterWrites: readonly (readonly [line: Line, reply: string])[] = [
   ["SET a 1", "+OK"],
   ["MULTI", "+OK"],
   ["INCR a", "+QUEUED"],
@@ -410,8 +410,8 @@ const behindWrites: readonly (readonly [line: Line, reply: string])[] = [
 ];
 
 test("transactions pipelined with writes are answered in order, however late", async () => {
-  const sends = Buffer.concat(behindWrites.map(([line]) => encodeRequest(line.split(" "))));
-  const received = behindWrites.map(([, reply]) => (reply === "" ? "" : `${reply}\r\n`)).join("");
+  const sends = Buffer.concat(afterWrites.map(([line]) => encodeRequest(line.split(" "))));
+  const received = afterWrites.map(([, reply]) => (reply === "" ? "" : `${reply}\r\n`)).join("");
   for (let seed = 0; seed < 30; seed++) {
     const steps = [{ client: 0, sends }];
     const expected = [{ received, isClosed: false }];
@@ -438,9 +438,9 @@ test("a transaction's cost includes values that were enlarged right before it", 
   const { conversation } = await openDurably(1, 1);
   withLimits(lowBudget, () => conversation.take({ client: 0, sends }));
   const [seen] = conversation.seen();
-  const told =
+  const reported =
     "-EXECABORT Transaction discarded because of: TOO_LARGE the transaction takes longer than 20 ms (busy-reply-threshold): it was stopped and has changed nothing. Split its work, or raise that setting up to 60000";
-  assert.equal(seen!.received, `:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${told}\r\n:8000001\r\n`);
+  assert.equal(seen!.received, `:8000001\r\n+OK\r\n${"+QUEUED\r\n".repeat(3)}${reported}\r\n:8000001\r\n`);
 });
 
 /** Each takes too long for a transaction only because of the commands right before it. */

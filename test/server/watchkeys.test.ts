@@ -38,15 +38,15 @@ type Push = readonly [kind: string, watch: number, revision: number, changes: re
 
 /** Reads pushes until they have reported the given number of changes. */
 async function changes(client: RawClient, count: number): Promise<string[]> {
-  const told: string[] = [];
-  while (told.length < count) {
+  const received: string[] = [];
+  while (received.length < count) {
     const [kind, id, revision, batch] = (await client.reply()) as unknown as Push;
     assert.equal(kind, "changes");
     assert.equal(revision, batch.at(-1)?.[0]);
     for (const [, key, state, previous] of batch)
-      told.push(`${id} ${key} ${previous?.[1] ?? "-"} ${state?.[1] ?? "-"}`);
+      received.push(`${id} ${key} ${previous?.[1] ?? "-"} ${state?.[1] ?? "-"}`);
   }
-  return told;
+  return received;
 }
 
 test("changes come in order between replies, for each watch of a client", async () => {
@@ -80,9 +80,9 @@ test("a client that does not read causes no load, and gets everything when it re
     .match(/ omem=(\d+)/)!;
   assert.ok(Number(waiting) < 3 * limits.outputHighWaterBytes, waiting);
   client.socket.resume();
-  const told = await changes(client, count);
+  const received = await changes(client, count);
   assert.deepEqual(
-    told.map((line) => line.slice(0, 12).trim().split(" ").slice(0, 2).join(" ")),
+    received.map((line) => line.slice(0, 12).trim().split(" ").slice(0, 2).join(" ")),
     Array.from({ length: count }, (_, i) => `${id} long/${i}`),
   );
 });

@@ -28,7 +28,7 @@ interface Sample {
  */
 const members: ClusterKind = {
   ...kvorumForEtcd,
-  command: (seat, seats) => [...kvorumForEtcd.command(seat, seats), "--history-size", "32mb"],
+  command: (spec, specs) => [...kvorumForEtcd.command(spec, specs), "--history-size", "32mb"],
 };
 
 const samples = 60;
@@ -43,8 +43,8 @@ export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions
   using folders = new DataFolders();
   await using cluster = await Cluster.start(members, 3, () => folders.make());
   await using load = new MixedLoad(
-    cluster.seats.map(({ port }) => port),
-    cluster.seats[0]!.etcdPort,
+    cluster.specs.map(({ port }) => port),
+    cluster.specs[0]!.etcdPort,
     rate,
   );
   const [first] = cluster.pids;
@@ -55,7 +55,7 @@ export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions
     const untilMs = beginMs + (i * seconds * 1_000) / samples;
     while (performance.now() < untilMs) {
       const isDue = performance.now() - beginMs > (restarts + 1) * restartSeconds * 1_000;
-      if (isDue) await restart(cluster, cluster.seats[1 + (restarts++ % 2)]!);
+      if (isDue) await restart(cluster, cluster.specs[1 + (restarts++ % 2)]!);
       await pause(Math.max(0, Math.min(500, untilMs - performance.now())));
     }
     const sample = sampleOf(first!);
@@ -69,10 +69,10 @@ export async function soak({ seconds, rate, restartSeconds, print }: SoakOptions
   return [...growthOf(taken), ...load.complaints];
 }
 
-async function restart(cluster: Cluster, seat: MemberSpec): Promise<void> {
-  await cluster.kill(seat);
-  cluster.start(seat);
-  await cluster.serves(seat);
+async function restart(cluster: Cluster, spec: MemberSpec): Promise<void> {
+  await cluster.kill(spec);
+  cluster.start(spec);
+  await cluster.serves(spec);
 }
 
 function sampleOf(pid: number): Sample {

@@ -107,7 +107,7 @@ export const scripts: Readonly<Record<string, () => Stage>> = {
   },
 
   "members-come-and-go"() {
-    const stage = new Stage({ voters: 1, strangers: 1 });
+    const stage = new Stage({ voters: 1, nonMembers: 1 });
     stage.run(1);
     stage.say("a new member begins as a learner");
     stage.change("n1", { type: "addLearner", id: "n2", about: "" });

@@ -43,7 +43,7 @@ let isThere = (): void => {};
 const fail = (error: string | undefined): void => {
   throw new Error(`a watch has ended: ${error}`);
 };
-const told = (): void => {
+const onEvent = (): void => {
   latency.record(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)));
   if (--expected === 0) isThere();
 };
@@ -67,7 +67,7 @@ process.stdout.write(JSON.stringify(result), () => process.exit());
 async function watchByGrpc(): Promise<() => Promise<unknown>> {
   const channels: GrpcChannel[] = [];
   for (let i = 0; i < count; i++)
-    channels.push(new GrpcChannel(await connect(ports[i % ports.length]!), fail, told));
+    channels.push(new GrpcChannel(await connect(ports[i % ports.length]!), fail, onEvent));
   const watch = new GrpcRequest(
     "/etcdserverpb.Watch/Watch",
     messageOf("WatchRequest", { create_request: { key } }),
@@ -93,7 +93,7 @@ async function watchByGrpc(): Promise<() => Promise<unknown>> {
 async function watchBy(kind: ClientKind): Promise<() => Promise<unknown>> {
   for (let i = 0; i < count; i++) {
     const client = await connectClient(kind, [ports[i % ports.length]!], 1);
-    for (let watch = i; watch < watchers; watch += count) await client.watch!(String(key), told);
+    for (let watch = i; watch < watchers; watch += count) await client.watch!(String(key), onEvent);
   }
   const writer = await connectClient(kind, ports.slice(0, 1), 1);
   return () => writer.set(String(key), String(value));

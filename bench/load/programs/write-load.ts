@@ -37,13 +37,13 @@ const lanes = Array.from({ length: Number(options.clients) }, (_, i) => {
 });
 
 for await (const order of createInterface(process.stdin)) {
-  console.log(JSON.stringify((await carryOut(order)) ?? null));
+  console.log(JSON.stringify((await execute(order)) ?? null));
   if (order === "stop") break;
 }
 process.exit();
 
-async function carryOut(order: string): Promise<unknown> {
-  if (order === "home") return goHome();
+async function execute(order: string): Promise<unknown> {
+  if (order === "home") return returnHome();
   if (order === "mark") return mark();
   if (order === "report") return report();
   for (const lane of lanes) lane.stop();
@@ -51,8 +51,8 @@ async function carryOut(order: string): Promise<unknown> {
   return lanes.reduce((sum, lane) => sum + lane.acknowledged, 0);
 }
 
-async function goHome(): Promise<void> {
-  for (const lane of lanes) lane.goHome();
+async function returnHome(): Promise<void> {
+  for (const lane of lanes) lane.returnHome();
   await until((lane) => lane.isHome);
   await eachAcknowledged();
 }

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Role, Term } from "../../../src/raft/index.ts";
 import { type Violation, Violations } from "../checker.ts";
 import { type ClusterChecker, type Observation, showNode } from "./observation.ts";
 
-interface Standing {
+interface NodeState {
   readonly node: NodeId;
   readonly boot: number;
   readonly role: Role;
@@ -19,7 +19,7 @@ export class Convergence implements ClusterChecker {
   readonly name = "convergence";
   readonly #violations: Violations = new Violations(this.name);
   readonly #withinUs: number;
-  readonly #standings: Map<NodeId, Standing> = new Map();
+  readonly #nodeStates: Map<NodeId, NodeState> = new Map();
   #highest: LogIndex = 0;
   #goal:
     | { readonly nodes: () => readonly NodeId[]; readonly target: LogIndex; readonly until: number }
@@ -30,7 +30,7 @@ export class Convergence implements ClusterChecker {
   }
 
   observe({ node, boot, role, term, commitIndex, appliedIndex }: Observation): void {
-    this.#standings.set(node, { node, boot, role, term, commitIndex, appliedIndex });
+    this.#nodeStates.set(node, { node, boot, role, term, commitIndex, appliedIndex });
     this.#highest = Math.max(this.#highest, commitIndex);
   }
 
@@ -54,7 +54,7 @@ export class Convergence implements ClusterChecker {
     const nodes = this.#goal.nodes();
     if (
       hasConverged(
-        nodes.map((node) => this.#standings.get(node)),
+        nodes.map((node) => this.#nodeStates.get(node)),
         target,
       )
     )
@@ -65,8 +65,8 @@ export class Convergence implements ClusterChecker {
 
   #fail(nodes: readonly NodeId[], target: LogIndex): void {
     this.#goal = undefined;
-    const known = nodes.length > 0 ? nodes : [...this.#standings.keys()];
-    const lines = known.map((node) => showStanding(node, this.#standings.get(node)));
+    const known = nodes.length > 0 ? nodes : [...this.#nodeStates.keys()];
+    const lines = known.map((node) => showNodeState(node, this.#nodeStates.get(node)));
     this.#violations.add(
       `${nodes.join(", ") || "Members that nobody who leads knows"} were healed and have not converged within ${this.#withinUs} µs: one leader, the same term, \
 and ${target} applied. ${lines.join("; ")}.`,
@@ -79,15 +79,15 @@ and ${target} applied. ${lines.join("; ")}.`,
   }
 }
 
-function hasConverged(standings: readonly (Standing | undefined)[], target: LogIndex): boolean {
-  const leaders = standings.filter((standing) => standing?.role === "leader");
+function hasConverged(nodeStates: readonly (NodeState | undefined)[], target: LogIndex): boolean {
+  const leaders = nodeStates.filter((nodeState) => nodeState?.role === "leader");
   const [leader] = leaders;
   if (leader === undefined || leaders.length > 1) return false;
-  return standings.every((one) => one?.term === leader.term && one.appliedIndex >= target);
+  return nodeStates.every((one) => one?.term === leader.term && one.appliedIndex >= target);
 }
 
-function showStanding(node: NodeId, standing: Standing | undefined): string {
-  if (standing === undefined) return `${node} was never seen`;
-  const { role, term, commitIndex, appliedIndex } = standing;
-  return `${showNode(standing)} is ${role} in term ${term}, committed ${commitIndex}, applied ${appliedIndex}`;
+function showNodeState(node: NodeId, nodeState: NodeState | undefined): string {
+  if (nodeState === undefined) return `${node} was never seen`;
+  const { role, term, commitIndex, appliedIndex } = nodeState;
+  return `${showNode(nodeState)} is ${role} in term ${term}, committed ${commitIndex}, applied ${appliedIndex}`;
 }

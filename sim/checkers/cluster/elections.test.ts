@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LeadersTime } from "./leaders-time.ts";
 import { Leadership } from "./leadership.ts";
 import { MemberChanges } from "./member-changes.ts";
-import { PreVotes, type Standing } from "./pre-votes.ts";
+import { PreVotes, type VoterState } from "./pre-votes.ts";
 import { ReadPoints } from "./read-points.ts";
 import { type HandingOver, Succession } from "./succession.ts";
 import { WallTime } from "./wall-time.ts";
@@ -11,22 +11,23 @@ import { WallTime } from "./wall-time.ts";
 const stickyMs = 500;
 const tickMs = 10;
 const last = { term: 3, index: 7 };
-const n1: Standing = { node: "n1", role: "follower", term: 3, leaderId: "n3", last, knowsMembers: true };
+const n1: VoterState = { node: "n1", role: "follower", term: 3, leaderId: "n3", last, knowsMembers: true };
 
 /** Returns the violations after n2 requests a pre-vote from n1 in n1's term and gets this response. */
 function answered(
   isGranted: boolean,
   {
-    standing = n1,
+    voterState = n1,
     asksWith = last,
-    heardMs,
-  }: { standing?: Standing; asksWith?: typeof last; heardMs?: number } = {},
+    lastContactMs,
+  }: { voterState?: VoterState; asksWith?: typeof last; lastContactMs?: number } = {},
 ): string[] {
   const checker = new PreVotes(stickyMs, tickMs);
   const process = {};
-  if (heardMs !== undefined) checker.confirmed(process, { leader: "n3", term: 3, atMs: 10_000 - heardMs });
+  if (lastContactMs !== undefined)
+    checker.confirmed(process, { leader: "n3", term: 3, atMs: 10_000 - lastContactMs });
   checker.asked(process, "n2", 3, asksWith);
-  checker.answered(process, standing, "n2", isGranted, 10_000);
+  checker.answered(process, voterState, "n2", isGranted, 10_000);
   return checker.finish().map(({ text }) => text);
 }
 
@@ -36,25 +37,28 @@ test("a pre-vote goes by term and log where no leader with a majority was just h
   const behind = { term: 2, index: 9 };
   assert.deepEqual(answered(false, { asksWith: behind }), []);
   assert.match(answered(true, { asksWith: behind })[0]!, /whose term or log is out of date/);
-  assert.match(answered(true, { standing: { ...n1, term: 4 } })[0]!, /whose term or log is out of date/);
+  assert.match(answered(true, { voterState: { ...n1, term: 4 } })[0]!, /whose term or log is out of date/);
   assert.match(
-    answered(true, { standing: { ...n1, knowsMembers: false } })[0]!,
+    answered(true, { voterState: { ...n1, knowsMembers: false } })[0]!,
     /whose term or log is out of date/,
   );
 });
 
 test("who leads, or has just heard a leader with a majority, grants none", () => {
-  assert.deepEqual(answered(false, { heardMs: 100 }), []);
-  assert.match(answered(true, { heardMs: 100 })[0]!, /has just heard its leader/);
-  assert.match(answered(true, { standing: { ...n1, role: "leader", leaderId: "n1" } })[0]!, /just heard/);
+  assert.deepEqual(answered(false, { lastContactMs: 100 }), []);
+  assert.match(answered(true, { lastContactMs: 100 })[0]!, /has just heard its leader/);
+  assert.match(answered(true, { voterState: { ...n1, role: "leader", leaderId: "n1" } })[0]!, /just heard/);
   // The leader was heard long ago, or too close to the timeout to decide.
-  assert.deepEqual(answered(true, { heardMs: 600 }), []);
-  assert.match(answered(false, { heardMs: 600 })[0]!, /has no leader/);
-  for (const isGranted of [true, false]) assert.deepEqual(answered(isGranted, { heardMs: 505 }), []);
+  assert.deepEqual(answered(true, { lastContactMs: 600 }), []);
+  assert.match(answered(false, { lastContactMs: 600 })[0]!, /has no leader/);
+  for (const isGranted of [true, false]) assert.deepEqual(answered(isGranted, { lastContactMs: 505 }), []);
 });
 
 test("a leader that was given up, or is another one, binds nobody", () => {
-  assert.match(answered(false, { heardMs: 100, standing: { ...n1, leaderId: "n4" } })[0]!, /has no leader/);
+  assert.match(
+    answered(false, { lastContactMs: 100, voterState: { ...n1, leaderId: "n4" } })[0]!,
+    /has no leader/,
+  );
   const checker = new PreVotes(stickyMs, tickMs);
   const process = {};
   checker.confirmed(process, { leader: "n3", term: 3, atMs: 100 });
@@ -98,14 +102,14 @@ test("a leader that hears no majority leads no more", () => {
     for (let ms = fromMs; ms <= toMs; ms += 50) checker.leads(process, "n1", 2, voters, ms);
   };
   leadUntil(0, 300);
-  checker.heard(process, "n2", 2, 300);
+  checker.received(process, "n2", 2, 300);
   leadUntil(300, 600);
   assert.deepEqual(checker.finish(), []);
   // A response from another term does not count.
-  checker.heard(process, "n3", 1, 600);
+  checker.received(process, "n3", 1, 600);
   // After a pause, the leader has not checked its clock yet.
   leadUntil(2_000, 2_050);
-  checker.heard(process, "n2", 2, 2_050);
+  checker.received(process, "n2", 2, 2_050);
   leadUntil(2_060, 2_300);
   assert.deepEqual(checker.finish(), []);
   leadUntil(2_350, 2_500);
@@ -130,42 +134,42 @@ test("a leader commits by entries of its own term", () => {
 test("a leader's time goes with its monotonic clock, and never back", () => {
   const checker = new LeadersTime();
   const process = {};
-  const told = (upMs: number, timeMs: number, term = 3, sleptMs = 0) =>
-    checker.told(process, "n1", { term, timeMs, upMs, sleptMs });
-  told(0, 1_000);
-  told(100, 1_110);
-  told(200, 1_200);
+  const report = (upMs: number, timeMs: number, term = 3, sleptMs = 0) =>
+    checker.reported(process, "n1", { term, timeMs, upMs, sleptMs });
+  report(0, 1_000);
+  report(100, 1_110);
+  report(200, 1_200);
   // Time that passed under another leader is not checked.
-  told(300, 90_000, 5);
+  report(300, 90_000, 5);
   assert.deepEqual(checker.finish(), []);
-  told(400, 90_150, 5);
+  report(400, 90_150, 5);
   assert.match(checker.finish()[0]!.text, /^n1, which leads term 5, lets 150 ms pass in 100.0 ms/);
-  told(400, 90_149, 5);
+  report(400, 90_149, 5);
   assert.match(checker.finish()[1]!.text, /lets -1 ms pass in 0.0 ms/);
   // The machine sleeps. The node detects it immediately, then after a moment, and finally not at all.
-  told(10_400, 100_149, 5, 10_000);
-  told(20_400, 100_150, 5, 20_000);
-  told(20_401, 110_150, 5, 20_000);
+  report(10_400, 100_149, 5, 10_000);
+  report(20_400, 100_150, 5, 20_000);
+  report(20_401, 110_150, 5, 20_000);
   assert.equal(checker.finish().length, 2);
-  told(30_400, 110_151, 5, 30_000);
+  report(30_400, 110_151, 5, 30_000);
   assert.equal(checker.finish().length, 2);
-  told(30_403, 110_154, 5, 30_000);
+  report(30_403, 110_154, 5, 30_000);
   assert.match(checker.finish()[2]!.text, /lets 4 ms pass in 10002.0 ms/);
 });
 
 test("a wall clock is followed when it has stood for a while, and not before", () => {
   const checker = new WallTime();
   const process = {};
-  const told = (upMs: number, wallAheadMs: number, offMs = 0) =>
-    checker.told(process, "n1", { term: 3, wallAheadMs, clocks: [{ offMs, stoodMs: upMs - 10_000 }] });
-  told(9_000, 0);
-  told(11_000, 0, -60_000);
-  told(13_100, 60_000);
+  const report = (upMs: number, wallAheadMs: number, offMs = 0) =>
+    checker.reported(process, "n1", { term: 3, wallAheadMs, clocks: [{ offMs, stoodMs: upMs - 10_000 }] });
+  report(9_000, 0);
+  report(11_000, 0, -60_000);
+  report(13_100, 60_000);
   assert.deepEqual(checker.finish(), []);
   // The offset follows an earlier reading of the clock, not its current one.
-  told(10_500, 90_000, 30_000);
+  report(10_500, 90_000, 30_000);
   assert.deepEqual(checker.finish(), []);
-  told(10_500, 60_000);
+  report(10_500, 60_000);
   assert.match(checker.finish()[0]!.text, /^n1 follows a wall clock 500 ms after that was set/);
 });
 
@@ -209,9 +213,9 @@ test("who hands over takes nothing new, and gives up in time", () => {
 
 test("a member that is asked to campaign has all entries", () => {
   const checker = new Succession(3_000);
-  checker.told({ node: "n1", to: "n2", lastIndex: 9 }, 9);
+  checker.sentTimeoutNow({ node: "n1", to: "n2", lastIndex: 9 }, 9);
   assert.deepEqual(checker.finish(), []);
-  checker.told({ node: "n1", to: "n2", lastIndex: 9 }, 8);
+  checker.sentTimeoutNow({ node: "n1", to: "n2", lastIndex: 9 }, 8);
   assert.match(checker.finish()[0]!.text, /^n1 asked n2 to campaign at match index 8, but/);
 });
 

@@ -37,11 +37,11 @@ test("states at one index are the same, on every node and in every backup", () =
 
 test("a retried write is executed once, at the same index on all members", () => {
   const checkers = committedTo(1);
-  checkers.once.carriedOut({ node: "n1", index: 7, session: "3", sequence: 1 });
-  checkers.once.carriedOut({ node: "n2", index: 7, session: "3", sequence: 1 });
-  checkers.once.carriedOut({ node: "n2", index: 8, session: "3", sequence: 2 });
+  checkers.once.executedWrite({ node: "n1", index: 7, session: "3", sequence: 1 });
+  checkers.once.executedWrite({ node: "n2", index: 7, session: "3", sequence: 1 });
+  checkers.once.executedWrite({ node: "n2", index: 8, session: "3", sequence: 2 });
   assert.deepEqual(textsOf(checkers), []);
-  checkers.once.carriedOut({ node: "n2", index: 9, session: "3", sequence: 1 });
+  checkers.once.executedWrite({ node: "n2", index: 9, session: "3", sequence: 1 });
   assert.deepEqual(textsOf(checkers), [
     "Write 1 of session 3 was executed twice: at index 7 by n1, and at index 9 by n2.",
   ]);

@@ -2,7 +2,7 @@ import { limits } from "../../../src/base/limits.ts";
 import type { NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-interface Told {
+interface Reported {
   readonly term: Term;
   readonly timeMs: number;
   /** The machine's uptime including sleep, and how much of it was sleep. */
@@ -30,31 +30,31 @@ const noticeMs = 2;
 export class LeadersTime implements Checker {
   readonly name = "leaders-time";
   readonly #violations: Violations = new Violations(this.name);
-  readonly #told: WeakMap<object, Told> = new WeakMap();
+  readonly #reported: WeakMap<object, Reported> = new WeakMap();
   /** When each process first sent a time after a sleep that it had not yet detected. */
   readonly #wokeMs: WeakMap<object, number> = new WeakMap();
 
   /** Checks a cluster time that a leader sends to the other members. */
-  told(process: object, node: NodeId, told: Told): void {
-    const before = this.#told.get(process);
-    this.#told.set(process, told);
-    if (before === undefined || before.term !== told.term) return;
-    const passedMs = told.upMs - before.upMs;
-    const wentMs = told.timeMs - before.timeMs;
+  reported(process: object, node: NodeId, reported: Reported): void {
+    const before = this.#reported.get(process);
+    this.#reported.set(process, reported);
+    if (before === undefined || before.term !== reported.term) return;
+    const passedMs = reported.upMs - before.upMs;
+    const wentMs = reported.timeMs - before.timeMs;
     // Short sleeps are detected together once their sum exceeds the threshold, and the last of them is at
     // most that long too.
-    const unnoticedMs = told.sleptMs === 0 ? 0 : 2 * limits.sleepMsMin;
+    const unnoticedMs = reported.sleptMs === 0 ? 0 : 2 * limits.sleepMsMin;
     const isRight = wentMs >= 0 && Math.abs(wentMs - passedMs) <= passedMs * slew + roundingMs + unnoticedMs;
-    const wokeMs = this.#wokeMs.get(process) ?? told.upMs;
+    const wokeMs = this.#wokeMs.get(process) ?? reported.upMs;
     if (isRight) {
       this.#wokeMs.delete(process);
-    } else if (wentMs >= 0 && told.sleptMs > before.sleptMs && told.upMs - wokeMs < noticeMs) {
+    } else if (wentMs >= 0 && reported.sleptMs > before.sleptMs && reported.upMs - wokeMs < noticeMs) {
       // Check again with the leader's next message.
       this.#wokeMs.set(process, wokeMs);
-      this.#told.set(process, before);
+      this.#reported.set(process, before);
     } else {
       this.#violations.add(
-        `${node}, which leads term ${told.term}, lets ${wentMs} ms pass in ${passedMs.toFixed(1)} ms of its clock.`,
+        `${node}, which leads term ${reported.term}, lets ${wentMs} ms pass in ${passedMs.toFixed(1)} ms of its clock.`,
       );
     }
   }

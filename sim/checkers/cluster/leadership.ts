@@ -5,7 +5,7 @@ import { Lateness } from "./lateness.ts";
 interface Office {
   readonly term: Term;
   /** When the leader last heard from each other member, or first saw it as a voter. */
-  readonly heardMs: Map<NodeId, number>;
+  readonly lastContactMs: Map<NodeId, number>;
   /** Counts heartbeats sent without contact to a majority. */
   readonly lateness: Lateness;
   /** The highest commit index that the leader has announced. */
@@ -33,9 +33,9 @@ export class Leadership implements Checker {
   }
 
   /** Records a response from a follower. */
-  heard(process: object, from: NodeId, term: Term, atMs: number): void {
+  received(process: object, from: NodeId, term: Term, atMs: number): void {
     const office = this.#offices.get(process);
-    if (office?.term === term) office.heardMs.set(from, atMs);
+    if (office?.term === term) office.lastContactMs.set(from, atMs);
   }
 
   /** Checks a leader that sends a heartbeat. `marginMs` is what it currently adds to its timeouts. */
@@ -79,7 +79,7 @@ export class Leadership implements Checker {
   #officeOf(process: object, term: Term): Office {
     let office = this.#offices.get(process);
     if (office?.term !== term) {
-      office = { term, heardMs: new Map(), lateness: new Lateness(apartMs), commitIndex: -1 };
+      office = { term, lastContactMs: new Map(), lateness: new Lateness(apartMs), commitIndex: -1 };
       this.#offices.set(process, office);
     }
     return office;
@@ -87,7 +87,7 @@ export class Leadership implements Checker {
 
   /** Counts the voters that the leader has not heard from for too long. */
   #silent(
-    { heardMs }: Office,
+    { lastContactMs }: Office,
     node: NodeId,
     voters: readonly NodeId[],
     atMs: number,
@@ -96,8 +96,8 @@ export class Leadership implements Checker {
     let silent = 0;
     for (const voter of voters) {
       if (voter === node) continue;
-      const lastMs = heardMs.get(voter);
-      if (lastMs === undefined) heardMs.set(voter, atMs);
+      const lastMs = lastContactMs.get(voter);
+      if (lastMs === undefined) lastContactMs.set(voter, atMs);
       else if (atMs - lastMs > this.#mostMs + marginMs) silent++;
     }
     return silent;

@@ -46,7 +46,7 @@ export class MembersInForce implements Checker {
   /**
    * Checks the members that a node uses. Must be called after it was observed, with its whole log on disk.
    */
-  goesBy(observation: Observation, members: string): void {
+  usesConfiguration(observation: Observation, members: string): void {
     const { lastIndex, commitIndex } = observation;
     for (const stored of this.#stored)
       if (stored.index <= commitIndex && observation.termOf(stored.index) === stored.term)

@@ -3,7 +3,7 @@ import { simLimits } from "../../limits.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
 /** A session write that a node executed, as opposed to returning a stored reply. */
-export interface CarriedOut {
+export interface ExecutedWrite {
   readonly node: NodeId;
   readonly index: LogIndex;
   readonly session: string;
@@ -19,7 +19,7 @@ export class Once implements Checker {
   readonly #violations: Violations = new Violations(this.name);
   readonly #indexes: Map<string, { readonly index: LogIndex; readonly node: NodeId }> = new Map();
 
-  carriedOut({ node, index, session, sequence }: CarriedOut): void {
+  executedWrite({ node, index, session, sequence }: ExecutedWrite): void {
     const name = `${session}/${sequence}`;
     const first = this.#indexes.get(name);
     if (first === undefined) {

@@ -2,7 +2,7 @@ import type { EntryId, NodeId, Role, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
 /** The state of a process when it responds to a pre-vote. */
-export interface Standing {
+export interface VoterState {
   readonly node: NodeId;
   readonly role: Role;
   readonly term: Term;
@@ -108,22 +108,22 @@ export class PreVotes implements Checker {
   }
 
   /** Checks a pre-vote response that is being sent. */
-  answered(process: object, standing: Standing, to: NodeId, isGranted: boolean, atMs: number): void {
+  answered(process: object, voterState: VoterState, to: NodeId, isGranted: boolean, atMs: number): void {
     const memory = this.#memoryOf(process);
     const question = memory.asked.get(to);
     if (question === undefined) return;
     if (memory.open === to) memory.open = undefined;
     const forTerm = question.term + 1;
-    if (isGranted) this.#grantedBy(to, forTerm).add(standing.node);
-    const may = mayGrant(question, standing);
-    const isSticky = this.#isSticky(memory, standing, atMs);
+    if (isGranted) this.#grantedBy(to, forTerm).add(voterState.node);
+    const may = mayGrant(question, voterState);
+    const isSticky = this.#isSticky(memory, voterState, atMs);
     const whom = `${to} in term ${forTerm}`;
     if (isGranted && isSticky === true)
-      this.#says(standing, `would vote for ${whom}, and has just heard its leader`);
+      this.#says(voterState, `would vote for ${whom}, and has just heard its leader`);
     if (isGranted && may === false)
-      this.#says(standing, `would vote for ${whom}, whose term or log is out of date`);
+      this.#says(voterState, `would vote for ${whom}, whose term or log is out of date`);
     if (!isGranted && may === true && isSticky === false)
-      this.#says(standing, `would not vote for ${whom}, and has no leader with a majority`);
+      this.#says(voterState, `would not vote for ${whom}, and has no leader with a majority`);
   }
 
   /** Checks a candidate that requests votes outside a leadership transfer. */
@@ -142,7 +142,7 @@ export class PreVotes implements Checker {
    */
   #isSticky(
     { confirmation }: Memory,
-    { role, term, leaderId, marginMs = 0 }: Standing,
+    { role, term, leaderId, marginMs = 0 }: VoterState,
     atMs: number,
   ): boolean | undefined {
     if (role === "leader") return true;
@@ -168,7 +168,7 @@ export class PreVotes implements Checker {
     return granted;
   }
 
-  #says({ node, role, term }: Standing, what: string): void {
+  #says({ node, role, term }: VoterState, what: string): void {
     this.#violations.add(`${node}, ${role} in term ${term}, ${what}.`);
   }
 
@@ -182,7 +182,7 @@ function nameOf(candidate: NodeId, term: Term): string {
 }
 
 /** Whether term and log alone allow granting the pre-vote. */
-function mayGrant({ term, last }: Question, own: Standing): boolean | undefined {
+function mayGrant({ term, last }: Question, own: VoterState): boolean | undefined {
   if (term < own.term || !own.knowsMembers) return false;
   return own.last && covers(last, own.last);
 }

@@ -28,7 +28,7 @@ interface Asking {
   term: Term;
   request: number;
   /** The last request that got a response. A retransmission of it may still be waiting to be sent. */
-  told: number;
+  reported: number;
 }
 
 /**
@@ -74,7 +74,7 @@ export class ReadRounds implements Checker {
   /** Checks a request that is being sent or retransmitted. */
   asks(process: object, { from: node, request }: ReadQuestion, term: Term): void {
     const asking = this.#askingOf(process);
-    if (asking.term === term && request > asking.request && asking.told < asking.request)
+    if (asking.term === term && request > asking.request && asking.reported < asking.request)
       this.#violations.add(
         `${node} has asked the leader of term ${term} where to read, ${asking.request}, and asks ${request} without an answer.`,
       );
@@ -83,9 +83,9 @@ export class ReadRounds implements Checker {
   }
 
   /** Records the arrival of a response that is meant for this run of the process. */
-  isTold(process: object, request: number): void {
+  answered(process: object, request: number): void {
     const asking = this.#askingOf(process);
-    asking.told = Math.max(asking.told, request);
+    asking.reported = Math.max(asking.reported, request);
   }
 
   /** Records that the node knows no leader, which abandons its request. */
@@ -97,7 +97,7 @@ export class ReadRounds implements Checker {
   #askingOf(process: object): Asking {
     let asking = this.#asking.get(process);
     if (asking === undefined) {
-      asking = { term: 0, request: 0, told: 0 };
+      asking = { term: 0, request: 0, reported: 0 };
       this.#asking.set(process, asking);
     }
     return asking;

@@ -57,14 +57,14 @@ test("a member asks its next question when it has the answer to the one before",
     checker.asks(process, { from: "n2", boot: 1, request }, term);
   asks(1);
   asks(1);
-  checker.isTold(process, 1);
+  checker.answered(process, 1);
   asks(1);
   asks(2);
   asks(3, 4);
   checker.leaderGone(process);
   asks(4, 4);
   assert.deepEqual(textsOf(checker), []);
-  checker.isTold(process, 3);
+  checker.answered(process, 3);
   asks(5, 4);
   assert.deepEqual(textsOf(checker), [
     "n2 has asked the leader of term 4 where to read, 4, and asks 5 without an answer.",
@@ -96,21 +96,21 @@ test("a node goes by the members of the last configuration in its log, or of its
   checker.stored(5, 1, "abc");
   checker.stored(5, 2, "b");
   const n1 = new FakeNode("n1").append("1w 1w");
-  checker.goesBy(n1, "a");
-  checker.goesBy(n1.append("1c 1w 1d"), "abc");
-  checker.goesBy(n1.append("2d", 5).commit(4), "b");
+  checker.usesConfiguration(n1, "a");
+  checker.usesConfiguration(n1.append("1c 1w 1d"), "abc");
+  checker.usesConfiguration(n1.append("2d", 5).commit(4), "b");
   // If a node has compacted all configuration entries, the committed one applies.
-  checker.goesBy(new FakeNode("n2").append("1w 1w 1c 1w 2d 2w").compact(6).commit(6), "ab");
-  checker.goesBy(n1.commit(5), "b");
-  checker.goesBy(n1.append("2w").compact(6), "b");
-  checker.goesBy(new FakeNode("n3"), "");
+  checker.usesConfiguration(new FakeNode("n2").append("1w 1w 1c 1w 2d 2w").compact(6).commit(6), "ab");
+  checker.usesConfiguration(n1.commit(5), "b");
+  checker.usesConfiguration(n1.append("2w").compact(6), "b");
+  checker.usesConfiguration(new FakeNode("n3"), "");
   // So does one that was applied and compacted since the node was last observed.
   checker.stored(7, 2, "xy");
   checker.applied(7, "xy");
-  checker.goesBy(new FakeNode("n4").append("1w 1w 1c 1w 2d 2w 2y 2w").compact(8).commit(8), "xy");
+  checker.usesConfiguration(new FakeNode("n4").append("1w 1w 1c 1w 2d 2w 2y 2w").compact(8).commit(8), "xy");
   assert.deepEqual(textsOf(checker), []);
-  checker.goesBy(n1, "a");
-  checker.goesBy(n1, "");
+  checker.usesConfiguration(n1, "a");
+  checker.usesConfiguration(n1, "");
   assert.deepEqual(textsOf(checker), [
     "n1 (boot 1) goes by the members a; its log to 6 says b.",
     "n1 (boot 1) goes by the members (none); its log to 6 says b.",

@@ -57,7 +57,10 @@ export class Succession implements Checker {
   }
 
   /** Checks a leader that tells the target to campaign. `match` is the target's match index. */
-  told({ node, to, lastIndex }: Pick<HandingOver, "node" | "to" | "lastIndex">, match: LogIndex): void {
+  sentTimeoutNow(
+    { node, to, lastIndex }: Pick<HandingOver, "node" | "to" | "lastIndex">,
+    match: LogIndex,
+  ): void {
     if (match !== lastIndex)
       this.#violations.add(
         `${node} asked ${to} to campaign at match index ${match}, but its own log ends at ${lastIndex}.`,

@@ -2,7 +2,7 @@ import { limits } from "../../../src/base/limits.ts";
 import type { NodeId, Term } from "../../../src/raft/index.ts";
 import { type Checker, type Violation, Violations } from "../checker.ts";
 
-interface Told {
+interface Reported {
   readonly term: Term;
   /** By how much the state's wall time is ahead of cluster time. */
   readonly wallAheadMs: number;
@@ -28,15 +28,16 @@ const earlyMs = limits.wallClockSteadyMs / 3;
 export class WallTime implements Checker {
   readonly name = "wall-time";
   readonly #violations: Violations = new Violations(this.name);
-  readonly #told: WeakMap<object, Told> = new WeakMap();
+  readonly #reported: WeakMap<object, Reported> = new WeakMap();
 
   /** Checks the wall time offset that a leader currently has. */
-  told(process: object, node: NodeId, told: Told): void {
-    const before = this.#told.get(process);
-    this.#told.set(process, told);
-    if (before === undefined || before.term !== told.term || before.wallAheadMs === told.wallAheadMs) return;
+  reported(process: object, node: NodeId, reported: Reported): void {
+    const before = this.#reported.get(process);
+    this.#reported.set(process, reported);
+    if (before === undefined || before.term !== reported.term || before.wallAheadMs === reported.wallAheadMs)
+      return;
     // If no clock matches, the clocks were set again in the meantime.
-    const followed = told.clocks.filter(({ offMs }) => Math.abs(offMs) <= limits.wallClockOffMsMax);
+    const followed = reported.clocks.filter(({ offMs }) => Math.abs(offMs) <= limits.wallClockOffMsMax);
     const stoodMs = Math.max(...followed.map((clock) => clock.stoodMs));
     if (followed.length > 0 && stoodMs < limits.wallClockSteadyMs - earlyMs)
       this.#violations.add(`${node} follows a wall clock ${stoodMs.toFixed(0)} ms after that was set.`);

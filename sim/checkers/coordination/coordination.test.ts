@@ -5,7 +5,7 @@ import type { Checker } from "../checker.ts";
 import { ChangeLog } from "./change-log.ts";
 import { LeaseChecker } from "./leases.ts";
 import { TurnChecker } from "./turns.ts";
-import { type ToldChange, WatchChecker, WatchStream } from "./watches.ts";
+import { type DeliveredChange, WatchChecker, WatchStream } from "./watches.ts";
 
 function textsOf(checker: Checker): string[] {
   return checker.finish().map(({ text }) => text);
@@ -32,13 +32,13 @@ function logged(): ChangeLog {
   return log;
 }
 
-/** Returns the violations of a watch that starts at revision 2 and receives what `told` delivers. */
-function wrongWith(told: (stream: WatchStream, changes: readonly ToldChange[]) => void): string[] {
+/** Returns the violations of a watch that starts at revision 2 and receives what `delivered` delivers. */
+function wrongWith(delivered: (stream: WatchStream, changes: readonly DeliveredChange[]) => void): string[] {
   const log = logged();
   const checker = new WatchChecker(log);
   checker.begins(1);
   const stream = new WatchStream("c", checker, () => true, 2);
-  told(
+  delivered(
     stream,
     log.between(0, 9, () => true),
   );
@@ -48,29 +48,29 @@ function wrongWith(told: (stream: WatchStream, changes: readonly ToldChange[]) =
 test("a watch tells each change once, in order, and revisions whole", () => {
   assert.deepEqual(
     wrongWith((stream, changes) => {
-      stream.told(changes.slice(0, 3));
+      stream.delivered(changes.slice(0, 3));
       stream.knows(4);
       stream.ended(5);
       assert.equal(stream.isUpToDate, false);
-      stream.told(changes.slice(3));
+      stream.delivered(changes.slice(3));
       assert.equal(stream.isUpToDate, true);
     }),
     [],
   );
   const missed = ['c did not receive b at revision 2: nothing → "1".'];
   assert.deepEqual(
-    wrongWith((stream, [first]) => stream.told([first!])),
+    wrongWith((stream, [first]) => stream.delivered([first!])),
     missed,
   );
   assert.deepEqual(
     wrongWith((stream, changes) => {
-      stream.told(changes.slice(0, 2));
-      stream.told(changes.slice(1));
+      stream.delivered(changes.slice(0, 2));
+      stream.delivered(changes.slice(1));
     }),
     ['c has all changes before revision 3, but received b at revision 2: nothing → "1" again.'],
   );
   assert.deepEqual(
-    wrongWith((stream, changes) => stream.told(changes.toReversed())),
+    wrongWith((stream, changes) => stream.delivered(changes.toReversed())),
     [
       "c received changes in the order 5,3,2,2.",
       'c received b at revision 5: "1" → nothing, which never happened.',
@@ -78,7 +78,7 @@ test("a watch tells each change once, in order, and revisions whole", () => {
     ],
   );
   assert.deepEqual(
-    wrongWith((stream, [a, b]) => stream.told([a!, { ...b!, state: stateOf("9", 2) }])),
+    wrongWith((stream, [a, b]) => stream.delivered([a!, { ...b!, state: stateOf("9", 2) }])),
     ['c received b at revision 2: nothing → "9" instead of b at revision 2: nothing → "1".'],
   );
 });
@@ -90,7 +90,7 @@ test("a watch that ends names the next revision, and forgets only what an entry 
   );
   assert.deepEqual(
     wrongWith((stream, changes) => {
-      stream.told(changes.slice(0, 3));
+      stream.delivered(changes.slice(0, 3));
       stream.ended(3);
     }),
     ["c must resume from 3, but has already reached 4."],
@@ -159,26 +159,26 @@ test("an owner knows in time that its lease ends", () => {
 });
 
 /** Sets up a queue in which b waits after a. */
-function queue(): { log: ChangeLog; turns: TurnChecker; goes: (who: string) => void } {
+function queue(): { log: ChangeLog; turns: TurnChecker; leave: (who: string) => void } {
   const log = new ChangeLog();
   const turns = new TurnChecker(log, "q/");
   const change = (who: string, state: KeyState | undefined): void => {
     for (const one of log.add(log.last + 1, [{ key: `q/${who}`, state, event: "" }])) turns.changed(one);
   };
   for (const who of ["a", "b"]) change(who, stateOf(who, log.last + 1));
-  return { log, turns, goes: (who) => change(who, undefined) };
+  return { log, turns, leave: (who) => change(who, undefined) };
 }
 
 test("the first one of a queue has its turn, and later ones have higher tokens", () => {
-  const { turns, goes } = queue();
+  const { turns, leave } = queue();
   turns.begins("a", 1);
   turns.writes("a", 1);
-  goes("a");
+  leave("a");
   turns.begins("b", 2);
   turns.writes("b", 2);
   // The write arrives late and is rejected.
   turns.writes("a", 1);
-  goes("b");
+  leave("b");
   assert.deepEqual(textsOf(turns), []);
 });
 
@@ -189,15 +189,15 @@ test("who acts out of turn, or with a token that is not its own, is found", () =
     "b has its turn, and a is in front of it.",
     "q/a,q/b are left, and nobody waits for a turn any more.",
   ]);
-  const { turns, goes } = queue();
+  const { turns, leave } = queue();
   turns.begins("a", 5);
-  goes("a");
+  leave("a");
   turns.begins("b", 5);
   turns.begins("b", 4);
   turns.writes("b", 4);
   turns.writes("a", 5);
   turns.writes("b", 4);
-  goes("b");
+  leave("b");
   assert.deepEqual(textsOf(turns), [
     "b and a have the same token, 5.",
     "b has token 4 and a 5, but came later.",

@@ -3,7 +3,7 @@ import { type Checker, type Violation, Violations } from "../checker.ts";
 import { type ChangeLog, type LoggedChange, showState } from "./change-log.ts";
 
 /** A change as it was delivered to a client. */
-export type ToldChange = Pick<LoggedChange, "revision" | "key" | "state" | "previous">;
+export type DeliveredChange = Pick<LoggedChange, "revision" | "key" | "state" | "previous">;
 
 /** Compares the keys and changes that clients receive with the changes in the log. */
 export class WatchChecker implements Checker {
@@ -80,7 +80,7 @@ export class WatchStream {
   }
 
   /** Checks a batch of delivered changes, which must be complete revisions in order. */
-  told(changes: readonly ToldChange[]): void {
+  delivered(changes: readonly DeliveredChange[]): void {
     const last = changes.at(-1)!.revision;
     const isOrdered = changes.every(({ revision }, i) => revision >= (changes[i - 1]?.revision ?? 0));
     if (!isOrdered) this.#add(`received changes in the order ${changes.map(({ revision }) => revision)}`);
@@ -116,18 +116,18 @@ export class WatchStream {
     this.next = Math.max(this.next, oldest);
   }
 
-  #compare(changes: readonly ToldChange[], last: number): void {
+  #compare(changes: readonly DeliveredChange[], last: number): void {
     const expected = this.#checker.log.between(this.next, last, this.#isWanted);
-    const told = new Map(changes.map((change) => [nameOf(change), change]));
-    if (told.size < changes.length) this.#add(`received a change of revision ${last} twice`);
+    const delivered = new Map(changes.map((change) => [nameOf(change), change]));
+    if (delivered.size < changes.length) this.#add(`received a change of revision ${last} twice`);
     for (const change of expected) {
-      const found = told.get(nameOf(change));
+      const found = delivered.get(nameOf(change));
       if (found === undefined) this.#add(`did not receive ${show(change)}`);
       else if (!isSame(found.state, change.state) || !isSame(found.previous, change.previous))
         this.#add(`received ${show(found)} instead of ${show(change)}`);
-      told.delete(nameOf(change));
+      delivered.delete(nameOf(change));
     }
-    for (const change of told.values()) this.#add(`received ${show(change)}, which never happened`);
+    for (const change of delivered.values()) this.#add(`received ${show(change)}, which never happened`);
   }
 
   #missing(upTo: number, what: string): void {
@@ -140,7 +140,7 @@ export class WatchStream {
   }
 }
 
-function nameOf({ revision, key }: ToldChange): string {
+function nameOf({ revision, key }: DeliveredChange): string {
   return `${revision} ${key}`;
 }
 
@@ -148,6 +148,6 @@ function isSame(a: KeyState | undefined, b: KeyState | undefined): boolean {
   return showState(a) === showState(b) && (a === undefined || a.value.equals(b!.value));
 }
 
-function show({ revision, key, state, previous }: ToldChange): string {
+function show({ revision, key, state, previous }: DeliveredChange): string {
   return `${key} at revision ${revision}: ${showState(previous)} → ${showState(state)}`;
 }

@@ -104,13 +104,13 @@ function groupStateOf(engine: Engine): GroupState {
   const all = askEngine(engine, "XRANGE", streamKey, "-", "+") as readonly StreamEntry[];
   const groups = askEngine(engine, "XINFO", "GROUPS", streamKey);
   if (!Array.isArray(groups) || groups.length === 0) return { left: all.map(textOf), pending: [] };
-  const facts = groups[0] as readonly string[];
-  const last = facts[facts.indexOf("last-delivered-id") + 1]!;
+  const groupInfo = groups[0] as readonly string[];
+  const last = groupInfo[groupInfo.indexOf("last-delivered-id") + 1]!;
   const many = String(all.length + 1);
   const pending = askEngine(engine, "XPENDING", streamKey, groupName, "-", "+", many) as readonly string[][];
   const ids = new Set(pending.map(([id]) => id));
   return {
-    left: all.filter(([id]) => isBehind(id, last)).map(textOf),
+    left: all.filter(([id]) => isAfter(id, last)).map(textOf),
     pending: all.filter(([id]) => ids.has(id)).map(textOf),
   };
 }
@@ -120,7 +120,7 @@ function textOf([, [, value]]: StreamEntry): string {
 }
 
 /** Whether the stream id `id` comes after `other`. Ids have the form TIME-SEQUENCE. */
-function isBehind(id: string, other: string): boolean {
+function isAfter(id: string, other: string): boolean {
   const [time = 0, number = 0] = id.split("-").map(Number);
   const [otherTime = 0, otherNumber = 0] = other.split("-").map(Number);
   return time > otherTime || (time === otherTime && number > otherNumber);

@@ -16,7 +16,7 @@ export interface CallerParts {
 
 const sessionMs = 60_000;
 /** The timeout, in addition to the time for which a command may block. */
-const patienceMs = 2_000;
+const timeoutMs = 2_000;
 const retryMs = 200;
 /**
  * Errors of a command that was executed or never will be. After any other error, the same sequence number is
@@ -67,9 +67,9 @@ export class NumberedCalls {
   async once(words: readonly RequestArgument[], waitMs: number): Promise<Reply> {
     const { client, random, hosts } = this.#parts;
     const node = `${random.pick(hosts)}:${clientPort}`;
-    const connection = await client().acquire({ node, timeout: patienceMs });
+    const connection = await client().acquire({ node, timeout: timeoutMs });
     try {
-      return await connection.send(words, { timeout: waitMs + patienceMs });
+      return await connection.send(words, { timeout: waitMs + timeoutMs });
     } finally {
       connection.release();
     }

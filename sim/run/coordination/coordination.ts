@@ -39,8 +39,8 @@ export class Coordination implements Team {
     });
   }
 
-  follow(life: NodeProcess): void {
-    this.#feed.follow(life);
+  follow(nodeProcess: NodeProcess): void {
+    this.#feed.follow(nodeProcess);
   }
 
   get waitsFor(): string | undefined {

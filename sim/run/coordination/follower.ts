@@ -5,7 +5,7 @@ import type { ChangeLog } from "../../checkers/coordination/change-log.ts";
 import type { WatchChecker } from "../../checkers/coordination/watches.ts";
 import { Program, type ProgramParts } from "../programs/program.ts";
 
-interface Told {
+interface Delivered {
   readonly revision: number;
   readonly text: string;
 }
@@ -20,7 +20,7 @@ export class Follower extends Program {
   /** The next revision that the watch must deliver. */
   #next = 0;
   /** The changes delivered for the latest revision, of which more may follow. */
-  #told: Told[] = [];
+  #delivered: Delivered[] = [];
 
   constructor(parts: ProgramParts, watches: WatchChecker) {
     super(parts);
@@ -33,7 +33,7 @@ export class Follower extends Program {
     this.isLeaving = true;
     this.process.resume();
     const { log } = this.#watches;
-    if (this.#expected(log, log.last).length === this.#told.length) this.end.abort();
+    if (this.#expected(log, log.last).length === this.#delivered.length) this.end.abort();
     else this.process.after(lookMs, () => this.leave());
   }
 
@@ -41,7 +41,7 @@ export class Follower extends Program {
     const reading = await readKeys<Buffer>(this.client, this.#prefix, { as: "bytes" });
     this.#watches.read(this.name, this.#isWanted, reading.revision, valuesOf(reading.entries));
     this.#next = reading.revision + 1;
-    this.#told = [];
+    this.#delivered = [];
     const options = { since: reading.revision, signal: this.end.signal, as: "bytes" } as const;
     try {
       for await (const { key, type, value, previous, revision } of new KeyWatch<Buffer>(
@@ -49,12 +49,12 @@ export class Follower extends Program {
         this.#prefix,
         options,
       )) {
-        if (revision !== this.#told[0]?.revision) this.#judge();
-        this.#told.push({ revision, text: textOf(key, type === "set" ? value : null, previous) });
+        if (revision !== this.#delivered[0]?.revision) this.#judge();
+        this.#delivered.push({ revision, text: textOf(key, type === "set" ? value : null, previous) });
       }
     } catch (error) {
       const isForgotten = error instanceof KvClientError && error.code === "COMPACTED";
-      const from = Math.max(this.#next, (this.#told[0]?.revision ?? 0) + 1);
+      const from = Math.max(this.#next, (this.#delivered[0]?.revision ?? 0) + 1);
       if (isForgotten && !this.#watches.mayForget(from))
         this.#watches.add(`${this.name} was notified that revision ${from} is compacted`);
       throw error;
@@ -74,11 +74,11 @@ export class Follower extends Program {
   /** Checks the changes of a revision once all of them have been delivered. */
   #judge(): void {
     const { name } = this;
-    const told = this.#told.splice(0);
-    if (told.length === 0) return;
-    const { revision } = told[0]!;
+    const delivered = this.#delivered.splice(0);
+    if (delivered.length === 0) return;
+    const { revision } = delivered[0]!;
     const expected = this.#expected(this.#watches.log, revision).sort();
-    const found = told.map(({ text }) => text).sort();
+    const found = delivered.map(({ text }) => text).sort();
     if (revision < this.#next)
       this.#watches.add(
         `${name} has all changes before revision ${this.#next}, but received ${revision} again`,

@@ -85,13 +85,13 @@ export class SimWatcher {
   #connect(): void {
     const { scheduler, nodes, checker } = this.#parts;
     const random = this.#random;
-    const life = random.pick(nodes).alive;
-    if (life?.server === undefined || !life.isServing || life.isClosing) return;
+    const nodeProcess = random.pick(nodes).alive;
+    if (nodeProcess?.server === undefined || !nodeProcess.isServing || nodeProcess.isClosing) return;
     if (this.#stream === undefined && random.chance(0.5) && !this.#isLeaving) {
       const next = Math.max(1, checker.log.last + random.pick([-100, -10, 1, 10]));
       this.#stream = this.#streamFrom(next);
     }
-    const session = new Session(life, scheduler, random, (message) => {
+    const session = new Session(nodeProcess, scheduler, random, (message) => {
       if (this.#session === session) this.#take(message);
     });
     this.#session = session;
@@ -105,7 +105,7 @@ export class SimWatcher {
   #take(message: Message): void {
     if (message.type === "begun") this.#stream ??= this.#streamFrom(message.revision + 1);
     const stream = this.#stream;
-    if (message.type === "changes") stream!.told(message.batch.changes.map(textual));
+    if (message.type === "changes") stream!.delivered(message.batch.changes.map(textual));
     else if (message.type === "upTo") stream?.knows(message.revision);
     else if (message.type === "end") this.#ended(message.end);
   }
@@ -121,30 +121,35 @@ export class SimWatcher {
 
 /** A watch on one member. It ends with a close that both sides see, or when the member's process dies. */
 class Session implements Watcher {
-  readonly #life: NodeProcess;
+  readonly #nodeProcess: NodeProcess;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
-  readonly #tell: (message: Message) => void;
+  readonly #notify: (message: Message) => void;
   #watch: Watch | undefined;
   #hasEnded = false;
   #isClosed = false;
   /** The arrival time of the last message, which keeps deliveries in order. */
   #arrivesMs = 0;
 
-  constructor(life: NodeProcess, scheduler: Scheduler, random: Prng, tell: (message: Message) => void) {
-    this.#life = life;
+  constructor(
+    nodeProcess: NodeProcess,
+    scheduler: Scheduler,
+    random: Prng,
+    notify: (message: Message) => void,
+  ) {
+    this.#nodeProcess = nodeProcess;
     this.#scheduler = scheduler;
     this.#random = random;
-    this.#tell = tell;
+    this.#notify = notify;
   }
 
   get isOver(): boolean {
-    return this.#hasEnded || this.#isClosed || !this.#life.process.isAlive;
+    return this.#hasEnded || this.#isClosed || !this.#nodeProcess.process.isAlive;
   }
 
   begin(range: KeyRange, from: number): void {
     this.#reach(() => {
-      this.#watch = this.#life.server!.watches.watch(range, from, this);
+      this.#watch = this.#nodeProcess.server!.watches.watch(range, from, this);
     });
   }
 
@@ -157,7 +162,9 @@ class Session implements Watcher {
 
   close(): void {
     this.#isClosed = true;
-    this.#scheduler.after(drawMs(this.#random, delay), () => this.#life.reach(() => this.#watch?.close()));
+    this.#scheduler.after(drawMs(this.#random, delay), () =>
+      this.#nodeProcess.reach(() => this.#watch?.close()),
+    );
   }
 
   begun(revision: number): void {
@@ -180,7 +187,7 @@ class Session implements Watcher {
   }
 
   #reach(task: () => void): void {
-    this.#life.reach(() => {
+    this.#nodeProcess.reach(() => {
       if (!this.#isClosed) task();
     });
   }
@@ -190,7 +197,7 @@ class Session implements Watcher {
     this.#scheduler.at(this.#arrivesMs, () => {
       if (this.isOver) return;
       if (message.type === "end") this.#hasEnded = true;
-      this.#tell(message);
+      this.#notify(message);
     });
   }
 }

@@ -23,7 +23,7 @@ export interface ProgramCounts {
 export interface Team {
   programOf(i: number, parts: ProgramParts): Program | SimWatcher;
   /** Called when a node's process has created its engine and has not executed anything yet. */
-  follow(life: NodeProcess): void;
+  follow(nodeProcess: NodeProcess): void;
   /** Why the run cannot end yet although all programs have ended, or undefined if it can. */
   readonly waitsFor: string | undefined;
   /**
@@ -83,13 +83,13 @@ export class Programs {
   }
 
   /** Creates the server of a node's process that has just created its engine. */
-  opened(life: NodeProcess): Server {
-    for (const [team, count] of this.#teams) if (count > 0 && !life.isStray) team.follow(life);
-    return serverOf(life, this.#sockets, { historyBytesMax: this.#historyBytesMax });
+  opened(nodeProcess: NodeProcess): Server {
+    for (const [team, count] of this.#teams) if (count > 0 && !nodeProcess.isStray) team.follow(nodeProcess);
+    return serverOf(nodeProcess, this.#sockets, { historyBytesMax: this.#historyBytesMax });
   }
 
-  died(life: NodeProcess): void {
-    this.#sockets.left(life.process);
+  died(nodeProcess: NodeProcess): void {
+    this.#sockets.left(nodeProcess.process);
   }
 
   /** Starts the programs. Must be called after the nodes were added. */

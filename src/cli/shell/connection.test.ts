@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BadServer } from "../../../test/support/clients/bad-server.ts";
-import type { Said } from "../../../test/support/clients/replies.ts";
+import type { MockReply } from "../../../test/support/clients/replies.ts";
 import { parseAddress } from "../../base/address.ts";
 import type { Target } from "../target.ts";
 import { ShellConnection } from "./connection.ts";
 
 /** A connection to a server that never answers HANG. */
 
-const nothing: Promise<Said> = new Promise(() => {});
+const nothing: Promise<MockReply> = new Promise(() => {});
 const words = (text: string): Buffer[] => text.split(" ").map((word) => Buffer.from(word));
 
 function targetOf(...servers: readonly BadServer[]): Target {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { carryOut, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
+import { execute, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
 import { clientWithTimeLimit, EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { withLimits } from "../../../test/support/with-limits.ts";
 import { stepsPerChange } from "../costs.ts";
@@ -16,9 +16,9 @@ function filled(client: EngineClient): EngineClient {
 
 /** Returns the steps that a transaction of one command counts. */
 function stepsOf({ engine }: EngineClient, words: Words): number {
-  carryOut(engine, itemOf([]));
+  execute(engine, itemOf([]));
   const all = engine.budget.stepsLeft(false);
-  assert.match(carryOut(engine, itemOf([words])), /^\*1\r\n[^-]/);
+  assert.match(execute(engine, itemOf([words])), /^\*1\r\n[^-]/);
   return all - engine.budget.stepsLeft(false);
 }
 
@@ -42,14 +42,14 @@ test("searches count towards the time limit of a transaction and of a script", (
   ] as const) {
     const repeated = Array.from({ length: 100 }, () => ["SMISMEMBER", key, ...members]);
     for (const commands of [repeated, [["EVAL", script, 1, key, ...members]]])
-      assert.match(carryOut(filled(clientWithTimeLimit(40)).engine, itemOf(commands)), reply);
+      assert.match(execute(filled(clientWithTimeLimit(40)).engine, itemOf(commands)), reply);
   }
 });
 
 test("a transaction that release 0.1.0 accepts fits into the lowest time limit", () => {
   const { engine } = filled(clientWithTimeLimit(1));
-  assert.match(carryOut(engine, itemOf(Array(50).fill(lookups))), /^\*50\r\n/);
-  assert.match(carryOut(engine, itemOf(Array(100).fill(lookups))), /^-EXECABORT.* takes longer than 20 ms/);
+  assert.match(execute(engine, itemOf(Array(50).fill(lookups))), /^\*50\r\n/);
+  assert.match(execute(engine, itemOf(Array(100).fill(lookups))), /^-EXECABORT.* takes longer than 20 ms/);
 });
 
 test("searches do not count towards the memory that a transaction holds", () => {
@@ -57,8 +57,8 @@ test("searches do not count towards the memory that a transaction holds", () => 
   const increment = ["ZINCRBY", "zset", 1, members[0]!];
   const steps = stepsOf(client, increment);
   withLimits({ transactionWriteWorkMax: 0.6 * steps }, () => {
-    assert.match(carryOut(client.engine, itemOf([increment])), /^\*1\r\n/);
-    assert.match(carryOut(client.engine, itemOf([increment, increment])), /held for a rollback/);
+    assert.match(execute(client.engine, itemOf([increment])), /^\*1\r\n/);
+    assert.match(execute(client.engine, itemOf([increment, increment])), /held for a rollback/);
   });
 });
 

@@ -5,8 +5,8 @@ import {
   addAllCollections,
   addCollections,
   budgetMs,
-  carryOut,
   commandsMax,
+  execute,
   filled,
   itemOf,
   makers,
@@ -66,7 +66,7 @@ test("10,000 typical commands fit into the lowest time limit", () => {
   for (const [what, make] of [...Object.entries(ordinary), ...plain]) {
     addCollections(engine, make(0));
     const queued = Array.from({ length: commandsMax }, (_, i) => make(i));
-    assert.match(carryOut(engine, itemOf(queued)), /^\*10000\r\n/, what);
+    assert.match(execute(engine, itemOf(queued)), /^\*10000\r\n/, what);
   }
 });
 
@@ -75,7 +75,7 @@ test("until all members support the work limit, a transaction is executed howeve
   assert.ok(engine.version < introducedIn.boundedTransactions);
   engine.advance(1_700_000_000_000, 0);
   const large = Buffer.alloc(limitsOf(1).elementBytesMax, "v");
-  carryOut(engine, itemOf([["SET", "large", large]]));
+  execute(engine, itemOf([["SET", "large", large]]));
   const copies = Array.from({ length: 4 }, (_, i): Words => ["COPY", "large", `copy:${i}`]);
   // So the member that receives it from a client does a trial run before proposing it.
   const before = [dump(engine), stateHash(engine)];
@@ -83,7 +83,7 @@ test("until all members support the work limit, a transaction is executed howeve
   assert.equal(engine.executor.staysInBounds(exec, itemOf(copies)), false);
   assert.equal(engine.executor.staysInBounds(exec, itemOf(copies.slice(2))), true);
   assert.deepEqual([dump(engine), stateHash(engine)], before);
-  assert.match(carryOut(engine, itemOf(copies)), /^\*4\r\n/);
+  assert.match(execute(engine, itemOf(copies)), /^\*4\r\n/);
 });
 
 test("transactions that flush databases retain no memory", () => {
@@ -91,7 +91,7 @@ test("transactions that flush databases retain no memory", () => {
   const pages = new Set<number>();
   for (let i = 0; i < 300; i++) {
     const value = Buffer.alloc(2_000, "v");
-    carryOut(
+    execute(
       engine,
       itemOf([["FLUSHDB"], ["SET", "a", value], ["FLUSHALL"], ["SET", "b", value], ["SWAPDB", 0, 1]]),
     );
@@ -126,7 +126,7 @@ test("a rolled-back transaction changes nothing, including in an image in progre
       const isTooMuch = chance.percent(60);
       const queued: Words[] = Array.from({ length: 1 + chance.below(20) }, () => anyWrite(chance));
       if (isTooMuch) queued.push(["SET", "long", long], tooMuch, tooMuch, tooMuch);
-      const reply = carryOut(engine, itemOf(queued));
+      const reply = execute(engine, itemOf(queued));
       if (reply.startsWith("-EXECABORT")) {
         undone++;
         assert.equal(firstDifference(dump(engine), before[0]), undefined, `round ${round}`);
@@ -166,7 +166,7 @@ test("whether a transaction is rolled back does not depend on how a member obtai
         ["GET", "k"],
       ]);
     });
-    const replies = [one, other].map(({ engine }) => carryOut(engine, itemOf(queued)));
+    const replies = [one, other].map(({ engine }) => execute(engine, itemOf(queued)));
     assert.equal(replies[0], replies[1], `round ${round}`);
     verdicts.add(replies[0]!.startsWith("-"));
   }

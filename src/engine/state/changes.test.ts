@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../test/support/chance.ts";
-import { carryOut, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
+import { execute, itemOf, type Words } from "../../../test/support/engine/costly-transactions.ts";
 import { dump } from "../../../test/support/engine/dump.ts";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
@@ -39,7 +39,7 @@ test("every key change is reported with its revision, and nothing else is", () =
     if (chance.percent(5)) {
       client.now += chance.below(60);
       engine.advance(client.now, 100);
-    } else if (writes.length > 0) carryOut(engine, itemOf(writes as Words[]));
+    } else if (writes.length > 0) execute(engine, itemOf(writes as Words[]));
     else client.run(...anyWrite(chance));
     const changes = heard.splice(0);
     const whole = new Set(changes.filter(({ key }) => key === undefined).map(({ db }) => String(db)));
@@ -63,7 +63,7 @@ test("a rolled-back transaction reports nothing, and neither does a write withou
   client.run("SET", "long", "ab".repeat(1_000));
   heard.length = 0;
   const lengthy: Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);
-  assert.match(carryOut(client.engine, itemOf([["SET", "a", "1"], ...lengthy])), /^-EXECABORT/);
+  assert.match(execute(client.engine, itemOf([["SET", "a", "1"], ...lengthy])), /^-EXECABORT/);
   client.run("SET", "b", "1");
   assert.deepEqual(
     heard.map(({ key, event }) => `${event} ${key}`),

@@ -1,10 +1,13 @@
 import { once } from "node:events";
 import net from "node:net";
 import { COMMAND, RequestDecoder } from "../../../src/protocol/request-decoder.ts";
-import { encodeReply, type Said } from "./replies.ts";
+import { encodeReply, type MockReply } from "./replies.ts";
 
 /** Handles one command of a `BadServer`. It may return a reply, return nothing, or manipulate the socket. */
-export type Answer = (words: readonly string[], socket: net.Socket) => Said | Promise<Said> | undefined;
+export type Answer = (
+  words: readonly string[],
+  socket: net.Socket,
+) => MockReply | Promise<MockReply> | undefined;
 
 /** A mock server whose replies the test chooses. HELLO gets a default reply unless the test returns one. */
 export class BadServer implements AsyncDisposable {
@@ -62,7 +65,7 @@ export class BadServer implements AsyncDisposable {
     let bytes: Buffer = Buffer.alloc(0);
     /** The chain of delayed replies, which keeps later replies in order. */
     let line: Promise<void> | undefined;
-    const say = (said: Said | undefined): void => {
+    const say = (said: MockReply | undefined): void => {
       if (said !== undefined) socket.write(encodeReply(said));
     };
     socket.on("data", (chunk) => {

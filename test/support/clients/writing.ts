@@ -42,7 +42,7 @@ export class Writing {
   }
 
   /** Resolves after `count` more writes are acknowledged. */
-  async goesOn(count: number): Promise<void> {
+  async progresses(count: number): Promise<void> {
     const goal = this.acknowledged + count;
     while (this.acknowledged < goal && !this.#isOver && this.errors.length === 0) await pause();
   }

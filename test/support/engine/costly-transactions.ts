@@ -26,7 +26,7 @@ export function itemOf(queued: readonly Words[]): Arguments {
 }
 
 /** Executes a transaction and returns the first 200 bytes of its reply. */
-export function carryOut(engine: Engine, item: Arguments): string {
+export function execute(engine: Engine, item: Arguments): string {
   const out = new ReplyWriter();
   applyTransaction(engine.executor, item, out, () => {});
   return out.buffer.toString("latin1", 0, Math.min(out.length, 200));
@@ -48,21 +48,21 @@ export function filled(words: Words = []): Engine {
   engine.raiseVersion(engineVersionMax);
   engine.advance(1_700_000_000_000, 0);
   const small = Array.from({ length: 10_000 }, (_, i) => [key(i), "v".repeat(32)]);
-  carryOut(engine, itemOf([["MSET", ...small.flat()]]));
-  carryOut(engine, itemOf([["MSET", "a", "ab".repeat(1_000), "b", "ba".repeat(1_000)]]));
-  carryOut(engine, itemOf([["SET", "far", "1e4900"]]));
+  execute(engine, itemOf([["MSET", ...small.flat()]]));
+  execute(engine, itemOf([["MSET", "a", "ab".repeat(1_000), "b", "ba".repeat(1_000)]]));
+  execute(engine, itemOf([["SET", "far", "1e4900"]]));
   for (let part = 0; part < 2; part++) {
     const fields = Array.from({ length: 10_000 }, (_, i) => [`f${part * 10_000 + i}`, "value"]);
-    carryOut(engine, itemOf([["HSET", "hash", ...fields.flat()]]));
+    execute(engine, itemOf([["HSET", "hash", ...fields.flat()]]));
   }
   const elements = Array.from({ length: 5_000 }, (_, i) => i);
-  carryOut(engine, itemOf([["PFADD", "sparse", ...elements.slice(0, 1_000)]]));
-  carryOut(engine, itemOf([["PFADD", "dense", ...elements]]));
+  execute(engine, itemOf([["PFADD", "sparse", ...elements.slice(0, 1_000)]]));
+  execute(engine, itemOf([["PFADD", "dense", ...elements]]));
   for (const [name, size] of Object.entries(values)) {
-    carryOut(engine, itemOf([["SET", name, Buffer.alloc(size, "v")]]));
+    execute(engine, itemOf([["SET", name, Buffer.alloc(size, "v")]]));
   }
   if (words.includes("huge"))
-    carryOut(engine, itemOf([["SET", "huge", Buffer.alloc(limits.valueBytesMax, "v")]]));
+    execute(engine, itemOf([["SET", "huge", Buffer.alloc(limits.valueBytesMax, "v")]]));
   engine.scriptTime.setLimit(budgetMs);
   return engine;
 }
@@ -100,7 +100,7 @@ function long(number: number): string {
 export function addCollections(engine: Engine, words: Words): void {
   for (const [name, make] of Object.entries(collections)) {
     if (!words.includes(name)) continue;
-    for (let part = 0; part < parts; part++) carryOut(engine, itemOf([make(part * perPart)]));
+    for (let part = 0; part < parts; part++) execute(engine, itemOf([make(part * perPart)]));
   }
 }
 
@@ -236,6 +236,6 @@ function longest(make: (i: number) => Words): Arguments {
 export function shareOfTime(make: (i: number) => Words, engine: Engine = filled(make(0))): number {
   const item = longest(make);
   const startMs = workedMs();
-  carryOut(engine, item);
+  execute(engine, item);
   return (workedMs() - startMs) / engine.scriptTime.limitMs;
 }

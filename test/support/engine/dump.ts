@@ -24,9 +24,9 @@ export function dump(engine: Engine): string[] {
       const bytes = bytesOf(arena, handle);
       const key = bytes.toString("latin1", start, keyEnd);
       const value = bytes.toString("latin1", keyEnd, keyEnd + valueLength(arena, handle));
-      const facts = [deadlineOf, createdOf, modifiedOf, versionOf].map((of) => of(arena, handle));
+      const metadata = [deadlineOf, createdOf, modifiedOf, versionOf].map((of) => of(arena, handle));
       const mark = isRaw(arena, handle) ? "raw" : isEtcdKey(arena, handle) ? "etcd" : "";
-      lines.push(`${db} ${key} ${facts.join(" ")} ${mark} ${value}`);
+      lines.push(`${db} ${key} ${metadata.join(" ")} ${mark} ${value}`);
     });
   }
   return [`revision ${engine.revision} time ${Math.max(0, engine.now)}`, ...lines.sort()];

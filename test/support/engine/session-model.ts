@@ -44,8 +44,8 @@ export class SessionModel {
     return isThere ? "1" : "0";
   }
 
-  /** Models SESSION ID. Calls `carryOut` if the write is to be applied. */
-  numbered(id: number, sequence: number, low: number, carryOut: () => string): string {
+  /** Models SESSION ID. Calls `execute` if the write is to be applied. */
+  numbered(id: number, sequence: number, low: number, execute: () => string): string {
     if (low < 1 || sequence < low)
       return "-ERR the sequence of a write is not below the lowest outstanding one, which is 1 at least";
     const session = this.#find(id);
@@ -58,7 +58,7 @@ export class SessionModel {
     if (kept !== undefined) return kept;
     if (sequence < session.low)
       return `-OUTDATED_SEQUENCE the session has done with what is below ${session.low}: write ${sequence} is not applied now, and may have been before`;
-    const reply = carryOut();
+    const reply = execute();
     session.replies.set(sequence, reply);
     return reply;
   }

@@ -44,7 +44,7 @@ export interface Scene {
   /** The number of learners, numbered after the voters. */
   readonly learners?: number;
   /** The number of running nodes with an empty configuration, numbered after the learners. */
-  readonly strangers?: number;
+  readonly nonMembers?: number;
   /** The initial log of each member, as the terms of its entries from index 1 on. */
   readonly logs?: Readonly<Record<NodeId, readonly Term[]>>;
   /** The initial term and vote of each member. The default is the term of its last entry, and no vote. */
@@ -79,10 +79,10 @@ export class Cluster {
   readonly #members: Map<NodeId, Member> = new Map();
 
   constructor(scene: Scene) {
-    const { voters, learners = 0, strangers = 0 } = scene;
+    const { voters, learners = 0, nonMembers = 0 } = scene;
     const configuration = membersNamed(voters, learners);
     for (const { id } of configuration.members) this.#add(id, configuration, scene);
-    for (let i = 1; i <= strangers; i++) this.#add(`n${voters + learners + i}`, emptyConfiguration, scene);
+    for (let i = 1; i <= nonMembers; i++) this.#add(`n${voters + learners + i}`, emptyConfiguration, scene);
   }
 
   #add(id: NodeId, configuration: Configuration, { logs, hardStates, config, onReady }: Scene): void {

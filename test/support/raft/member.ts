@@ -61,7 +61,7 @@ export class Member {
 
   /** Processes every `Ready` that the node has. */
   turn(): void {
-    for (let ready = this.node.ready(); ready !== undefined; ready = this.node.ready()) this.#carryOut(ready);
+    for (let ready = this.node.ready(); ready !== undefined; ready = this.node.ready()) this.#execute(ready);
   }
 
   finishWrite(): boolean {
@@ -110,7 +110,7 @@ export class Member {
     return new this.#core.RawNode({ ...this.#config, boot: this.#boot }, this.disk.restored());
   }
 
-  #carryOut(ready: Ready): void {
+  #execute(ready: Ready): void {
     if (ready.write !== undefined) this.disk.pending.push(ready.write);
     this.#witness.ready(this, ready);
     for (const { to, from } of ready.loads) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
-import { carryOut, itemOf, type Words } from "../../../../test/support/engine/costly-transactions.ts";
+import { execute, itemOf, type Words } from "../../../../test/support/engine/costly-transactions.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../../test/support/engine/random-writes.ts";
 import { withLimits } from "../../../../test/support/with-limits.ts";
@@ -80,7 +80,7 @@ function write(client: EngineClient, chance: Chance): void {
   if (share < 60) client.run(...anyWrite(chance));
   else if (share < 70) client.run("ETCD", "LEASEGRANT", leaseRequest(id, 1));
   else if (share < 85) client.run("ETCD", "PUT", leasedPut(key, id));
-  else carryOut(client.engine, itemOf(Array.from({ length: 4 }, () => anyWrite(chance) as Words)));
+  else execute(client.engine, itemOf(Array.from({ length: 4 }, () => anyWrite(chance) as Words)));
 }
 
 const tooMuch: readonly Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);
@@ -103,7 +103,7 @@ for (const seed of [1, 2, 3]) {
         const writes = Array.from({ length: 3 }, () => anyWrite(chance) as Words);
         const before = stateHash(engine);
         const item = itemOf([...writes, ["SET", "long", "ab".repeat(1_000)], ...tooMuch]);
-        const reply = withLimits({ transactionWorkMax: 20_000_000 }, () => carryOut(engine, item));
+        const reply = withLimits({ transactionWorkMax: 20_000_000 }, () => execute(engine, item));
         assert.match(reply, /^-EXECABORT/);
         assert.equal(stateHash(engine), before);
       } else write(client, chance);

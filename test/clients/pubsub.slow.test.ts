@@ -11,55 +11,55 @@ const ids = ["n1", "n2", "n3"];
 const redisCli = requireProgram("redis-cli");
 
 /** A client of some library that has subscribed to "news". */
-interface Hearing {
+interface Subscriber {
   readonly name: string;
   /** The messages, which are numbers. */
-  readonly heard: number[];
+  readonly received: number[];
   close(): void;
 }
 
-async function ioredisPlain(cluster: Cluster, id: string, protocol: 2 | 3): Promise<Hearing> {
+async function ioredisPlain(cluster: Cluster, id: string, protocol: 2 | 3): Promise<Subscriber> {
   const client = new Redis({ ...cluster.addressOf(id), protocol });
-  const heard: number[] = [];
-  client.on("message", (_channel, message) => heard.push(numberIn(message)));
+  const received: number[] = [];
+  client.on("message", (_channel, message) => received.push(numberIn(message)));
   await client.subscribe("news");
-  return { name: `ioredis, RESP${protocol}`, heard, close: () => client.disconnect() };
+  return { name: `ioredis, RESP${protocol}`, received, close: () => client.disconnect() };
 }
 
-async function ioredisCluster(cluster: Cluster): Promise<Hearing> {
+async function ioredisCluster(cluster: Cluster): Promise<Subscriber> {
   const client = new Redis.Cluster(
     ids.map((id) => cluster.addressOf(id)),
     patientCluster,
   );
   client.on("error", () => {});
-  const heard: number[] = [];
-  client.on("message", (_channel, message) => heard.push(numberIn(message)));
+  const received: number[] = [];
+  client.on("message", (_channel, message) => received.push(numberIn(message)));
   await client.subscribe("news");
-  return { name: "ioredis.Cluster", heard, close: () => client.disconnect() };
+  return { name: "ioredis.Cluster", received, close: () => client.disconnect() };
 }
 
-async function nodeRedisPlain(cluster: Cluster, id: string, RESP: 2 | 3): Promise<Hearing> {
+async function nodeRedisPlain(cluster: Cluster, id: string, RESP: 2 | 3): Promise<Subscriber> {
   const client = createClient({ socket: cluster.addressOf(id), RESP });
   client.on("error", () => {});
   await client.connect();
-  const heard: number[] = [];
-  await client.subscribe("news", (message) => void heard.push(numberIn(message)));
-  return { name: `node-redis, RESP${RESP}`, heard, close: () => client.destroy() };
+  const received: number[] = [];
+  await client.subscribe("news", (message) => void received.push(numberIn(message)));
+  return { name: `node-redis, RESP${RESP}`, received, close: () => client.destroy() };
 }
 
-async function nodeRedisCluster(cluster: Cluster): Promise<Hearing> {
+async function nodeRedisCluster(cluster: Cluster): Promise<Subscriber> {
   const client = createCluster({ rootNodes: ids.map((id) => ({ socket: cluster.addressOf(id) })) });
   client.on("error", () => {});
   await client.connect();
-  const heard: number[] = [];
-  await client.subscribe("news", (message) => void heard.push(numberIn(message)));
-  return { name: "createCluster", heard, close: () => client.destroy() };
+  const received: number[] = [];
+  await client.subscribe("news", (message) => void received.push(numberIn(message)));
+  return { name: "createCluster", received, close: () => client.destroy() };
 }
 
-async function cli(cluster: Cluster, id: string): Promise<Hearing> {
+async function cli(cluster: Cluster, id: string): Promise<Subscriber> {
   const { host, port } = cluster.addressOf(id);
   const child = spawn(redisCli.path, ["-h", host, "-p", String(port), "SUBSCRIBE", "news"]);
-  const heard: number[] = [];
+  const received: number[] = [];
   let text = "";
   await new Promise<void>((resolve) => {
     child.stdout.on("data", (chunk: Buffer) => {
@@ -67,11 +67,11 @@ async function cli(cluster: Cluster, id: string): Promise<Hearing> {
       text = lines.pop()!;
       for (const line of lines) {
         if (line === "1") resolve();
-        if (/^#\d+$/.test(line)) heard.push(Number(line.slice(1)));
+        if (/^#\d+$/.test(line)) received.push(Number(line.slice(1)));
       }
     });
   });
-  return { name: "redis-cli", heard, close: () => child.kill() };
+  return { name: "redis-cli", received, close: () => child.kill() };
 }
 
 test("subscribers of every library keep receiving when the leader is killed", redisCli, async (t) => {
@@ -88,47 +88,47 @@ test("subscribers of every library keep receiving when the leader is killed", re
   // These choose a node by themselves, which may be the one that dies.
   const choosing = [await ioredisCluster(cluster), await nodeRedisCluster(cluster)];
   const speaker = new Redis(cluster.addressOf(one));
-  const hearings = [...steady, ...choosing];
+  const subscribers = [...steady, ...choosing];
   let sent = 0;
   /** Publishes until these have received a new message. */
-  const untilHeard = async (those: readonly Hearing[]): Promise<void> => {
+  const untilReceived = async (those: readonly Subscriber[]): Promise<void> => {
     const from = sent;
-    while (!those.every(({ heard }) => (heard.at(-1) ?? -1) >= from)) {
+    while (!those.every(({ received }) => (received.at(-1) ?? -1) >= from)) {
       await speaker.publish("news", `#${sent++}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   };
   try {
-    await untilHeard(hearings);
+    await untilReceived(subscribers);
     // The leader learns the counts of the other members a moment later.
-    while (String(await cluster.call(leader, "PUBSUB", "NUMSUB", "news")) !== `news,${hearings.length}`);
-    assert.deepEqual(await countsByNode(cluster), [hearings.length, hearings.length]);
+    while (String(await cluster.call(leader, "PUBSUB", "NUMSUB", "news")) !== `news,${subscribers.length}`);
+    assert.deepEqual(await countsByNode(cluster), [subscribers.length, subscribers.length]);
     await cluster.kill(leader);
     const since = performance.now();
-    await untilHeard(steady);
+    await untilReceived(steady);
     t.diagnostic(`subscribers of the other nodes heard on after ${Math.round(performance.now() - since)} ms`);
     await cluster.leader(one, leader);
-    await untilHeard(steady);
+    await untilReceived(steady);
     cluster.start(leader);
     await cluster.serving(leader);
-    await untilHeard(hearings);
-    for (const { name, heard } of steady) {
-      const first = heard[0]!;
+    await untilReceived(subscribers);
+    for (const { name, received } of steady) {
+      const first = received[0]!;
       assert.deepEqual(
-        heard,
-        Array.from({ length: heard.length }, (_, i) => first + i),
+        received,
+        Array.from({ length: received.length }, (_, i) => first + i),
         name,
       );
     }
-    for (const { name, heard } of choosing)
+    for (const { name, received } of choosing)
       assert.deepEqual(
-        heard,
-        [...new Set(heard)].sort((a, b) => a - b),
+        received,
+        [...new Set(received)].sort((a, b) => a - b),
         name,
       );
   } finally {
     speaker.disconnect();
-    for (const hearing of hearings) hearing.close();
+    for (const subscriber of subscribers) subscriber.close();
   }
 });
 

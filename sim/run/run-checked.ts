@@ -3,7 +3,7 @@ import type { RunOptions } from "./options.ts";
 import { type RunResult, SimRun } from "./run.ts";
 
 /** Runs a seed in a test. On a violation, the test fails with the command that reproduces the run. */
-export async function soundRun(seed: number, options: RunOptions = {}): Promise<RunResult> {
+export async function runChecked(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const result = await new SimRun(seed, options).run();
   const { violations, description, traceLines } = result;
   const again = `npm run sim -- --seed ${seed}`;

@@ -16,12 +16,12 @@ test("a subscription to channels or patterns yields text or bytes until the loop
     done: false,
     value: { channel: "news", message: Buffer.from("hellö") },
   });
-  const heard: string[] = [];
+  const received: string[] = [];
   for await (const { channel, message } of texts) {
-    heard.push(`${channel}: ${message}`);
-    if (heard.length === 2) break;
+    received.push(`${channel}: ${message}`);
+    if (received.length === 2) break;
   }
-  assert.deepEqual(heard, ["news: hellö", "weather: \ufffd"]);
+  assert.deepEqual(received, ["news: hellö", "weather: \ufffd"]);
   assert.deepEqual(await texts.next(), { done: true, value: undefined });
   const end = new AbortController();
   const ended = client.subscribe("news", { signal: end.signal });

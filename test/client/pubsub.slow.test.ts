@@ -24,18 +24,18 @@ test("a subscription continues on another member when its own dies", async () =>
   const messages = client.subscribe("news");
   await messages.ready;
   let said = 0;
-  let heard = 0;
+  let received = 0;
   const all = new Set<string>();
   const listening = (async () => {
     for await (const { message } of messages) {
       assert.ok(!all.has(message), "each message comes once");
       all.add(message);
-      heard = Math.max(heard, Number(message));
+      received = Math.max(received, Number(message));
     }
   })();
   await throughDeaths(cluster, async () => {
     const before = said;
-    while (heard <= before) {
+    while (received <= before) {
       await speaker.publish("news", ++said).catch((error) => assert.equal(error.code, "UNKNOWN_OUTCOME"));
       await new Promise((resolve) => setTimeout(resolve, 5));
     }

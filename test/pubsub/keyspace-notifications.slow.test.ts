@@ -81,8 +81,8 @@ for (const classes of ["KEA", "KEAnm", "Kg$n", "Elshz"])
       const words = chance.percent(60) ? special(chance) : writeOfKeys(chance);
       if (words.includes("PX") && words[0] === "SET") continue;
       const said = words.map((word) => (Buffer.isBuffer(word) ? word.toString("latin1") : String(word)));
-      const [expected, heard] = await Promise.all(scenes.map((scene) => scene.turn(0, [said])));
-      const [theirMessages, ourMessages] = [expected, heard].map((all) =>
+      const [expected, received] = await Promise.all(scenes.map((scene) => scene.turn(0, [said])));
+      const [theirMessages, ourMessages] = [expected, received].map((all) =>
         all!.map(({ messages }) => messages),
       );
       assert.deepEqual(ourMessages, theirMessages, said.join(" ").slice(0, 200));
@@ -143,8 +143,8 @@ test("expired keys and fields, and evicted keys, cause notifications", async () 
   await listener.call("psubscribe", "__keyevent@0__:*");
   await client.call("pexpire", "short", "20");
   await client.call("hpexpire", "hash", "20", "fields", "1", "short");
-  const heard = (await listener.replies(5)).map((reply) => (reply as string[]).slice(2));
-  assert.deepEqual(heard.sort(), [
+  const received = (await listener.replies(5)).map((reply) => (reply as string[]).slice(2));
+  assert.deepEqual(received.sort(), [
     ["__keyevent@0__:del", "hash"],
     ["__keyevent@0__:expire", "short"],
     ["__keyevent@0__:expired", "short"],

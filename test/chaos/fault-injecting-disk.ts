@@ -5,7 +5,7 @@ import type { DiskState } from "./orders.ts";
 const slowMs = 40;
 
 /** The real disk, with fault injection. Data that was written is never lost. */
-export class WoundedDisk implements Disk {
+export class FaultInjectingDisk implements Disk {
   readonly #disk: Disk;
   #state: DiskState = "fine";
   /** Calls that are waiting for a hung disk. */
@@ -35,7 +35,7 @@ export class WoundedDisk implements Disk {
 
   async open(path: string, options: OpenOptions): Promise<DiskFile> {
     if (options.mode === "create") await this.#reached("open", path, true);
-    return new WoundedFile(this, await this.#disk.open(path, options));
+    return new FaultInjectingFile(this, await this.#disk.open(path, options));
   }
 
   async makeDirectory(path: string): Promise<void> {
@@ -77,11 +77,11 @@ export class WoundedDisk implements Disk {
   }
 }
 
-class WoundedFile implements DiskFile {
-  readonly #disk: WoundedDisk;
+class FaultInjectingFile implements DiskFile {
+  readonly #disk: FaultInjectingDisk;
   readonly #file: DiskFile;
 
-  constructor(disk: WoundedDisk, file: DiskFile) {
+  constructor(disk: FaultInjectingDisk, file: DiskFile) {
     this.#disk = disk;
     this.#file = file;
   }

@@ -5,7 +5,10 @@ import type { Words } from "./words.ts";
 const spanMs = 30;
 
 /** Commands that make all the keys expire soon, whatever their previous state. */
-export function mortals(words: Words): { readonly steps: readonly Step[]; readonly keys: readonly Buffer[] } {
+export function expiringKeys(words: Words): {
+  readonly steps: readonly Step[];
+  readonly keys: readonly Buffer[];
+} {
   const names = [...new Set(words.keys(3))];
   const steps = names.flatMap((key) => words.chance.pick(ways)(key, words));
   if (!words.chance.percent(40)) return { steps, keys: names.map(toBytes) };

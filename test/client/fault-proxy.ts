@@ -5,15 +5,15 @@ import net from "node:net";
  * The faults: connections are killed, closed in the middle of a reply, or refused; replies are garbage, late
  * or missing; or requests are dropped too, as on a cut link.
  */
-export type Trouble = "kill" | "hold" | "cut" | "slow" | "garbage" | "halve" | "refuse" | "none";
+export type ProxyFault = "kill" | "hold" | "cut" | "slow" | "garbage" | "halve" | "refuse" | "none";
 
 /** The pause after each chunk in slow mode. */
 const slowMs = 40;
 
 /** A proxy between a client and a node that injects faults into all traffic. */
-export class Meddler implements AsyncDisposable {
+export class FaultProxy implements AsyncDisposable {
   readonly port: number;
-  trouble: Trouble = "none";
+  fault: ProxyFault = "none";
   readonly #server: net.Server;
   readonly #pairs = new Set<[net.Socket, net.Socket]>();
 
@@ -22,12 +22,12 @@ export class Meddler implements AsyncDisposable {
     this.port = (server.address() as net.AddressInfo).port;
   }
 
-  static async before(port: number, host: string = "127.0.0.1"): Promise<Meddler> {
-    const server = net.createServer((client) => meddler.#join(client, net.connect(port, host)));
+  static async before(port: number, host: string = "127.0.0.1"): Promise<FaultProxy> {
+    const server = net.createServer((client) => proxy.#join(client, net.connect(port, host)));
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
-    const meddler: Meddler = new Meddler(server);
-    return meddler;
+    const proxy: FaultProxy = new FaultProxy(server);
+    return proxy;
   }
 
   get address(): string {
@@ -35,11 +35,11 @@ export class Meddler implements AsyncDisposable {
   }
 
   /** Sets the fault that applies from now on. */
-  begin(trouble: Trouble): void {
-    this.trouble = trouble;
+  begin(fault: ProxyFault): void {
+    this.fault = fault;
     for (const pair of this.#pairs) this.#hold(pair);
-    if (trouble === "kill") this.#killAll();
-    if (trouble === "garbage") for (const [client] of this.#pairs) client.write("\u0000garbage\r\n+PONG\r\n");
+    if (fault === "kill") this.#killAll();
+    if (fault === "garbage") for (const [client] of this.#pairs) client.write("\u0000garbage\r\n+PONG\r\n");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -50,10 +50,10 @@ export class Meddler implements AsyncDisposable {
 
   /** Held data is delivered later, as with TCP retransmission, so the stream never has a gap. */
   #hold([client, node]: readonly [net.Socket, net.Socket]): void {
-    const isCut = this.trouble === "cut";
+    const isCut = this.fault === "cut";
     for (const [socket, isHeld] of [
       [client, isCut],
-      [node, isCut || this.trouble === "hold"],
+      [node, isCut || this.fault === "hold"],
     ] as const) {
       if (isHeld) socket.pause();
       else socket.resume();
@@ -75,7 +75,7 @@ export class Meddler implements AsyncDisposable {
           this.#pairs.delete(pair);
         });
     }
-    if (this.trouble === "refuse") client.resetAndDestroy();
+    if (this.fault === "refuse") client.resetAndDestroy();
     client.on("data", (bytes) => node.write(bytes));
     node.on("data", (bytes) => this.#pass(bytes, pair));
     this.#hold(pair);
@@ -83,13 +83,13 @@ export class Meddler implements AsyncDisposable {
 
   #pass(bytes: Buffer, pair: readonly [net.Socket, net.Socket]): void {
     const [client, node] = pair;
-    if (this.trouble === "halve") {
+    if (this.fault === "halve") {
       client.write(bytes.subarray(0, bytes.length >> 1));
       client.destroy();
       return;
     }
     client.write(bytes);
-    if (this.trouble !== "slow") return;
+    if (this.fault !== "slow") return;
     node.pause();
     setTimeout(() => this.#hold(pair), slowMs);
   }
