@@ -76,6 +76,6 @@ test("rejecting a corrupt payload counts towards the time limit", () => {
     ["FUNCTION", "RESTORE", "corrupt"],
   ]) {
     const item = itemOf(Array(2_000).fill(words));
-    assert.match(carryOut(clientWithTimeLimit(40).engine, item), /^-EXECABORT.* takes longer than 40 ms/);
+    assert.match(execute(clientWithTimeLimit(40).engine, item), /^-EXECABORT.* takes longer than 40 ms/);
   }
 });
