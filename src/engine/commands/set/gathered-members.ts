@@ -1,4 +1,5 @@
 import { copyRange, viewOf } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import { stepsPerElement, stepsPerHashedByte } from "../../costs.ts";
 import type { Budget, Steps } from "../../executor/long/budget.ts";
 import type { Span } from "../../storage/trees/item.ts";
@@ -58,8 +59,6 @@ export class GatheredMembers {
 
   add({ bytes, view, from, to }: Span, hash: number = 0): void {
     const length = to - from;
-    const { count } = this;
-    if (count === this.#starts.length) this.reserve(count * 2);
     let last = this.#chunks.length - 1;
     if (last < 0 || this.#usedBytes + length > this.#chunks[last]!.length) {
       this.#addChunk(length);
@@ -68,12 +67,32 @@ export class GatheredMembers {
     const start = this.#usedBytes;
     copyRange(bytes, view, from, to, this.#chunks[last]!, this.#views[last]!, start);
     this.#usedBytes = start + length;
-    this.#chunkOf[count] = last;
+    this.#append(start, start + length, hash);
+  }
+
+  /**
+   * Adds an argument of the running command without copying it. The object must be discarded when the command
+   * returns.
+   */
+  borrow({ bytes, start, end }: Arguments, index: number): void {
+    if (this.#chunks.at(-1) !== bytes) {
+      this.#chunks.push(bytes);
+      this.#views.push(viewOf(bytes));
+      this.#usedBytes = bytes.length;
+    }
+    this.#append(start[index]!, end[index]!, 0);
+  }
+
+  /** Adds the member at [start, end) of the last chunk. */
+  #append(start: number, end: number, hash: number): void {
+    const { count } = this;
+    if (count === this.#starts.length) this.reserve(count * 2);
+    this.#chunkOf[count] = this.#chunks.length - 1;
     this.#starts[count] = start;
-    this.#ends[count] = start + length;
+    this.#ends[count] = end;
     this.hashes[count] = hash;
     this.count++;
-    this.bytes += length;
+    this.bytes += end - start;
   }
 
   read(index: number, into: Span): Span {
@@ -81,11 +100,21 @@ export class GatheredMembers {
     return into.set(this.#chunks[chunk]!, this.#starts[index]!, this.#ends[index]!, this.#views[chunk]!);
   }
 
-  /** Loads a member and its hash into the CPU cache. The result is meaningless. */
-  prefetch(index: number): number {
-    const start = this.#starts[index]!;
-    const firstByte = start < this.#ends[index]! ? this.#chunks[this.#chunkOf[index]!]![start]! : 0;
-    return firstByte ^ this.hashes[index]!;
+  /** Loads the members at `indexes` into the CPU cache. The result is meaningless. */
+  prefetch(indexes: Uint32Array): number {
+    const { hashes } = this;
+    const [chunks, chunkOf, starts, ends] = [this.#chunks, this.#chunkOf, this.#starts, this.#ends];
+    let bits = 0;
+    for (let i = 0; i < indexes.length; i++) {
+      const index = indexes[i]!;
+      bits ^= chunkOf[index]! ^ starts[index]! ^ ends[index]! ^ hashes[index]!;
+    }
+    for (let i = 0; i < indexes.length; i++) {
+      const index = indexes[i]!;
+      const chunk = chunks[chunkOf[index]!]!;
+      if (starts[index]! < ends[index]!) bits ^= chunk[starts[index]!]! ^ chunk[ends[index]! - 1]!;
+    }
+    return bits;
   }
 
   /** Whether the member at `index` equals the given bytes. */

@@ -64,18 +64,16 @@ export function mergeFields(x: Execution, elements: Elements, first: number): nu
   const storedCount = elements.count;
   const budget = new Budget(x);
   const fields = new GatheredMembers();
-  const storedValues = new GatheredMembers();
+  const values = new GatheredMembers();
   gather(x, elements, fields, first, 2, () => {
     elements.pack.readValue(elements.pack.at, span);
-    storedValues.add(span);
+    values.add(span);
   });
-  x.work += storedValues.bytes;
-  const readValue = (index: number, into: Span): Span =>
-    index < storedCount
-      ? storedValues.read(index, into)
-      : readArgument(x, first + 2 * (index - storedCount) + 1, into);
+  x.work += values.bytes;
+  values.reserve(fields.count);
+  for (let at = first + 1; at < x.args.count; at += 2) values.borrow(x.args, at);
   const byHash = distinctByHash(fields, budget, () => true);
-  elements.replaceAll(withoutPauses(buildHash(x, fields, readValue, byHash, budget)));
+  elements.replaceAll(withoutPauses(buildHash(x, fields, values, byHash, budget)));
   return elements.count - storedCount;
 }
 

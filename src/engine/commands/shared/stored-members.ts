@@ -66,7 +66,7 @@ export function* storeHash(
   deadline: number,
 ): Steps {
   const order = yield* fields.orderByHash(budget);
-  const made = yield* buildHash(x, fields, (index, into) => values.read(index, into), order, budget);
+  const made = yield* buildHash(x, fields, values, order, budget);
   made.put(x, key, encodings.hash, deadline);
 }
 
@@ -107,8 +107,7 @@ export function* buildSet(
   budget: Budget,
 ): Steps<NewCollection> {
   const made = new NewCollection(x.keyspace, kinds.set);
-  const prefetch = (index: number): number => members.prefetch(index);
-  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+  yield* forEachInOrder(byHash, [members], budget, (index) => {
     members.read(index, item.key);
     item.high = members.hashes[index]!;
     return add(made.elements, item);
@@ -116,24 +115,19 @@ export function* buildSet(
   return made;
 }
 
-/** Like `buildSet`, for a hash. `readValue` reads the value of the field at an index. */
+/** Like `buildSet`, for a hash. `values` has the value of each field at the same index. */
 export function* buildHash(
   x: Execution,
   fields: GatheredMembers,
-  readValue: (index: number, into: Span) => void,
+  values: GatheredMembers,
   byHash: Uint32Array,
   budget: Budget,
 ): Steps<NewCollection> {
   const made = new NewCollection(x.keyspace, kinds.hash);
   const pair = new Item();
-  const prefetch = (index: number): number => {
-    readValue(index, pair.value);
-    const { bytes, from, to } = pair.value;
-    return fields.prefetch(index) ^ (from < to ? bytes[from]! ^ bytes[to - 1]! : 0);
-  };
-  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+  yield* forEachInOrder(byHash, [fields, values], budget, (index) => {
     fields.read(index, pair.key);
-    readValue(index, pair.value);
+    values.read(index, pair.value);
     pair.high = fields.hashes[index]!;
     return add(made.elements, pair) + pair.value.length;
   });
@@ -150,14 +144,13 @@ export function* buildSortedSet(
 ): Steps<NewCollection> {
   const { scores, hashes } = members;
   const made = new NewCollection(x.keyspace, kinds.zset);
-  const prefetch = (index: number): number => members.prefetch(index) ^ scores[index]!;
-  yield* forEachInOrder(byScore, budget, prefetch, (index) => {
+  yield* forEachInOrder(byScore, [members], budget, (index) => {
     members.read(index, item.key);
     setScore(item, scores[index]!);
     return add(made.elements, item);
   });
   yield;
-  yield* forEachInOrder(byHash, budget, prefetch, (index) => {
+  yield* forEachInOrder(byHash, [members], budget, (index) => {
     members.read(index, item.key);
     setScore(item, scores[index]!);
     scoreView.setInt32(0, item.high, true);
@@ -169,26 +162,23 @@ export function* buildSortedSet(
 }
 
 /**
- * Like `forEachIndex`, for the indexes in `order`. These are scattered in memory, so that each visit would wait
- * for several cache misses in turn. `prefetch` therefore first reads from the data of a block of indexes, in a
- * loop that is short enough for the CPU to overlap the misses.
+ * Like `forEachIndex`, for the indexes in `order`. Their data in `sources` is scattered in memory, so each visit
+ * would wait for several cache misses in turn. Prefetching a block of them lets the CPU overlap the misses.
  */
 function forEachInOrder(
   order: Uint32Array,
+  sources: readonly GatheredMembers[],
   budget: Budget,
-  prefetch: (index: number) => number,
   visit: (index: number) => number,
 ): Steps {
   return forEachIndex(order.length, budget, (i) => {
-    if (i % prefetchedCount === 0) {
-      const end = Math.min(i + prefetchedCount, order.length);
-      for (let ahead = i; ahead < end; ahead++) prefetched[0]! ^= prefetch(order[ahead]!);
-    }
+    if (i % prefetchedCount === 0)
+      for (const source of sources) prefetched[0]! ^= source.prefetch(order.subarray(i, i + prefetchedCount));
     return visit(order[i]!);
   });
 }
 
-const prefetchedCount = 64;
+const prefetchedCount = 128;
 /** Receives the prefetched data, so that the compiler does not remove the reads. */
 const prefetched: Int32Array = new Int32Array(1);
 

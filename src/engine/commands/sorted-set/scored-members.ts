@@ -38,6 +38,12 @@ export class ScoredMembers extends MemberTable {
     return sortByWords(this.count, new ByScore(this), budget);
   }
 
+  override prefetch(indexes: Uint32Array): number {
+    let sum = 0;
+    for (let i = 0; i < indexes.length; i++) sum += this.scores[indexes[i]!]!;
+    return sum ^ super.prefetch(indexes);
+  }
+
   override reserve(count: number): void {
     super.reserve(count);
     if (count <= this.scores.length) return;
