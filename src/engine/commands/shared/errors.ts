@@ -10,8 +10,13 @@ export function wrongType({ out }: Execution): void {
   out.error("WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
-/** Replies with a syntax error. Returns undefined, which is what argument parsers return for invalid input. */
-export function rejectSyntax({ out }: Execution): undefined {
-  out.error(syntaxError);
+/** Replies with an error. Returns undefined, which is what argument parsers return for invalid input. */
+export function reject({ out }: Execution, error: string): undefined {
+  out.error(error);
   return undefined;
+}
+
+/** Replies with a syntax error and returns undefined. */
+export function rejectSyntax(x: Execution): undefined {
+  return reject(x, syntaxError);
 }

@@ -6,7 +6,7 @@ import { cappedPopCount, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument, readCount } from "../shared/arguments.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { rejectSyntax, syntaxError, wrongType } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { MemberReply } from "./member-reply.ts";
@@ -60,19 +60,14 @@ export function readMemberPop(x: Execution, at: number): MemberPop | undefined {
   const firstKey = at + 1;
   const endKey = firstKey + keys;
   const isMax = endKey < args.count && args.is(endKey, "max");
-  if (endKey >= args.count || !(isMax || args.is(endKey, "min"))) return refuse(x);
+  if (endKey >= args.count || !(isMax || args.is(endKey, "min"))) return rejectSyntax(x);
   let most: number | undefined;
   for (let i = endKey + 1; i < args.count; i++) {
-    if (most !== undefined || !args.is(i, "count") || i + 1 === args.count) return refuse(x);
+    if (most !== undefined || !args.is(i, "count") || i + 1 === args.count) return rejectSyntax(x);
     most = readCount(x, ++i, 1, "ERR count should be greater than 0");
     if (most === undefined) return undefined;
   }
   return { firstKey, endKey, isMax, most: most ?? 1 };
-}
-
-function refuse({ out }: Execution): undefined {
-  out.error(syntaxError);
-  return undefined;
 }
 
 /**

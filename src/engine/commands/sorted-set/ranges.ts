@@ -7,7 +7,7 @@ import type { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { stepsToGather } from "../set/gathered-members.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { reject, rejectSyntax, wrongType } from "../shared/errors.ts";
 import { countBetweenRanks } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
@@ -174,11 +174,11 @@ function readRange(
     } else if (named === undefined && !isReversed && args.is(i, "rev")) isReversed = true;
     else if (order === undefined && args.is(i, "bylex")) order = "member";
     else if (order === undefined && args.is(i, "byscore")) order = "score";
-    else return refuse(x, syntaxError);
+    else return rejectSyntax(x);
   }
   order ??= "rank";
-  if (limit !== -1 && order === "rank") return refuse(x, limitOfRanks);
-  if (hasScores && order === "member") return refuse(x, scoresByMember);
+  if (limit !== -1 && order === "rank") return reject(x, limitOfRanks);
+  if (hasScores && order === "member") return reject(x, scoresByMember);
   // LIMIT with a count of -1 is accepted for ranks, and ignored.
   if (order === "rank") offset = 0;
   const bounds = readBounds(x, key + 1, order, isReversed);
@@ -193,9 +193,4 @@ function readBounds(x: Execution, first: number, order: Order, isReversed: boole
   // A reversed range begins with its higher end.
   const [low, high] = isReversed ? [first + 1, first] : [first, first + 1];
   return order === "score" ? readScores(x, low, high) : readMembers(x, low, high);
-}
-
-function refuse({ out }: Execution, error: string): undefined {
-  out.error(error);
-  return undefined;
 }

@@ -2,7 +2,7 @@ import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, rejectSyntax } from "../shared/errors.ts";
 
 /** The options of XREAD and XREADGROUP. */
 export interface ReadOptions {
@@ -48,26 +48,26 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
       if (most === undefined) return undefined;
       options.most = Math.max(0, Number(most));
     } else if (left > 0 && args.is(i, "streams")) {
-      if (left % 2 === 1) return refuse(x, unbalanced(x.command.name, isOfGroup ? ">" : "$"));
+      if (left % 2 === 1) return reject(x, unbalanced(x.command.name, isOfGroup ? ">" : "$"));
       options.firstKey = i + 1;
       options.keys = left / 2;
     } else if (left > 1 && args.is(i, "group")) {
-      if (!isOfGroup) return refuse(x, onlyOfGroups("GROUP"));
+      if (!isOfGroup) return reject(x, onlyOfGroups("GROUP"));
       options.group = i + 1;
       i += 2;
     } else if (args.is(i, "noack")) {
-      if (!isOfGroup) return refuse(x, onlyOfGroups("NOACK"));
+      if (!isOfGroup) return reject(x, onlyOfGroups("NOACK"));
       options.isAcknowledged = true;
     } else if (left > 0 && args.is(i, "claim") && x.state.version >= introducedIn.productionSizes) {
-      if (!isOfGroup) return refuse(x, onlyOfGroups("CLAIM"));
+      if (!isOfGroup) return reject(x, onlyOfGroups("CLAIM"));
       const minIdle = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
-      if (minIdle === undefined) return refuse(x, "ERR min-idle-time is not an integer or out of range");
-      if (minIdle < 0) return refuse(x, "ERR min-idle-time must be a positive integer");
+      if (minIdle === undefined) return reject(x, "ERR min-idle-time is not an integer or out of range");
+      if (minIdle < 0) return reject(x, "ERR min-idle-time must be a positive integer");
       options.minIdle = Number(minIdle);
-    } else return refuse(x, syntaxError);
+    } else return rejectSyntax(x);
   }
-  if (options.firstKey === 0) return refuse(x, syntaxError);
-  if (isOfGroup && options.group === 0) return refuse(x, "ERR Missing GROUP option for XREADGROUP");
+  if (options.firstKey === 0) return rejectSyntax(x);
+  if (isOfGroup && options.group === 0) return reject(x, "ERR Missing GROUP option for XREADGROUP");
   return options;
 }
 
@@ -75,10 +75,10 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
 function readTimeout(x: Execution, index: number): number | undefined {
   const { args } = x;
   const blockMs = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
-  if (blockMs === undefined) return refuse(x, "ERR timeout is not an integer or out of range");
-  if (blockMs < 0) return refuse(x, "ERR timeout is negative");
+  if (blockMs === undefined) return reject(x, "ERR timeout is not an integer or out of range");
+  if (blockMs < 0) return reject(x, "ERR timeout is negative");
   // The resulting deadline must fit in 64 bits too.
-  if (blockMs > 2 ** 63 - 2 ** 42) return refuse(x, "ERR timeout is out of range");
+  if (blockMs > 2 ** 63 - 2 ** 42) return reject(x, "ERR timeout is out of range");
   return Number(blockMs);
 }
 
@@ -88,9 +88,4 @@ function unbalanced(name: string, sign: string): string {
 
 function onlyOfGroups(option: string): string {
   return `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`;
-}
-
-function refuse({ out }: Execution, problem: string): undefined {
-  out.error(problem);
-  return undefined;
 }

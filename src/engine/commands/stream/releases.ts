@@ -10,6 +10,7 @@ import { Group } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
+import { reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { readIds } from "./arguments.ts";
 
@@ -73,29 +74,24 @@ function xnack(x: Execution): void {
 function readRelease(x: Execution): Release | undefined {
   const { args } = x;
   const recount = Object.entries(modes).find(([name]) => args.is(3, name))?.[1];
-  if (recount === undefined) return refuse(x, "mode must be SILENT, FAIL, or FATAL");
+  if (recount === undefined) return reject(x, "ERR mode must be SILENT, FAIL, or FATAL");
   const release: Release = { firstId: 0, endId: 0, recount, isForced: false };
   for (let i = 4; i < args.count; i++) {
     const hasNext = i + 1 < args.count;
     if (args.is(i, "force")) release.isForced = true;
     else if (hasNext && args.is(i, "ids")) {
       const count = parseInt64(args.bytes, args.start[++i]!, args.end[i]!) ?? 0;
-      if (count < 1) return refuse(x, "numids must be a positive integer");
-      if (count >= args.count - i) return refuse(x, "number of IDs doesn't match numids");
+      if (count < 1) return reject(x, "ERR numids must be a positive integer");
+      if (count >= args.count - i) return reject(x, "ERR number of IDs doesn't match numids");
       release.firstId = i + 1;
       i += Number(count);
       release.endId = i + 1;
     } else if (hasNext && args.is(i, "retrycount")) {
       const count = readInteger(x, ++i);
       if (count === undefined) return undefined;
-      if (count < 0) return refuse(x, "Invalid RETRYCOUNT value, must be >= 0");
+      if (count < 0) return reject(x, "ERR Invalid RETRYCOUNT value, must be >= 0");
       release.recount = () => count;
-    } else return refuse(x, `Unrecognized XNACK option '${args.quoted(i)}'`);
+    } else return reject(x, `ERR Unrecognized XNACK option '${args.quoted(i)}'`);
   }
-  return release.firstId === 0 ? refuse(x, "syntax error, expected IDS keyword") : release;
-}
-
-function refuse({ out }: Execution, problem: string): undefined {
-  out.error(`ERR ${problem}`);
-  return undefined;
+  return release.firstId === 0 ? reject(x, "ERR syntax error, expected IDS keyword") : release;
 }

@@ -13,7 +13,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, deadlineOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { notAnInteger, syntaxError } from "../shared/errors.ts";
+import { notAnInteger, reject, rejectSyntax } from "../shared/errors.ts";
 import { findKey, findString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { clearDeadline, hasPassed, setDeadline } from "../shared/ttl.ts";
@@ -156,8 +156,8 @@ function readOptions(x: Execution): Options | undefined {
   const options: Options = {};
   for (let i = 2; i < args.count; i++) {
     const name = optionNames.find((each) => args.is(i, each));
-    if (name === undefined || isExcluded(name, options)) return refuse(x, syntaxError);
-    if (!withoutValue.some((each) => each === name) && ++i === args.count) return refuse(x, syntaxError);
+    if (name === undefined || isExcluded(name, options)) return rejectSyntax(x);
+    if (!withoutValue.some((each) => each === name) && ++i === args.count) return rejectSyntax(x);
     options[name] = i;
     if (!hasValidIncrement(x, name, i)) return undefined;
   }
@@ -174,7 +174,7 @@ function hasValidIncrement(x: Execution, option: keyof Options, index: number): 
   if (option === "byint") return readNumber(x, integers, index, "Increment", 1) !== undefined;
   if (option !== "byfloat") return true;
   const step = readNumber(x, floats, index, "Increment", zeroLongDouble);
-  if (step !== undefined && !floats.isFinite(step)) refuse(x, "ERR BYFLOAT increment cannot be Infinity");
+  if (step !== undefined && !floats.isFinite(step)) reject(x, "ERR BYFLOAT increment cannot be Infinity");
   return step !== undefined && floats.isFinite(step);
 }
 
@@ -183,7 +183,7 @@ function readBounds<T>(x: Execution, numbers: Arithmetic<T>, options: Options): 
   const upper =
     lower === undefined ? undefined : readNumber(x, numbers, options.ubound, "UBOUND", numbers.range[1]);
   if (lower === undefined || upper === undefined) return undefined;
-  return numbers.isLess(upper, lower) ? refuse(x, "ERR LBOUND can't be greater than UBOUND") : [lower, upper];
+  return numbers.isLess(upper, lower) ? reject(x, "ERR LBOUND can't be greater than UBOUND") : [lower, upper];
 }
 
 /** Reads the argument at `index`, or returns `otherwise` if the option was not given. */
@@ -197,7 +197,7 @@ function readNumber<T>(
   if (index === undefined) return otherwise;
   const { bytes, start, end } = x.args;
   return (
-    numbers.parse(x, bytes, start[index]!, end[index]!) ?? refuse(x, `ERR ${name} is not ${numbers.expected}`)
+    numbers.parse(x, bytes, start[index]!, end[index]!) ?? reject(x, `ERR ${name} is not ${numbers.expected}`)
   );
 }
 
@@ -205,7 +205,7 @@ function readNumber<T>(
 function readTtl(x: Execution, options: Options): number | undefined {
   const name = times.find((each) => each in options);
   if (name === undefined)
-    return options.enx === undefined ? 0 : refuse(x, "ERR ENX flag requires an expiration");
+    return options.enx === undefined ? 0 : reject(x, "ERR ENX flag requires an expiration");
   return readDeadline(x, options[name]!, name.startsWith("ex") ? 1000 : 1, name.endsWith("at")) || undefined;
 }
 
@@ -214,11 +214,6 @@ function readValue<T>(x: Execution, numbers: Arithmetic<T>, handle: number): T |
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
   const value = numbers.parse(x, bytesOf(arena, handle), start, start + valueLength(arena, handle));
-  if (value === undefined) return refuse(x, numbers.invalidValue);
-  return numbers.isFinite(value) ? value : refuse(x, "ERR value cannot be Infinity");
-}
-
-function refuse({ out }: Execution, problem: string): undefined {
-  out.error(problem);
-  return undefined;
+  if (value === undefined) return reject(x, numbers.invalidValue);
+  return numbers.isFinite(value) ? value : reject(x, "ERR value cannot be Infinity");
 }
