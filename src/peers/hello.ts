@@ -1,4 +1,4 @@
-import { nodeIdPattern } from "../base/node-id.ts";
+import { isHex, nodeIdPattern } from "../base/node-id.ts";
 import { isAddress } from "./about.ts";
 import { type Channel, channels } from "./channel.ts";
 
@@ -117,8 +117,4 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (liveness === undefined || liveness === true) &&
     isHex(nonce, 32)
   );
-}
-
-function isHex(value: unknown, digits: number): boolean {
-  return typeof value === "string" && value.length === digits && /^[0-9a-f]*$/.test(value);
 }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
+import { isHex } from "../../base/node-id.ts";
 import { reached } from "../../base/reached.ts";
 import type { Disk } from "../../platform/disk/disk.ts";
 import type { Random } from "../../platform/random.ts";
@@ -207,8 +208,4 @@ function isIdentity(value: SmallFile): value is SmallFile & Identity {
 function isFounder(value: unknown): value is Founder {
   const { id, about } = Object(value) as Record<string, unknown>;
   return typeof id === "string" && typeof about === "string";
-}
-
-function isHex(value: unknown, digits: number): boolean {
-  return typeof value === "string" && value.length === digits && /^[0-9a-f]*$/.test(value);
 }

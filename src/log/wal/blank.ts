@@ -1,3 +1,5 @@
+import { readU32 } from "../../base/numbers.ts";
+
 /**
  * Detects sectors that a crash left unwritten (blank), and masks payloads that would be mistaken for such
  * sectors.
@@ -89,12 +91,8 @@ function repeats(bytes: Uint8Array, at: number, word: number): boolean {
  * of the first five words equal it.
  */
 function majorityWord(bytes: Uint8Array, at: number): number {
-  const words = [0, 4, 8, 12, 16].map((i) => wordAt(bytes, at + i));
+  const words = [0, 4, 8, 12, 16].map((i) => readU32(bytes, at + i));
   return words.find((word) => words.filter((other) => other === word).length >= 3) ?? 0;
-}
-
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }
 
 /** Whether more than `count` bytes of the range differ from the repeating 32-bit pattern `word`. */
