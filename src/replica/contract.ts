@@ -382,6 +382,4 @@ export interface KeyspaceView {
   readonly expires: number;
   /** Number of hashes that have a field with a TTL. */
   readonly expiringHashes: number;
-  /** The earliest expiration time, in ms since 1970; 0 if there is none. */
-  readonly earliestMs: number;
 }

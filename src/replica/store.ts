@@ -54,12 +54,10 @@ export class EngineStore implements Store {
   keyspace(db: number): KeyspaceView {
     this.#removeExpired();
     const keyspace = this.#engine.keyspaces[db]!;
-    const { earliestDeadline } = keyspace;
     return {
       keys: keyspace.count(),
       expires: keyspace.deadlines.size,
       expiringHashes: keyspace.expiring.size,
-      earliestMs: earliestDeadline === Number.POSITIVE_INFINITY ? 0 : earliestDeadline,
     };
   }
 
