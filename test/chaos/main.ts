@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Argument, Command, CommanderError, InvalidArgumentError } from "commander";
+import { Argument, Command, CommanderError } from "commander";
+import { positive } from "../support/positive-option.ts";
 import { Namespaces } from "./namespaces.ts";
 import { ChaosCluster, type ChaosOptions, type ClusterOptions } from "./run.ts";
 import { type StrikeName, strikeNames, strikes } from "./strikes.ts";
@@ -70,10 +71,4 @@ async function runOnce(setup: ClusterOptions, options: ChaosOptions): Promise<Su
   await using cluster = new ChaosCluster(setup);
   await cluster.start();
   return await cluster.run(options);
-}
-
-function positive(word: string): number {
-  const value = Number(word);
-  if (!(value > 0)) throw new InvalidArgumentError("a positive number is expected");
-  return value;
 }

@@ -73,8 +73,8 @@ function pairs(w: Words): Word[] {
   return fields(w).flatMap((name) => [name, w.value()]);
 }
 
-/** A count for HRANDFIELD. With a large negative count, Redis would draw that many times. */
-function draws(w: Words): Word {
+/** A count for HRANDFIELD and ZRANDMEMBER. With a large negative count, Redis would draw that many times. */
+export function draws(w: Words): Word {
   return w.chance.percent(85)
     ? w.chance.below(40) - 20
     : w.chance.pick(["x", "", "-9223372036854775808", "9223372036854775807", "4611686018427387904"]);

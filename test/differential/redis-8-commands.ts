@@ -1,4 +1,5 @@
 import type { Word } from "./conversation.ts";
+import { timeOptions } from "./string-commands.ts";
 import type { Maker, Words } from "./words.ts";
 
 const hashes = ["h1", "h2"];
@@ -16,7 +17,7 @@ export const fieldCommands: readonly Maker[] = [
   {
     name: "HGETEX",
     weight: 15,
-    make: (w) => [hash(w), ...around(w, options(w, [...times(w), ...w.flags("PERSIST")]), fields(w))],
+    make: (w) => [hash(w), ...around(w, options(w, [...timeOptions(w), ...w.flags("PERSIST")]), fields(w))],
   },
   {
     name: "HSETEX",
@@ -24,7 +25,7 @@ export const fieldCommands: readonly Maker[] = [
     make: (w) => [
       hash(w),
       ...options(w, w.flags("FNX", "FXX")),
-      ...around(w, options(w, [...times(w), ...w.flags("KEEPTTL")]), pairs(w)),
+      ...around(w, options(w, [...timeOptions(w), ...w.flags("KEEPTTL")]), pairs(w)),
     ],
   },
   { name: "HSET", weight: 15, make: (w) => [hash(w), field(w), value(w), field(w), value(w)] },
@@ -92,15 +93,6 @@ function expiring(name: string, time: (w: Words) => Word): Maker {
 function around({ chance }: Words, chosen: readonly Word[], list: readonly Word[]): Word[] {
   if (chance.percent(80)) return [...chosen, ...list];
   return [...list, ...chosen, ...(chance.percent(10) ? list : [])];
-}
-
-function times(w: Words): (() => Word[])[] {
-  return [
-    () => [w.word("EX"), w.span(1_000)],
-    () => [w.word("PX"), w.span(1)],
-    () => [w.word("EXAT"), w.point(1_000)],
-    () => [w.word("PXAT"), w.point(1)],
-  ];
 }
 
 function trimming(w: Words): Word[] {

@@ -1,4 +1,5 @@
 import type { Word } from "./conversation.ts";
+import { draws } from "./hash-commands.ts";
 import { scanOptions } from "./key-commands.ts";
 import type { Maker, Words } from "./words.ts";
 
@@ -194,11 +195,4 @@ function sources(w: Words): Word[] {
   const weights = [w.word("WEIGHTS"), ...keys.slice(1).map(() => score(w))];
   const aggregate = [w.word("AGGREGATE"), w.word(w.chance.pick(["SUM", "MIN", "MAX"]))];
   return [...keys, ...w.options(2, [() => weights, () => aggregate])];
-}
-
-/** A count for ZRANDMEMBER. With a large negative count, Redis would draw that many times. */
-function draws(w: Words): Word {
-  return w.chance.percent(85)
-    ? w.chance.below(40) - 20
-    : w.chance.pick(["x", "", "-9223372036854775808", "9223372036854775807", "4611686018427387904"]);
 }

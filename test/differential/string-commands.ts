@@ -37,7 +37,7 @@ function getexOptions(w: Words): (() => readonly Word[])[] {
   return [...w.flags("PERSIST"), ...timeOptions(w)];
 }
 
-function timeOptions(w: Words): (() => readonly Word[])[] {
+export function timeOptions(w: Words): (() => readonly Word[])[] {
   return [
     () => [w.word("EX"), w.span(1_000)],
     () => [w.word("PX"), w.span(1)],

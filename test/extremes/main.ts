@@ -1,4 +1,5 @@
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, Option } from "commander";
+import { positive } from "../support/positive-option.ts";
 import { Comparison, defaults } from "./comparison.ts";
 import { type Kind, kinds, scenarioOf } from "./scenario.ts";
 
@@ -58,9 +59,3 @@ do {
 comparison.stop();
 console.log(`seeds ${options.seed} to ${seed - 1}: ${comparison.steps} steps, ${findings} findings`);
 process.exitCode = findings > 0 ? 1 : 0;
-
-function positive(word: string): number {
-  const value = Number(word);
-  if (!(value > 0)) throw new InvalidArgumentError("a positive number is expected");
-  return value;
-}

@@ -1,4 +1,5 @@
-import { Command, InvalidArgumentError } from "commander";
+import { Command } from "commander";
+import { positive } from "../support/positive-option.ts";
 import { soak } from "./soak.ts";
 
 /**
@@ -15,9 +16,3 @@ const program = new Command("npm run soak --")
     process.exitCode = growth.length > 0 ? 1 : 0;
   });
 await program.parseAsync();
-
-function positive(word: string): number {
-  const value = Number(word);
-  if (!(value > 0)) throw new InvalidArgumentError("a positive number is expected");
-  return value;
-}

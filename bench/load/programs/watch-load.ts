@@ -1,8 +1,7 @@
-import { once } from "node:events";
-import net from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { type ClientKind, connectClient } from "../clients.ts";
+import { connect } from "../connect.ts";
 import { messageOf } from "../etcd-requests.ts";
 import { GrpcChannel, GrpcRequest } from "../grpc-channel.ts";
 import { valueBytes } from "../set-batch.ts";
@@ -118,10 +117,4 @@ async function toAll(act: () => void): Promise<void> {
   sentMs = performance.now();
   act();
   await all;
-}
-
-async function connect(port: number): Promise<net.Socket> {
-  const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
-  await once(socket, "connect");
-  return socket;
 }

@@ -18,12 +18,12 @@ import {
 import { dump, firstDifference } from "../../../test/support/engine/dump.ts";
 import { EngineClient, newestClient } from "../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../test/support/engine/random-writes.ts";
+import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
 import { slowness } from "../../../test/support/engine/work.ts";
 import { testSize } from "../../../test/support/test-size.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
 import { Engine } from "../engine.ts";
 import { limitsOf } from "../replicated-limits.ts";
-import { loadChunk } from "../snapshot/chunk.ts";
 import { SnapshotImage } from "../snapshot/image.ts";
 import { stateHash } from "../snapshot/state-hash.ts";
 import { introducedIn } from "../version.ts";
@@ -136,12 +136,7 @@ test("a rolled-back transaction changes nothing, including in an image in progre
       if (chance.percent(30)) engine.advance(client.now, 5);
       image.next(chance.below(10));
     }
-    while (image.next(1_000));
-    const copy = new Engine([1, 2]);
-    copy.beginLoading(image.revision, image.now, [], engine.version);
-    for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-      loadChunk(copy, Buffer.concat(chunk));
-    image.close();
+    const copy = loadedCopy(engine, image);
     assert.equal(firstDifference(dump(copy), expected), undefined, `the image of round ${round}`);
   }
   assert.ok(undone > 100, `${undone} were undone`);

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../test/support/engine/harness.ts";
-import { Engine } from "../../engine/engine.ts";
-import { loadChunk } from "../../engine/snapshot/chunk.ts";
-import { SnapshotImage } from "../../engine/snapshot/image.ts";
+import { loadedCopy } from "../../../test/support/engine/snapshot-chunks.ts";
+import type { Engine } from "../../engine/engine.ts";
 import { reloadFault } from "../../engine/snapshot/reload.ts";
 import { SnapshotImageHash } from "./image-hash.ts";
 
@@ -71,14 +70,7 @@ test("a member that loaded a snapshot has the same hash", () => {
   // Leaves the nodes of the trees partly filled, unlike after loading.
   for (const i of numbers) if (i % 3 > 0) client.run("ZREM", "zset", i);
   const { engine } = client;
-  const image = new SnapshotImage(engine);
-  const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
-  while (image.next(1000));
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-    loadChunk(copy, Buffer.concat(chunk));
-  image.close();
-  assert.equal(hashOf(copy), hashOf(engine));
+  assert.equal(hashOf(loadedCopy(engine)), hashOf(engine));
 });
 
 test("a running hash neither blocks DEBUG RELOAD nor keeps flushed keys counted toward maxmemory", () => {

@@ -1,17 +1,64 @@
 import assert from "node:assert/strict";
 import { limits } from "../../../src/base/limits.ts";
 import { Engine } from "../../../src/engine/engine.ts";
+import { loadChunk } from "../../../src/engine/snapshot/chunk.ts";
 import { SnapshotImage } from "../../../src/engine/snapshot/image.ts";
+import { stateHash } from "../../../src/engine/snapshot/state-hash.ts";
 import { EngineClient } from "./harness.ts";
 
 /** Serializes an engine's state into snapshot chunks, one buffer each. */
 export function chunksOf(engine: Engine): Buffer[] {
   const image = new SnapshotImage(engine);
   while (image.next(limits.imageRecordsPerTurn)) assert.equal(engine.image, image);
-  const chunks: Buffer[] = [];
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
+  const chunks = takeChunks(image);
   image.close();
   return chunks;
+}
+
+/** Completes and closes `image`, a snapshot of `engine`, and returns a new engine that has loaded it. */
+export function loadedCopy(
+  engine: Engine,
+  image: SnapshotImage = new SnapshotImage(engine),
+  recordsPerStep: number = 100,
+): Engine {
+  while (image.next(recordsPerStep));
+  return load(engine, image, takeChunks(image));
+}
+
+/**
+ * Starts a snapshot and returns a function that advances it and returns whether it is still incomplete. The
+ * complete snapshot is loaded, compared with the state at its start, and passed to `check`.
+ */
+export function startSnapshot(
+  engine: Engine,
+  check: (copy: EngineClient) => void,
+): (records: number) => boolean {
+  const hash = stateHash(engine);
+  const image = new SnapshotImage(engine);
+  const chunks: Buffer[] = [];
+  return (records) => {
+    const hasMore = image.next(records);
+    chunks.push(...takeChunks(image));
+    if (hasMore) return true;
+    const copy = load(engine, image, chunks);
+    assert.equal(stateHash(copy), hash);
+    check(new EngineClient(copy));
+    return false;
+  };
+}
+
+function takeChunks(image: SnapshotImage): Buffer[] {
+  const chunks: Buffer[] = [];
+  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
+  return chunks;
+}
+
+function load(engine: Engine, image: SnapshotImage, chunks: readonly Buffer[]): Engine {
+  image.close();
+  const copy = new Engine(engine.keyspaces[0]!.hashKey);
+  copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
+  for (const chunk of chunks) loadChunk(copy, chunk);
+  return copy;
 }
 
 /** Returns an empty engine that is ready to load a snapshot of `from`. */

@@ -1,18 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { newestClient } from "../../../../test/support/engine/harness.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import { reloadFault } from "../../snapshot/reload.ts";
-import { engineVersionMax } from "../../version.ts";
-
-function newClient(): EngineClient {
-  const client = new EngineClient();
-  client.engine.raiseVersion(engineVersionMax);
-  return client;
-}
 
 test("ETCD RAISE never lowers the revision, and compacts the history up to its argument", () => {
-  const c = newClient();
+  const c = newestClient();
   c.run("ETCD", "KEEP", "");
   c.run("SET", "a", "1");
   const high = 2 ** 40;
@@ -29,7 +22,7 @@ test("ETCD RAISE never lowers the revision, and compacts the history up to its a
 });
 
 test("ETCD ROLEADD accepts only key ranges, and changes no existing role", () => {
-  const c = newClient();
+  const c = newestClient();
   assert.equal(c.reply("ETCD", "ROLEADD", "r", "range:61:62=1 range:63:=3"), "OK");
   for (const words of [
     ["r", ""],

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { limits } from "../../../base/limits.ts";
 import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
@@ -10,12 +10,6 @@ import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { reservedBytes } from "../../state/long-arguments/joined-command.ts";
 import { engineVersionMax } from "../../version.ts";
-
-function newest(): EngineClient {
-  const client = new EngineClient();
-  client.engine.raiseVersion(engineVersionMax);
-  return client;
-}
 
 const value = Buffer.from(Array.from({ length: 400_001 }, (_, i) => i % 251));
 const partBytes = 100_000;
@@ -46,7 +40,7 @@ function inParts(
 }
 
 test("a command whose argument arrived in parts behaves like one that arrived whole", () => {
-  const [whole, parted] = [newest(), newest()];
+  const [whole, parted] = [newestClient(), newestClient()];
   const shown = `"${value.toString("latin1")}"`;
   const commands: readonly (readonly [number, ...Word[]])[] = [
     [2, "SET", "k", value],
@@ -74,7 +68,7 @@ test("a command whose argument arrived in parts behaves like one that arrived wh
 });
 
 test("ranges, history and leases include a key whose value arrived in parts", () => {
-  const client = newest();
+  const client = newestClient();
   client.run("ETCD", "KEEP", "");
   const lease = client.run("LEASE", "GRANT", 1_000);
   client.run("LEASE", "SET", lease, "b", "leased");
@@ -88,7 +82,7 @@ test("ranges, history and leases include a key whose value arrived in parts", ()
 });
 
 test("a snapshot contains the parts received so far, and the rest may follow", () => {
-  const client = newest();
+  const client = newestClient();
   client.run("SET", "k", "old");
   let image: SnapshotImage | undefined;
   let copy: Engine | undefined;
@@ -129,7 +123,7 @@ function roomOf(...words: readonly (string | Buffer)[]): number {
 }
 
 test("incomplete or expired parts are rejected, and nothing is applied", () => {
-  const client = newest();
+  const client = newestClient();
   const part = (offset: number): string => client.run("KVORUM", "PART", "x", 40, 8, offset, "abcd");
   assert.match(part(4), /^-BUSY /);
   assert.equal(part(0), "OK");
@@ -137,7 +131,7 @@ test("incomplete or expired parts are rejected, and nothing is applied", () => {
   assert.match(client.run("KVORUM", "JOIN", "x", 2, "SET", "k", ""), /^-CLUSTERDOWN .* was not applied/);
   client.now += limits.longArgumentMsMax;
   assert.match(part(4), /^-BUSY /);
-  assert.equal(client.engine.residentBytes, newest().engine.residentBytes);
+  assert.equal(client.engine.residentBytes, newestClient().engine.residentBytes);
   assert.match(client.run("KVORUM", "PART", "y", 40, 2 ** 40, 0, "abcd"), /^-BUSY /);
   assert.equal(client.run("EXISTS", "k"), "0");
 });
@@ -154,5 +148,5 @@ test("the newest engine version holds the largest value, and an older one does n
 });
 
 test("a part with several invalid numbers gets one error reply", () => {
-  assert.equal(newest().run("KVORUM", "PART", "id", "a", "b", "c", "bytes"), "-ERR syntax error");
+  assert.equal(newestClient().run("KVORUM", "PART", "id", "a", "b", "c", "bytes"), "-ERR syntax error");
 });

@@ -7,21 +7,10 @@ import {
   newestClient,
   show,
 } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
-
-/** Runs a part of a test with other limits. */
-function withLimits<Result>(other: Partial<Record<keyof typeof limits, number>>, run: () => Result): Result {
-  const before = { ...limits };
-  Object.assign(limits, other);
-  try {
-    return run();
-  } finally {
-    Object.assign(limits, before);
-  }
-}
 
 const small = { elementsAtOnce: 100, elementsPerSlice: 100 };
 const noPauses = { elementsAtOnce: 1e6, elementsPerSlice: 1e6 };

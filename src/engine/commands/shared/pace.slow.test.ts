@@ -6,7 +6,7 @@ import {
   passingCommands,
 } from "../../../../test/support/engine/costly-transactions.ts";
 import { commandOf, decode, newestClient, show, type Word } from "../../../../test/support/engine/harness.ts";
-import { limits } from "../../../base/limits.ts";
+import { withLimits } from "../../../../test/support/with-limits.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { applyTransaction } from "../../executor/apply-transaction.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
@@ -14,16 +14,6 @@ import { stateHash } from "../../snapshot/state-hash.ts";
 
 const c = newestClient();
 addAllCollections(c.engine);
-
-function withLimits(other: Partial<Record<keyof typeof limits, number>>, run: () => void): void {
-  const before = { ...limits };
-  Object.assign(limits, other);
-  try {
-    run();
-  } finally {
-    Object.assign(limits, before);
-  }
-}
 
 const little = { transactionWorkMax: 1_000_000, transactionWorkMin: 1_000_000 };
 

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EngineClient, newestClient } from "../../../../test/support/engine/harness.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { lowerLimits } from "../../../../test/support/with-limits.ts";
 import { stepsPerBackfilledEntry } from "../../costs.ts";
-import { Engine } from "../../engine.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
-import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { blocksPart } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
@@ -37,17 +35,6 @@ function elapse(client: EngineClient, ms: number): void {
 
 function claimed(id: number, idle: number, deliveries: number): string {
   return `[["s", [["${id}-0", ["f", "v"], ${idle}, ${deliveries}]]]]`;
-}
-
-function copyOf(engine: Engine): Engine {
-  const image = new SnapshotImage(engine);
-  while (image.next(1));
-  const copy = new Engine([1, 2]);
-  copy.beginLoading(image.revision, image.now, [], engine.version);
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-    loadChunk(copy, Buffer.concat(chunk));
-  image.close();
-  return copy;
 }
 
 test("a blocked CLAIM is served as soon as an entry has been idle long enough, the shortest minimum first", () => {
@@ -107,7 +94,7 @@ test("a snapshot keeps released entries and the retry time of a blocked CLAIM", 
   clients.call("a", claim("a", 100));
   client.run("XGROUP", "CREATE", "s", "other", 0);
   client.run("XNACK", "s", "other", "FAIL", "IDS", 2, 3, 1, "FORCE");
-  const other = new WaitingClients(copyOf(client.engine)).engine;
+  const other = new WaitingClients(loadedCopy(client.engine, undefined, 1)).engine;
   const outcomes = [client, other].map((each) => {
     elapse(each, 100);
     const reply = each.run(..."XREADGROUP GROUP other c COUNT 2 CLAIM 9 STREAMS s >".split(" "));
@@ -198,7 +185,7 @@ test("a blocked CLAIM continues to index pending entries, also after a snapshot,
   using _limits = backfillsPerCall(100);
   clients.call("a", claim("a", 5_000));
   assert.equal(replies.get("a"), "waits");
-  const other = new WaitingClients(copyOf(client.engine)).engine;
+  const other = new WaitingClients(loadedCopy(client.engine, undefined, 1)).engine;
   for (const each of [client, other]) for (let ms = 0; ms < 3; ms++) elapse(each, 1);
   assert.match(replies.get("a")!, /^\[\["s", \[\["350-0"/);
   assert.equal(stateHash(other.engine), stateHash(client.engine));

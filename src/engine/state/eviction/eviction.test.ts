@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { etcdEngine, etcdPut, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
-import { Engine } from "../../engine.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
-import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { introducedIn } from "../../version.ts";
 import { noEviction, policyNames } from "./policy.ts";
@@ -29,13 +27,7 @@ const keysOf = (c: EngineClient): string[] => (c.reply("KEYS", "*") as Buffer[])
 
 /** A client of an engine that has loaded a snapshot of another one. */
 function reloaded({ engine }: EngineClient): EngineClient {
-  const image = new SnapshotImage(engine);
-  const copy = new Engine(engine.keyspaces[0]!.hashKey);
-  copy.beginLoading(image.revision, image.now, [], engine.version);
-  image.next(Number.POSITIVE_INFINITY);
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-    loadChunk(copy, Buffer.concat(chunk));
-  image.close();
+  const copy = loadedCopy(engine);
   assert.equal(stateHash(copy), stateHash(engine));
   return new EngineClient(copy);
 }

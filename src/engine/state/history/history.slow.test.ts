@@ -4,10 +4,10 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { execute, itemOf, type Words } from "../../../../test/support/engine/costly-transactions.ts";
 import { EngineClient } from "../../../../test/support/engine/harness.ts";
 import { anyWrite } from "../../../../test/support/engine/random-writes.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { withLimits } from "../../../../test/support/with-limits.ts";
 import { ProtobufWriter } from "../../../base/protobuf.ts";
-import { Engine } from "../../engine.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
+import type { Engine } from "../../engine.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { engineVersionMax } from "../../version.ts";
@@ -44,17 +44,6 @@ function now(engine: Engine): Keys {
 function within(keys: Keys, { from, to }: KeyRange): Keys {
   const [first, end] = [from.toString("latin1"), to?.toString("latin1")];
   return new Map([...keys].filter(([key]) => key >= first && (end === undefined || key < end)));
-}
-
-function loaded(engine: Engine, image: SnapshotImage): Engine {
-  const chunks: Buffer[] = [];
-  while (image.next(100));
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
-  image.close();
-  const other = new Engine([1, 2]);
-  other.beginLoading(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
-  for (const chunk of chunks) loadChunk(other, chunk);
-  return other;
 }
 
 function leaseRequest(id: number, seconds: number): Buffer {
@@ -129,7 +118,7 @@ for (const seed of [1, 2, 3]) {
       if (chance.percent(2)) {
         const [hash, image] = [stateHash(engine), new SnapshotImage(engine)];
         for (let j = 0; j < 20; j++) write(client, chance);
-        const copy = loaded(engine, image);
+        const copy = loadedCopy(engine, image);
         assert.equal(stateHash(copy), hash);
         assert.deepEqual(at(copy, revision), known.get(revision));
         known.clear();

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { WaitingClients } from "../../../../test/support/engine/waiting-clients.ts";
 import { limits } from "../../../base/limits.ts";
-import { Engine } from "../../engine.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
@@ -356,12 +355,7 @@ test("waiters are part of a snapshot and of the state hash", () => {
   const image = new SnapshotImage(engine);
   // What happens now is not in the image.
   clients.engine.run("RPUSH", "l", 1);
-  while (image.next(1));
-  const other = new Engine([1, 2]);
-  other.beginLoading(image.revision, image.now, [], engine.version);
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-    loadChunk(other, Buffer.concat(chunk));
-  image.close();
+  const other = loadedCopy(engine, image, 1);
   assert.notEqual(stateHash(other), stateHash(engine));
   const there = new WaitingClients(other);
   assert.equal(other.waiters.count, 2);

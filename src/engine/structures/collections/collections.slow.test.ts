@@ -31,11 +31,7 @@ const run = (x: Execution): void => {
 };
 Object.assign(stringCommands, { probe: { run, since: 1, allocates: "request", event: ["string", "probe"] } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
-const { Engine } = await import("../../engine.ts");
-const { SnapshotImage } = await import("../../snapshot/image.ts");
-const { loadChunk } = await import("../../snapshot/chunk.ts");
-const { stateHash } = await import("../../snapshot/state-hash.ts");
-type Engine = InstanceType<typeof Engine>;
+const { startSnapshot } = await import("../../../../test/support/engine/snapshot-chunks.ts");
 
 const hash = new Hash();
 const list = new List();
@@ -155,28 +151,6 @@ function sorted(all: string[]): string[] {
 
 const empty = (): Model => ({ list: [], set: new Set(), hash: new Map(), zset: new Map() });
 
-interface Taken {
-  readonly image: InstanceType<typeof SnapshotImage>;
-  readonly model: Model;
-  readonly hash: string;
-  readonly chunks: Buffer[];
-}
-
-/** Takes a few more chunks of an image. When it is complete, loads it and compares. Returns undefined then. */
-function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
-  const { image, chunks } = taken;
-  const goesOn = image.next(steps);
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
-  if (goesOn) return taken;
-  image.close();
-  const other = new EngineClient(new Engine([1, 2]));
-  other.engine.beginLoading(image.revision, image.now, [0], engine.version, 0);
-  for (const chunk of chunks) loadChunk(other.engine, chunk);
-  assert.equal(stateHash(other.engine), taken.hash);
-  assert.deepEqual(sorted(contents(other)), expected(taken.model));
-  return undefined;
-}
-
 test("random changes, rolled-back transactions and images match a simple model", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const random = chance(seed * 7919);
@@ -184,7 +158,7 @@ test("random changes, rolled-back transactions and images match a simple model",
     const { engine } = client;
     engine.raiseVersion(3);
     let model = empty();
-    let taken: Taken | undefined;
+    let advance: ((records: number) => boolean) | undefined;
     for (let i = 0; i < 800; i++) {
       const growth = i % 300 < 200 ? 8 : 2;
       const isUndone = random(8) === 0;
@@ -198,18 +172,16 @@ test("random changes, rolled-back transactions and images match a simple model",
         client.transaction(...names.map((name) => ["PROBE", name]));
         if (isUndone) model = before;
       } else for (const name of names) client.run("PROBE", name);
-      if (taken !== undefined) taken = goOn(taken, engine, 1 + random(20));
-      else if (random(40) === 0)
-        taken = {
-          hash: stateHash(engine),
-          image: new SnapshotImage(engine),
-          model: structuredClone(model),
-          chunks: [],
-        };
+      if (advance !== undefined) {
+        if (!advance(1 + random(20))) advance = undefined;
+      } else if (random(40) === 0) {
+        const lines = expected(model);
+        advance = startSnapshot(engine, (copy) => assert.deepEqual(sorted(contents(copy)), lines));
+      }
       if (i % 90 === 0)
         assert.deepEqual(sorted(contents(client)), expected(model), `seed ${seed}, step ${i}`);
     }
-    while (taken !== undefined) taken = goOn(taken, engine, 50);
+    while (advance?.(50));
     assert.deepEqual(sorted(contents(client)), expected(model));
     client.run("DEL", ...names);
     for (let i = 0; i < 100; i++) engine.maintain();

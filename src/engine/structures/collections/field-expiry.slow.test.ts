@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
 import { commandOf, EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { Engine } from "../../engine.ts";
 import { encodeArguments } from "../../executor/transaction.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
-import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 
 interface Field {
@@ -68,19 +66,6 @@ function shown(client: EngineClient, name: string): string[] {
   if (fields.length === 0) return [];
   const ends = client.reply("HPEXPIRETIME", name, "FIELDS", fields.length, ...fields) as number[];
   return fields.map((field, i) => `${field} ${all[i * 2 + 1]} ${ends[i]}`).sort();
-}
-
-/** An engine that has loaded the state of another one. */
-function loaded(engine: Engine): Engine {
-  const image = new SnapshotImage(engine);
-  const chunks: Buffer[] = [];
-  while (image.next(100));
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
-  image.close();
-  const other = new Engine([1, 2]);
-  other.beginLoading(image.revision, image.now, [0], engine.version, engine.wallAheadMs);
-  for (const chunk of chunks) loadChunk(other, chunk);
-  return other;
 }
 
 /** Runs some commands on a hash and on the reference. */
@@ -166,7 +151,7 @@ test("fields expire as in a simple model: in hashes of all sizes, across renames
         assert.deepEqual(shown(client, name), reference.shown(name, client.now), `seed ${seed}, step ${i}`);
       if (chance.percent(3)) {
         const now = client.now;
-        client = new EngineClient(loaded(client.engine));
+        client = new EngineClient(loadedCopy(client.engine));
         client.now = now;
       }
     }
@@ -181,7 +166,7 @@ test("members remove the same expired fields with each entry, and leave nothing 
     const name = i % 3 === 0 ? "large" : `small:${chance.below(40)}`;
     client.run("HSETEX", name, "PX", 1 + chance.below(1_000), "FIELDS", 1, `field:${i}`, "value");
   }
-  const other = loaded(client.engine);
+  const other = loadedCopy(client.engine);
   let removed = 0;
   for (let now = client.now; removed < 3_000; now += 7) {
     const count = client.engine.advance(now, 16);

@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, newestClient, type Word } from "../../../../test/support/engine/harness.ts";
-import { Engine } from "../../engine.ts";
-import { loadChunk } from "../../snapshot/chunk.ts";
+import { loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 
 const adders: Readonly<Record<string, (element: string, i: number) => Word[]>> = {
@@ -65,13 +64,7 @@ test("a member that starts from a snapshot computes the same byte count that the
       else c.run(...words);
       c.engine.advance(c.now, 5);
     }
-    const image = new SnapshotImage(c.engine);
-    while (image.next(1_000));
-    const other = new EngineClient(new Engine([1, 2]));
-    other.engine.beginLoading(image.revision, image.now, [], c.engine.version);
-    for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
-      loadChunk(other.engine, Buffer.concat(chunk));
-    image.close();
+    const other = new EngineClient(loadedCopy(c.engine));
     for (const key of "lshzuoc")
       assert.equal(other.run("MEMORY", "USAGE", key), c.run("MEMORY", "USAGE", key), key);
   }

@@ -25,12 +25,8 @@ const run = (x: Execution): void => {
 (stringDefinitions as CommandDefinition[]).push(row);
 Object.assign(stringCommands, { tire: { run, since: 1, allocates: "none", event: "none" } });
 const { EngineClient } = await import("../../../../test/support/engine/harness.ts");
-const { Engine } = await import("../../engine.ts");
-const { SnapshotImage } = await import("../../snapshot/image.ts");
-const { loadChunk } = await import("../../snapshot/chunk.ts");
-const { stateHash } = await import("../../snapshot/state-hash.ts");
+const { startSnapshot } = await import("../../../../test/support/engine/snapshot-chunks.ts");
 type Client = InstanceType<typeof EngineClient>;
-type Engine = InstanceType<typeof Engine>;
 type Random = (below: number) => number;
 
 function chance(seed: number): Random {
@@ -75,28 +71,6 @@ function step(random: Random, model: Model, last: { id: number }, growth: number
     : ["XTRIM", "s", "MINID", `1-${first}`];
 }
 
-interface Taken {
-  readonly image: InstanceType<typeof SnapshotImage>;
-  readonly shown: string;
-  readonly hash: string;
-  readonly chunks: Buffer[];
-}
-
-/** Takes a few more chunks of an image. When it is complete, loads it and compares. Returns undefined then. */
-function goOn(taken: Taken, engine: Engine, steps: number): Taken | undefined {
-  const { image, chunks } = taken;
-  const goesOn = image.next(steps);
-  for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) chunks.push(Buffer.concat(chunk));
-  if (goesOn) return taken;
-  image.close();
-  const other = new EngineClient(new Engine([1, 2]));
-  other.engine.beginLoading(image.revision, image.now, [0], engine.version, 0);
-  for (const chunk of chunks) loadChunk(other.engine, chunk);
-  assert.equal(stateHash(other.engine), taken.hash);
-  assert.equal(other.run("XRANGE", "s", "-", "+"), taken.shown);
-  return undefined;
-}
-
 function check(client: Client, model: Model): void {
   assert.equal(client.run("XRANGE", "s", "-", "+"), shown(model));
   assert.equal(client.run("XLEN", "s"), String(model.size));
@@ -111,7 +85,7 @@ test("random changes, rolled-back transactions and images match a simple model",
     engine.raiseVersion(3);
     let model: Model = new Map();
     const last = { id: 0 };
-    let taken: Taken | undefined;
+    let advance: ((records: number) => boolean) | undefined;
     client.run("XADD", "s", "0-1", "a", "b");
     client.run("XDEL", "s", "0-1");
     for (let i = 0; i < 600; i++) {
@@ -125,17 +99,15 @@ test("random changes, rolled-back transactions and images match a simple model",
         last.id = lastBefore;
       } else if (random(4) === 0) client.transaction(...commands);
       else for (const words of commands) client.run(...words);
-      if (taken !== undefined) taken = goOn(taken, engine, 1 + random(5));
-      else if (random(20) === 0)
-        taken = {
-          hash: stateHash(engine),
-          image: new SnapshotImage(engine),
-          shown: shown(model),
-          chunks: [],
-        };
+      if (advance !== undefined) {
+        if (!advance(1 + random(5))) advance = undefined;
+      } else if (random(20) === 0) {
+        const entries = shown(model);
+        advance = startSnapshot(engine, (copy) => assert.equal(copy.run("XRANGE", "s", "-", "+"), entries));
+      }
       if (i % 60 === 0) check(client, model);
     }
-    while (taken !== undefined) taken = goOn(taken, engine, 50);
+    while (advance?.(50));
     check(client, model);
     client.run("DEL", "s");
     for (let i = 0; i < 100; i++) engine.maintain();
