@@ -28,6 +28,4 @@ test("one sample can represent many events, and durations of years are counted t
   assert.equal(histogram.count, 62);
   assert.equal(histogram.countUpTo(9), 61);
   assert.equal(histogram.countUpTo(36), 62);
-  histogram.clear();
-  assert.deepEqual([histogram.count, histogram.sumMs, histogram.countUpTo(36)], [0, 0, 0]);
 });

@@ -49,12 +49,6 @@ export class Histogram {
     }
     return 0;
   }
-
-  clear(): void {
-    this.count = 0;
-    this.sumMs = 0;
-    this.#counts.fill(0);
-  }
 }
 
 /** The highest bucket ends at 2 ** 36 µs, which is 19 hours. */

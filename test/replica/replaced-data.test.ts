@@ -19,7 +19,7 @@ test("listeners are notified once when the leader's snapshot replaces the data, 
   assert.deepEqual(
     changes,
     Array.from({ length: limits.databases }, (_, db) => ({
-      ...{ db, key: undefined, event: "replaced", isNew: false, isRemoval: false, revision: installed },
+      ...{ db, key: undefined, event: "replaced", isNew: false, revision: installed },
     })),
   );
   assert.equal(await leader.client().call("GET", "more"), "$1\r\n1\r\n");

@@ -126,7 +126,6 @@ test("the most recent EVAL scripts and all SCRIPT LOAD scripts stay cached", () 
     ...shas,
   );
   assert.equal(known, "[1, 0, 1, 1, 1]");
-  assert.equal(client.engine.scripts.evicted, 1);
 });
 
 test("a script of a user does the same on every member, whatever the member knows about the user", () => {

@@ -19,8 +19,6 @@ export interface Change {
   readonly event: string;
   /** Whether the key was absent before the change. */
   readonly isNew: boolean;
-  /** Whether the key is absent after the change. */
-  readonly isRemoval: boolean;
   /** The revision of the write or transaction. All its changes have the same one. */
   readonly revision: number;
 }
@@ -97,7 +95,7 @@ export class Changes {
 
   /** Reports that a key was created, or that its value or deadline changes. */
   set(keyspace: Keyspace, handle: number, isNew: boolean): void {
-    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew, false));
+    this.#pending.push(changeOf(keyspace, handle, this.#names.set, isNew));
   }
 
   /**
@@ -112,15 +110,15 @@ export class Changes {
   /** Reports a removal. Must be called before the record is freed, since it reads the key. */
   removed(keyspace: Keyspace, handle: number): void {
     const event = keyspace.isLive(handle) ? this.#names.removed : expiry;
-    const change = changeOf(keyspace, handle, event, false, true);
+    const change = changeOf(keyspace, handle, event, false);
     // RENAME and MOVE write the new key first, but Redis reports the old key first.
     const isMove = event === "rename_from" || event === "move_from";
     this.#pending.splice(isMove ? -1 : this.#pending.length, 0, change);
   }
 
   /** Reports a change of all keys of a database. */
-  database(db: number, event: string, isRemoval: boolean): void {
-    this.#pending.push({ db, key: undefined, event, isNew: false, isRemoval, revision: 0 });
+  database(db: number, event: string): void {
+    this.#pending.push({ db, key: undefined, event, isNew: false, revision: 0 });
   }
 
   /**
@@ -129,7 +127,7 @@ export class Changes {
    */
   replaced(revision: number): void {
     if (!this.isHeard) return;
-    for (let db = 0; db < limits.databases; db++) this.database(db, "replaced", false);
+    for (let db = 0; db < limits.databases; db++) this.database(db, "replaced");
     this.flush(revision);
   }
 
@@ -156,16 +154,10 @@ export const expiry = "expired";
 /** The default event for a removed key. RENAME and MOVE use their own events. */
 export const defaultRemovalEvent = "del";
 
-function changeOf(
-  keyspace: Keyspace,
-  handle: number,
-  event: string,
-  isNew: boolean,
-  isRemoval: boolean,
-): PendingChange {
+function changeOf(keyspace: Keyspace, handle: number, event: string, isNew: boolean): PendingChange {
   const { arena, db } = keyspace;
   const start = keyStart(arena, handle);
   // Copy the key, since its slot may hold another record by the time listeners run.
   const key = Buffer.from(bytesOf(arena, handle).subarray(start, start + keyLength(arena, handle)));
-  return { db, key, event, isNew, isRemoval, revision: 0 };
+  return { db, key, event, isNew, revision: 0 };
 }

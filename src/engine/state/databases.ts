@@ -57,7 +57,7 @@ export class Databases {
     this.#saveMapping();
     // A keyspace that the running transaction created is not needed for an undo, so it can be cleared.
     this.#empty(keyspace, this.#before?.includes(keyspace) === true);
-    if (changes.isHeard) changes.database(db, "flushdb", true);
+    if (changes.isHeard) changes.database(db, "flushdb");
     waiters.databaseChanged(db);
     return true;
   }
@@ -74,7 +74,7 @@ export class Databases {
     this.#assign(other, first);
     this.#assign(one, second);
     for (const db of [first, second]) {
-      if (changes.isHeard) changes.database(db, "swapdb", false);
+      if (changes.isHeard) changes.database(db, "swapdb");
       waiters.databaseChanged(db);
     }
     return true;

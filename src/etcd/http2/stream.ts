@@ -47,7 +47,7 @@ export class Http2Stream {
   #last: Header | undefined;
   #hasEnded = false;
 
-  /** `over` is called when the response is complete or the stream has been reset. */
+  /** `over` is called when the response is complete. */
   constructor(id: number, outlet: Outlet, over: (stream: Http2Stream) => void) {
     this.id = id;
     this.#outlet = outlet;
@@ -81,13 +81,6 @@ export class Http2Stream {
     this.#hasEnded = true;
     if (this.waitingBytes > 0) this.#last = header;
     else this.#finish(header);
-  }
-
-  /** Resets the stream immediately and discards queued data. */
-  reset(code: number): void {
-    this.#outlet.number(frameTypes.reset, this.id, code);
-    this.drop();
-    this.#over(this);
   }
 
   /** Discards queued data and stops sending. */

@@ -23,8 +23,6 @@ interface KnownScript {
  * and the source.
  */
 export class Scripts {
-  /** Number of scripts evicted since startup. */
-  evicted = 0;
   /** All scripts by SHA-1 digest. `#evaluated` holds those from EVAL, ordered by `usedAt`. */
   readonly #known = new Map<string, KnownScript>();
   readonly #evaluated = new Map<string, KnownScript>();
@@ -81,7 +79,6 @@ export class Scripts {
     ) {
       const [oldest, script] = this.#evaluated.entries().next().value!;
       this.#remove(oldest, script);
-      this.evicted++;
     }
   }
 
