@@ -22,6 +22,13 @@ const cases: readonly [keyof typeof limits, number, (client: EngineClient) => vo
       client.run("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", ">");
     },
   ],
+  [
+    "dumpElementsMax",
+    2 * 3,
+    (client) => {
+      for (const id of [1, 2]) client.run("XADD", "k", id, "a", 1, "b", 2, "c", 3);
+    },
+  ],
   ["dumpGroupRowsMax", 2 * 3, (client) => client.run("XADD", "k", 1, "a", 1, "b", 2, "c", 3)],
   [
     "dumpUnslicedElementsMax",

@@ -85,6 +85,7 @@ function countEntries(x: Execution, size: StreamSize): void {
   const { block } = walk;
   for (let isFound = walk.seek(stream, new StreamId()); isFound; isFound = walk.next()) {
     if (block.fields > size.fieldsMax) throw tooLarge(x, `stream entries of up to ${size.fieldsMax} fields`);
+    size.countFields(block.fields);
     let bytes = 0;
     for (let left = block.fields; left > 0; left--) {
       block.readField(text);
@@ -167,8 +168,10 @@ interface StreamValue extends StreamState {
  */
 export function takeStream(x: Execution, input: RdbInput, type: number): StreamValue {
   const entries = new GatheredEntries();
+  const size = new StreamSize(x);
   let taken: StreamValue | undefined;
   const entry = (each: StreamEntry): void => {
+    size.countFields(each.texts.length / 2);
     for (const { length } of each.texts) checkElementBytes(length);
     addWork(x, stepsPerChange + (each.texts.length / 2) * stepsPerDumpedElement);
     entries.add(each);
@@ -176,7 +179,7 @@ export function takeStream(x: Execution, input: RdbInput, type: number): StreamV
   const end = (state: StreamState): void => {
     taken = { ...state, entries };
   };
-  readStream(input, type, { entry, end }, new StreamSize(x)).next();
+  readStream(input, type, { entry, end }, size).next();
   if (taken === undefined) input.refuse("the value is cut off");
   if (input.hasBytes(1)) input.refuse("more bytes than the value has");
   return taken;

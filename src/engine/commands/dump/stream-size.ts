@@ -15,6 +15,7 @@ export class StreamSize implements StreamLimits {
   /** Engine versions before 8 did not count groups and nodes. */
   readonly #countsAll: boolean;
   #entries = 0;
+  #fields = 0;
   #rows = 0;
   #nodeBytes = 0;
 
@@ -30,6 +31,13 @@ export class StreamSize implements StreamLimits {
     if (part === "node") this.#countNode(bytes);
     else if (part === "entry") this.#countEntry(bytes);
     else if (part !== "group" || this.#countsAll) this.#countRow(bytes);
+  }
+
+  /** Counts the fields of an entry. Each takes time to restore, even if it is empty. */
+  countFields(fields: number): void {
+    this.#fields += fields;
+    if (this.#countsAll && this.#fields > limits.dumpElementsMax)
+      throw tooLarge(this.#x, `streams of up to ${limits.dumpElementsMax} fields`);
   }
 
   /** Counts a stream for DUMP under engine versions before 8, which used the size of its nodes. */
