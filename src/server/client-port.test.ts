@@ -118,3 +118,15 @@ test("bind moves between overlapping addresses, and skips only optional ones", a
   assert.equal(await node.set("bind", "127.0.0.1 -::1"), "OK");
   assert.deepEqual([...node.hosts], ["127.0.0.1"]);
 });
+
+test("two clients that change bind and port at the same time both succeed", async () => {
+  await using node = await LiveServer.start();
+  using one = await RawClient.connect(node.port);
+  using other = await RawClient.connect(node.port);
+  const [first, second] = [`127.255.${process.pid % 250}.5`, `127.255.${process.pid % 250}.6`];
+  const port = 7_379;
+  assert.equal(await one.call("CONFIG", "SET", "bind", first), "OK");
+  const replies = [one.call("CONFIG", "SET", "port", port), other.call("CONFIG", "SET", "bind", second)];
+  assert.deepEqual(await Promise.all(replies), ["OK", "OK"]);
+  assert.equal(await ping(port, second), "PONG");
+});

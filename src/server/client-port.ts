@@ -41,10 +41,10 @@ export class ClientPort {
 
   /**
    * Listens on the new addresses, then stops listening on the others. If that fails, keeps the previous addresses
-   * and rejects with KvorumError.
+   * and rejects with KvorumError. What `changes` omits stays as the previous move has left it.
    */
-  move(next: Binding): Promise<void> {
-    const result = this.#lastMove.then(() => this.#move(next));
+  move(changes: Partial<Binding>): Promise<void> {
+    const result = this.#lastMove.then(() => this.#move({ ...this.binding, ...changes }));
     this.#lastMove = result.catch(() => {});
     return result;
   }
@@ -60,7 +60,7 @@ export class ClientPort {
     const previous = this.binding;
     try {
       await this.#listenOn(next).catch(async (error: unknown) => {
-        if (next.port !== previous.port || !isInUse(error)) throw error;
+        if (next.port !== previous.port || codeOf(error) !== "EADDRINUSE") throw error;
         // The conflict may be with this node: a wildcard address overlaps with all others on the same port.
         await this.#closeAllBut([]);
         await this.#listenOn(next);
@@ -99,7 +99,7 @@ export class ClientPort {
         );
       return true;
     } catch (error) {
-      if (isOptional && !isInUse(error)) return false;
+      if (isOptional && absentAddressCodes.includes(codeOf(error))) return false;
       throw error;
     }
   }
@@ -117,6 +117,9 @@ function keysOf({ bind, port }: Binding): string[] {
   return bindAddressesOf(bind).map(({ host }) => formatAddress({ host, port }));
 }
 
-function isInUse(error: unknown): boolean {
-  return (error as { cause?: { code?: string } }).cause?.code === "EADDRINUSE";
+/** The errors of an address or a protocol that this machine does not have. */
+const absentAddressCodes: readonly string[] = ["EADDRNOTAVAIL", "EAFNOSUPPORT", "EPROTONOSUPPORT"];
+
+function codeOf(error: unknown): string {
+  return (error as { cause?: { code?: string } }).cause?.code ?? "";
 }

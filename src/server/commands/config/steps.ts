@@ -55,7 +55,12 @@ function listenerSteps({ clientPort, parts }: ServerContext, changes: SettingCha
       : ["bind", "Failed to bind to specified addresses."];
   const moveTo = async (binding: Binding): Promise<void> => {
     const where = `port ${binding.port} of ${binding.bind}`;
-    await clientPort.move(binding).catch((error: Error) => {
+    // Another client may change the other parameter at the same time.
+    const changed = {
+      ...(bind !== previous.bind && { bind: binding.bind }),
+      ...(port !== previous.port && { port: binding.port }),
+    };
+    await clientPort.move(changed).catch((error: Error) => {
       parts.logger.error(`CONFIG SET cannot listen on ${where}: ${error.message}`);
       throw new Error(setFailure(name, reason));
     });
