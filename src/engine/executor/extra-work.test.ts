@@ -75,7 +75,7 @@ test("rejecting a corrupt payload counts towards the time limit", () => {
     ["RESTORE", "k", 0, "corrupt"],
     ["FUNCTION", "RESTORE", "corrupt"],
   ]) {
-    const item = itemOf(Array(2_000).fill(words));
-    assert.match(execute(clientWithTimeLimit(40).engine, item), /^-EXECABORT.* takes longer than 40 ms/);
+    const item = itemOf(Array(20_000).fill(words));
+    assert.match(execute(clientWithTimeLimit(100).engine, item), /^-EXECABORT.* takes longer than 100 ms/);
   }
 });

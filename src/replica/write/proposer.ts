@@ -53,7 +53,7 @@ const forwardAtOnceBytes = 16_384;
  *
  * The open batch collects writes while the previous batch cannot be proposed. On the leader it also does so
  * while the disk is busy, and for a few more event loop iterations if that makes entries larger (gathering.ts).
- * On a follower it does so while the previous batch is being committed. A single client therefore never waits.
+ * On a follower it does so while the previous batch is being committed. A lone write therefore never waits.
  */
 export class Proposer {
   /** Set when consensus has stopped. Nothing is proposed afterwards. */
