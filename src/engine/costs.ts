@@ -182,7 +182,7 @@ const stepsPerSearchLevel = 55;
 /** Steps per element that a push adds to a list or a pop with a count removes. */
 export const stepsPerListEnd = 150;
 /** Steps per field, value, member or score in the reply of HSCAN, SSCAN or ZSCAN. */
-export const stepsPerScannedItem = 80;
+export const stepsPerScannedItem = 150;
 /** Steps to find the position of an entry in a stream. */
 export const stepsPerStreamSearch = 1_500;
 /** Steps to decode a stream entry and format its ID. */

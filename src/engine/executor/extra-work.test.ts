@@ -34,6 +34,20 @@ test("searches in a large collection count from engine version 8 on", () => {
   assert.ok(stepsOf(current, lookups) > 4 * stepsOf(current, missing));
 });
 
+test("a write to a large collection counts more than one to a small collection", () => {
+  const client = filled(newestClient());
+  client.run("HSET", "hash", ...members.flatMap((member) => [member, 1]));
+  for (const [name, key, ...rest] of [
+    ["SADD", "set", "new"],
+    ["HSET", "hash", "new", "1"],
+    ["ZADD", "zset", "1", "new"],
+  ] as const)
+    assert.ok(
+      stepsOf(client, [name, key, ...rest]) > stepsOf(client, [name, key.toUpperCase(), ...rest]),
+      name,
+    );
+});
+
 test("searches count towards the time limit of a transaction and of a script", () => {
   const script = "for i = 1, 50 do redis.call('smismember', KEYS[1], unpack(ARGV)) end";
   for (const [key, reply] of [

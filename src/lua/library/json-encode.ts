@@ -66,7 +66,7 @@ export class JsonWriter {
   /** Writes a scalar value, or the opening bracket of a table. */
   #begin(value: Value): void {
     spend(40);
-    spendExtra(120);
+    spendExtra(170);
     if (typeof value === "string") this.#addQuoted(value);
     else if (typeof value === "number") this.#text.add(this.#textOfNumber(value));
     else if (typeof value === "boolean") this.#text.add(String(value));

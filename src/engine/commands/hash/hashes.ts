@@ -146,6 +146,8 @@ function replyValueOf(x: Execution, index: number): void {
 function hdel(x: Execution): void {
   if (!openToWrite(x, hash)) return;
   countChanges(x, x.args.count - 2);
+  // The cost of a change covers half of its search.
+  x.extraWork += ((x.args.count - 3) >>> 1) * hash.elements.searchSteps;
   let removed = 0;
   hash.hold();
   for (let i = 2; i < x.args.count; i++) if (hash.remove(readArgument(x, i, field))) removed++;

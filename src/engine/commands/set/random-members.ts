@@ -150,5 +150,7 @@ function isTooMany(x: Execution, drawn: number): boolean {
   const isRefused = refusesDraws(x, drawn, "members");
   if (drawn > 1 && !(isRefused && hasProductionSizes(x)))
     x.work += Math.min(drawn, x.state.limits.drawsMax) * stepsPerSetDraw;
+  // SPOP finds each member again to remove it.
+  if (!isRefused && x.command.isWrite) x.extraWork += drawn * set.elements.searchSteps;
   return isRefused;
 }

@@ -178,7 +178,8 @@ function zrem(x: Execution): void {
     if (zset.remove(readArgument(x, i, member))) removed++;
   }
   x.work += stepsOfChanges(removed);
-  x.extraWork += Math.max(args.count - 3 - removed, 0) * searchSteps;
+  // The cost of a change covers half of its search.
+  x.extraWork += Math.max(args.count - 3 - (removed >>> 1), 0) * searchSteps;
   out.integer(removed);
 }
 
@@ -190,12 +191,12 @@ function zmscore(x: Execution): void {
   const { args, out } = x;
   if (!openToRead(x, zset)) return;
   out.array(args.count - 2);
-  x.extraWork += (args.count - 3) * zset.elements.searchSteps;
   for (let i = 2; i < args.count; i++) replyScoreOf(x, i);
 }
 
 /** Writes the score of the member in argument `index`, or null if it does not exist. */
 function replyScoreOf(x: Execution, index: number): void {
+  x.extraWork += zset.elements.searchSteps;
   if (zset.find(readArgument(x, index, member))) replyScore(x, zset.score);
   else x.out.null();
 }

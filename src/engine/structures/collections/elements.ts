@@ -36,7 +36,7 @@ const nodesPerElementMax = 4;
 /** The cost of a write to a large collection, as a number of searches. A sorted set has two trees to update. */
 const searchesPerWrite: Readonly<Record<number, number>> = {
   [kinds.list]: 0,
-  [kinds.hash]: 1,
+  [kinds.hash]: 2,
   [kinds.set]: 1,
   [kinds.zset]: 3,
 };
@@ -98,8 +98,13 @@ export class Elements {
     const { args, keyspace } = x;
     const isOpen = this.openAt(x, keyspace, keyspace.find(args.bytes, args.start[key]!, args.end[key]!), key);
     if (this.count > shortPackElements && !this.isTree) this.#countSearches(x);
-    if (this.isTree && x.command.isWrite) x.extraWork += searchesPerWrite[this.kind]! * this.searchSteps;
+    this.countWrite(x);
     return isOpen;
+  }
+
+  /** Adds the CPU cost of changing a large collection, if the command that has opened it is a write. */
+  countWrite(x: CommandContext): void {
+    if (this.isTree && x.command.isWrite) x.extraWork += searchesPerWrite[this.kind]! * this.searchSteps;
   }
 
   /** The steps (costs.ts) to find one element. */

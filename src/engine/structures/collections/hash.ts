@@ -37,7 +37,9 @@ export class Hash {
   openAt(x: CommandContext, key: number, handle: number): boolean {
     assert(!this.#hasLeft, "a command that holds a hash releases it");
     this.#expected = 0;
-    return this.elements.openAt(x, x.keyspace, handle, key);
+    const isOpen = this.elements.openAt(x, x.keyspace, handle, key);
+    this.elements.countWrite(x);
+    return isOpen;
   }
 
   /** Number of fields. */
