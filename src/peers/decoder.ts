@@ -2,6 +2,7 @@ import { readU32 } from "../base/numbers.ts";
 import { reached } from "../base/reached.ts";
 import { crc32 } from "../platform/crc32.ts";
 import { type FrameKind, frameKinds, headBytesOf } from "./codec.ts";
+import { EntryBlocks } from "./entry-blocks.ts";
 import { CorruptFrameError, FieldReader } from "./fields.ts";
 import { frameFormatMax } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
@@ -21,6 +22,7 @@ export class PeerDecoder {
   readonly #onMessage: (message: PeerMessage) => void;
   /** Buffer for a partially received frame header. */
   readonly #head: Buffer;
+  readonly #entryBlocks = new EntryBlocks();
   #headLength = 0;
   /** The frame being decoded, once its header is complete. */
   #kind: FrameKind | undefined;
@@ -92,12 +94,13 @@ export class PeerDecoder {
 
   /** Consumes body bytes. Returns the offset of the first unconsumed byte. */
   #pushBody(bytes: Buffer, at: number): number {
-    const { hasPayload } = this.#kind!;
+    const { hasPayload, name } = this.#kind!;
     if (this.#body === undefined && !hasPayload && bytes.length - at >= this.#length) {
       this.#decode(bytes, at);
       return at + this.#length;
     }
-    this.#body ??= Buffer.allocUnsafe(this.#length);
+    this.#body ??=
+      name === "appendEntries" ? this.#entryBlocks.allocate(this.#length) : Buffer.allocUnsafe(this.#length);
     const count = Math.min(this.#length - this.#bodyLength, bytes.length - at);
     bytes.copy(this.#body, this.#bodyLength, at, at + count);
     this.#bodyLength += count;

@@ -1,3 +1,4 @@
+import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
 import { Arguments } from "./arguments.ts";
 import { writeNumber, writeText } from "./text-bytes.ts";
@@ -88,7 +89,7 @@ export class BulkList {
   #beginChunk(bytes: number): void {
     if (this.#end > 0) this.#chunks.push(this.#open.subarray(0, this.#end));
     // A chunk is a fraction of the total size, so that little space is unused whatever the arguments' sizes.
-    const usual = Math.min(chunkBytesMin + (this.capacity >>> 3), chunkBytesMax);
+    const usual = Math.min(chunkBytesMin + (this.capacity >>> 3), limits.bulkBlockBytes);
     // A long argument gets a chunk of its own, with space for the short ones that follow it.
     this.#open = Buffer.allocUnsafe(bytes > usual / 8 ? bytes + chunkBytesMin : usual);
     this.#end = 0;
@@ -99,5 +100,4 @@ export class BulkList {
 /** The `$`, the length and two CRLFs. */
 const framingBytesMax = 16;
 const chunkBytesMin = 256;
-const chunkBytesMax = 1_048_576;
 const none: Buffer = Buffer.alloc(0);

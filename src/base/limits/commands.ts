@@ -40,6 +40,12 @@ export const commandLimits = {
    */
   partBytes: 262_144, // 256 KiB
   /**
+   * Maximum size of the blocks of memory that hold a large write while it is queued, logged and replicated. V8
+   * starts a full garbage collection whenever about 8 MiB of buffers have been allocated, however few they are,
+   * and these collections would otherwise cost more than all copies of the write.
+   */
+  bulkBlockBytes: 33_554_432, // 32 MiB
+  /**
    * Maximum number of in-flight parts of one split write. Pipelining them means that the next part is ready
    * when the disk has written the previous one.
    */

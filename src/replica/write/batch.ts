@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { limits } from "../../base/limits.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import { batchHeaderBytes, batchNumberBytesMax, encodeBatchNumber } from "../../engine/executor/batch.ts";
 import { isNumbered } from "../../engine/executor/item-words.ts";
@@ -241,6 +242,8 @@ const strictness: Readonly<Record<ReadMode, number>> = { stale: 0, quorum: 1, li
  *     … payload │ number? │ time │ writes ………│ number? │ time │ writes …
  */
 export class Slab {
+  /** The bytes of a large write that are about to be added. They set the size of the next buffer. */
+  expectedBytes = 0;
   #bytes: Buffer = none;
   #view: DataView = viewOf(none);
   #from = 0;
@@ -280,7 +283,9 @@ export class Slab {
   #reserve(bytes: number): void {
     if (this.#to + bytes <= this.#bytes.length) return;
     const length = this.length;
-    const larger = Buffer.allocUnsafeSlow(Math.max(slabBytes, 2 * (length + bytes)));
+    const expected = Math.min(slabBytes + this.expectedBytes, limits.bulkBlockBytes);
+    const larger = Buffer.allocUnsafeSlow(Math.max(expected, 2 * (length + bytes)));
+    this.expectedBytes = 0;
     this.#bytes.copy(larger, 0, this.#from, this.#to);
     this.#bytes = larger;
     this.#view = viewOf(larger);

@@ -158,6 +158,7 @@ class LongWrite implements Origin {
     if (queue.addWrite(args, 0, this, quorum, 0) === FULL) return false;
     this.#pending++;
     this.#sent += part.length;
+    queue.expect(bytes.length - this.#sent);
     return true;
   }
 

@@ -59,6 +59,11 @@ export class WriteQueue {
     return LATER;
   }
 
+  /** Announces how many bytes of a large write are still to be added, so that they share few buffers. */
+  expect(bytes: number): void {
+    this.#slab.expectedBytes = bytes;
+  }
+
   addRead(args: Arguments, db: number, origin: Origin, mode: ReadMode, quorum: number): Verdict {
     if (this.isFull) return this.later(origin);
     this.#begin();

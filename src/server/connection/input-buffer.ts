@@ -56,15 +56,17 @@ export class InputBuffer {
   /**
    * Returns the next capacity. It at least doubles, so that a command of many arguments is copied in linear
    * time. Once an eighth of the declared length has arrived, it covers that length and a few more arguments.
+   * For a large command it also covers the rest of the last read, which may hold the next commands.
    */
   #capacityFor(length: number, announced: number): number {
-    const expected = announced >= length && announced <= length * 8 ? announced + capacityMin : 0;
+    const spare = announced > limits.wholeArgumentBytesMax ? limits.receiveBytes : capacityMin;
+    const expected = announced >= length && announced <= length * 8 ? announced + spare : 0;
     const doubled = Math.min(this.bytes.length * 2, limits.commandBytesMax + limits.receiveBytes);
     return Math.max(length, expected, doubled, capacityMin);
   }
 
   #shrink(): void {
-    if (this.bytes.length <= limits.receiveBytes) return;
+    if (this.bytes.length <= retainedCapacityMax) return;
     this.#moveTo(Buffer.allocUnsafeSlow(Math.max(this.length, capacityMin)));
   }
 }
@@ -72,3 +74,5 @@ export class InputBuffer {
 const nothing: Buffer = Buffer.alloc(0);
 /** The minimum capacity. Most requests that are split across reads fit into it. */
 const capacityMin = 1024;
+/** A buffer up to this size does not shrink, so that a pipeline needs no new one for each read. */
+const retainedCapacityMax = 3 * limits.receiveBytes;
