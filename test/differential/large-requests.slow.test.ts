@@ -102,7 +102,7 @@ async function assertSameReplies(subject: Address, redisPort: number, requests: 
 
 test("an in-memory node answers a million arguments or commands as Redis does", redis, async () => {
   await using reference = await startRedis();
-  await using node = await SpawnedNode.start();
+  await using node = await SpawnedNode.startForLong();
   await assertSameReplies({ host: "127.0.0.1", port: node.port }, reference.port, manyArguments(1_000_000));
 });
 
@@ -139,7 +139,7 @@ test("a long message reaches a subscriber on another member", async () => {
 });
 
 test("KvClient sends a transaction with more commands than may be pending on a connection", async () => {
-  await using node = await SpawnedNode.start();
+  await using node = await SpawnedNode.startForLong();
   await using kv = new KvClient([`127.0.0.1:${node.port}`], { timeout: 120_000 });
   const transaction = kv.transaction();
   for (let i = 0; i < 2 * limits.callsWaitingMax; i++) transaction.increment("n");
