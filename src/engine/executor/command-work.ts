@@ -41,7 +41,7 @@ export function refusesWork(
 }
 
 /** The text of the error for a command that needs more than `workMax` steps. */
-export function wouldTakeLonger({ command }: Execution, workMax: number): string {
+function wouldTakeLonger({ command }: Execution, workMax: number): string {
   const name = command.fullName.replace("|", " ").toUpperCase();
   return `${name} would take longer than ${workMax / 1e9} s: split its work into several commands`;
 }
