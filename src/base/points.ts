@@ -387,7 +387,7 @@ export const points = {
       is: "stops writing and participating after a disk failure",
     },
   },
-  "replica/snapshots/disk-upkeep.ts": {
+  "replica/snapshots/disk-maintenance.ts": {
     "full-leader-hands-over": { of: ["full disk"], is: "a leader with a full disk transfers leadership" },
   },
 } as const;

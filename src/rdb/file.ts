@@ -39,7 +39,7 @@ export interface FileSink extends ValueSink {
   /** Receives an auxiliary field of the file, such as the Redis version that wrote it ("redis-ver"). */
   aux(name: string, value: string): void;
   /**
-   * Receives a key, in bytes[from, to), and its metadata (`facts`). The metadata object is reused for the
+   * Receives a key, in bytes[from, to), and its metadata. The metadata object is reused for the
    * next key.
    */
   key(metadata: Readonly<KeyMetadata>, bytes: Buffer, from: number, to: number): void;

@@ -28,7 +28,7 @@ export class RdbWriter {
   #db = -1;
 
   /**
-   * `facts` are auxiliary fields for the whole file, such as its creation time ("ctime"). Redis ignores
+   * `auxFields` are auxiliary fields for the whole file, such as its creation time ("ctime"). Redis ignores
    * unknown ones.
    */
   constructor(version: RdbVersion, auxFields: Readonly<Record<string, string>> = {}) {

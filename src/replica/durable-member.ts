@@ -106,7 +106,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const supervisor = new Supervisor(this.#parts, recovered);
     this.#supervisor = supervisor;
     this.replica.attach(supervisor.member);
-    if (this.#isShortOfSpace) supervisor.upkeep.beginShort();
+    if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
     const aborted = new Promise<void>((resolve) => {
       this.#abortStart = resolve;
     });
@@ -205,7 +205,7 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#isShortOfSpace = !isEnough;
     if (isEnough) logger.info("the disk has free space again: writes are accepted");
     else logger.error("the disk is almost full: writes that add data are rejected until space is freed");
-    this.#supervisor?.upkeep.spaceChanged(isEnough);
+    this.#supervisor?.maintenance.spaceChanged(isEnough);
   }
 
   // Implementation of FailureHandler

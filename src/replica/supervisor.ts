@@ -16,7 +16,7 @@ import { type DurableOptions, settingsOf } from "./durable-options.ts";
 import type { Loader, Recovered } from "./loader.ts";
 import { Member } from "./member.ts";
 import { configurationsOf } from "./members/members.ts";
-import { DiskUpkeep } from "./snapshots/disk-upkeep.ts";
+import { DiskMaintenance } from "./snapshots/disk-maintenance.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
 import type { EngineStore } from "./store.ts";
@@ -45,7 +45,7 @@ export class Supervisor implements SnapshotInstaller {
   readonly member: Member;
   readonly snapshotter: Snapshotter;
   readonly guard: StateGuard;
-  readonly upkeep: DiskUpkeep;
+  readonly maintenance: DiskMaintenance;
   readonly #parts: SupervisorParts;
   readonly #timer: Timer;
   /**
@@ -90,7 +90,15 @@ export class Supervisor implements SnapshotInstaller {
     this.member = member;
     this.snapshotter = snapshotter;
     this.guard = new StateGuard({ engine, member, snapshotter, directory, clock, logger, intervalMs });
-    this.upkeep = new DiskUpkeep({ engine, member, snapshotter, log, clock, logger, snapshotLogBytes });
+    this.maintenance = new DiskMaintenance({
+      engine,
+      member,
+      snapshotter,
+      log,
+      clock,
+      logger,
+      snapshotLogBytes,
+    });
     this.#timer = clock.every(maintenanceMs, () => this.tick());
   }
 
@@ -141,7 +149,7 @@ export class Supervisor implements SnapshotInstaller {
     this.#logVersion();
     if (!condition.hasFailed) this.guard.tick();
     if (condition.diskFailure !== undefined || this.snapshotter.refusal !== undefined) return;
-    this.upkeep.tick();
+    this.maintenance.tick();
     if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
   }
 

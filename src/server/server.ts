@@ -27,7 +27,7 @@ import type { ClientState } from "./connection/client-state.ts";
 import { Connection, type Port } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
-import { HistoryUpkeep } from "./history-upkeep.ts";
+import { HistoryMaintenance } from "./history-maintenance.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
 import { Evictor } from "./memory/evictor.ts";
@@ -79,7 +79,7 @@ export class Server implements ServerContext {
    * expire without any new output.
    */
   readonly slowClients: Set<Connection> = new Set();
-  readonly #history: HistoryUpkeep;
+  readonly #history: HistoryMaintenance;
   readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
@@ -119,7 +119,7 @@ export class Server implements ServerContext {
     this.replica.store.eviction.servesEtcd = () =>
       this.stats.etcd !== undefined ||
       (topologyOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
-    this.#history = new HistoryUpkeep(this.replica);
+    this.#history = new HistoryMaintenance(this.replica);
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
       this.replica.trouble?.everything === undefined &&
@@ -377,7 +377,7 @@ export class Server implements ServerContext {
     this.messages.flush();
     this.tracking.flush();
     const connections = this.#toFlush.splice(0);
-    const subscribers = this.#subscribersToFlush.splice(0, limits.subscribersToldPerTurn);
+    const subscribers = this.#subscribersToFlush.splice(0, limits.subscribersFlushedPerTurn);
     if (this.#subscribersToFlush.length > 0) this.clock.nextTurn(() => this.#flushAll());
     for (const connection of connections) connection.flush();
     for (const connection of subscribers) connection.flush();

@@ -12,7 +12,7 @@ const program = join(import.meta.dirname, "node-process.js");
 const clientPort = 6379;
 const peerPort = 16379;
 /** The timeout after which an expected event is assumed never to happen. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 /** Counts the fleets of this process, so that no two share an address. */
 let fleets = 0;
 
@@ -132,7 +132,7 @@ export class Fleet {
    */
   async serving(id: NodeId): Promise<void> {
     const { serves, ended } = this.#processRuns.get(id)!;
-    await within(patienceMs, Promise.race([serves, ended]), `${id} does not serve: see ${id}.log`);
+    await within(timeoutMs, Promise.race([serves, ended]), `${id} does not serve: see ${id}.log`);
   }
 
   async kill(id: NodeId): Promise<void> {
@@ -224,7 +224,7 @@ export class Fleet {
     otherwise: string,
     holds: (state: NodeState, id: NodeId) => boolean | Promise<boolean>,
   ): Promise<NodeId> {
-    const until = performance.now() + patienceMs;
+    const until = performance.now() + timeoutMs;
     while (performance.now() < until) {
       const leaders = [...(await this.states())].filter(([, { role }]) => role === "leader");
       const [id, state] = leaders.sort(([, a], [, b]) => b.term - a.term)[0] ?? [];
@@ -243,7 +243,7 @@ export class Fleet {
     run.isEnding = true;
     if (run.isPaused && signal === "SIGTERM") this.resume(id);
     run.process.kill(signal);
-    await within(patienceMs, run.ended, `${id} does not end: see ${id}.log`);
+    await within(timeoutMs, run.ended, `${id} does not end: see ${id}.log`);
   }
 
   #ended(id: NodeId, run: ProcessRun, how: number | NodeJS.Signals): void {
@@ -262,7 +262,7 @@ export class Fleet {
     if (this.alive.includes(id)) await this.#order(id, order).catch(() => {});
   }
 
-  async #order(id: NodeId, order: Order, waitMs: number = patienceMs): Promise<NodeState | undefined> {
+  async #order(id: NodeId, order: Order, waitMs: number = timeoutMs): Promise<NodeState | undefined> {
     const run = this.#processRuns.get(id)!;
     if (!isAlive(run)) throw new Error(`${id} is not running`);
     const number = ++this.#orderNumber;

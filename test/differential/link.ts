@@ -16,7 +16,7 @@ export interface Answer {
 }
 
 /** Far longer than anything in a conversation takes. */
-const patienceMs = 5_000;
+const timeoutMs = 5_000;
 
 /** A raw connection to a server. */
 export class Link {
@@ -96,7 +96,7 @@ export class Link {
     const timer = setTimeout(() => {
       isOver = true;
       this.#wake();
-    }, patienceMs);
+    }, timeoutMs);
     while (!condition() && !isOver) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;

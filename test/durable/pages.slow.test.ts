@@ -95,9 +95,9 @@ for (const kind of ["durable", "in memory"] as const) {
     for (const key of doomed) sizes.delete(key);
     const enough = leftBytesMax + 1.5 * sum(sizes.values());
     assert.ok(full > enough + 20 * mib, "there is something to give back");
-    const patienceMs = Date.now() + 60_000;
+    const deadlineMs = Date.now() + 60_000;
     let left = full;
-    while (left > enough && Date.now() < patienceMs) left = (await used()) - empty;
+    while (left > enough && Date.now() < deadlineMs) left = (await used()) - empty;
     assert.ok(left <= enough, `${left} of ${full} bytes are left`);
     for (const key of sizes.keys()) client.send(encodeRequest(["STRLEN", key]));
     assert.deepEqual(await client.replies(sizes.size), [...sizes.values()]);

@@ -91,7 +91,7 @@ test("however an event loop iteration ends, nothing is lost, duplicated or reord
 });
 
 test("a message for many subscribers is sent over several event loop iterations, and reaches all of them", async () => {
-  const subscribers = 5 * limits.subscribersToldPerTurn;
+  const subscribers = 5 * limits.subscribersFlushedPerTurn;
   const conversation = new Conversation(local, "calm", { maxclients: subscribers + 1 });
   await conversation.open(subscribers + 1);
   for (let client = 1; client <= subscribers; client++)

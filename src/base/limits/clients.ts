@@ -28,7 +28,7 @@ export const clientLimits = {
    * Maximum number of subscriber sockets written to per event loop iteration. At one system call each, this
    * takes about 0.3 ms.
    */
-  subscribersToldPerTurn: 32,
+  subscribersFlushedPerTurn: 32,
   /**
    * Replies are flushed to the socket at the end of an event loop iteration, or earlier once this many bytes
    * are buffered. Other connections are then served first.

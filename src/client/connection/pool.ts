@@ -109,12 +109,12 @@ export class ConnectionPool {
   }
 
   /**
-   * Returns a connection to the pool. If `isSpoilt` is set, the connection cannot be reused and is closed
+   * Returns a connection to the pool. If `isBroken` is set, the connection cannot be reused and is closed
    * instead.
    */
-  release(connection: Connection, isSpoilt: boolean = false): void {
+  release(connection: Connection, isBroken: boolean = false): void {
     if (!this.#lent.delete(connection)) return;
-    if (!connection.isOpen || isSpoilt || this.#isClosed) {
+    if (!connection.isOpen || isBroken || this.#isClosed) {
       void connection.close();
       this.#serveWithNew();
       return;

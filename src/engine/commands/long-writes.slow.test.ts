@@ -98,9 +98,9 @@ test("an image in progress has the state from before a long write", () => {
   const writing = new Writing(client, ["SUNIONSTORE", "a", "a", "b"]);
   const copy = new Engine([1, 2]);
   copy.beginLoading(image.revision, image.now, [], engine.version);
-  for (let goesOn = true; goesOn || !writing.isDone; ) {
+  for (let hasMore = true; hasMore || !writing.isDone; ) {
     if (!writing.isDone) writing.next();
-    goesOn = goesOn && image.next(100);
+    hasMore = hasMore && image.next(100);
     for (let chunk = image.take(); chunk !== undefined; chunk = image.take())
       loadChunk(copy, Buffer.concat(chunk));
   }
@@ -110,17 +110,17 @@ test("an image in progress has the state from before a long write", () => {
 
 test("listeners are notified of a long write once, when it completes", () => {
   const client = filled();
-  const heard: string[] = [];
+  const received: string[] = [];
   client.engine.changes.listen((changes) => {
-    heard.push(...changes.map(({ event, key, revision }) => `${event} ${key} ${revision}`));
+    received.push(...changes.map(({ event, key, revision }) => `${event} ${key} ${revision}`));
   });
   const writing = new Writing(client, ["SUNIONSTORE", "t", "a", "b"]);
   while (!writing.isDone) {
-    assert.deepEqual(heard, []);
+    assert.deepEqual(received, []);
     client.run("GET", "t");
     writing.next();
   }
-  assert.deepEqual(heard, [`sunionstore t ${client.engine.revision}`]);
+  assert.deepEqual(received, [`sunionstore t ${client.engine.revision}`]);
 });
 
 test("a numbered write may be long, too, and its reply is kept", () => {

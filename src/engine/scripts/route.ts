@@ -56,7 +56,7 @@ function isReading(state: State, { script: namedBy, flags }: Command, script: st
   // applied yet.
   if (namedBy === "function")
     return (
-      flags.includes("readonly") || state.functions.find(script)?.facts.flags.includes("no-writes") === true
+      flags.includes("readonly") || state.functions.find(script)?.info.flags.includes("no-writes") === true
     );
   const name = namedBy === "text" ? nameOfScript(script) : script.toLowerCase();
   if (namedBy === "text" && !state.scripts.has(name)) return false;

@@ -61,19 +61,19 @@ test("an impossible session is refused, and the error says where", () => {
   client.run("SESSION", "ID", 1, 2, 2, "INCR", "n");
   client.run("DEL", "n");
   const [chunk] = chunksOf(client.engine);
-  const spoilt = (value: number, from: number, to = from + 1): Buffer =>
+  const corrupted = (value: number, from: number, to = from + 1): Buffer =>
     Buffer.from(chunk!).fill(value, from, to);
   const cases: readonly (readonly [Buffer, RegExp])[] = [
-    [spoilt(0, 1), /at byte 1: session 0 in a state of revision 3/],
-    [spoilt(4, 1), /session 4 in a state of revision 3/],
-    [spoilt(0, 7), /a session of 0 ms/],
-    [spoilt(255, 10), /a session of 4278190130 ms/],
-    [spoilt(255, 17), /a deadline at/],
-    [spoilt(0, 19), /whose lowest sequence is 0/],
-    [spoilt(3, 19), /at byte 29: a reply to write 2/],
-    [spoilt(255, 26), /a session of 65281 replies/],
-    [spoilt(255, 37), /at byte 29: the chunk ends within a session/],
-    [Buffer.concat([spoilt(16, 37), Buffer.alloc(1 << 21)]), /a reply of 1048580 bytes/],
+    [corrupted(0, 1), /at byte 1: session 0 in a state of revision 3/],
+    [corrupted(4, 1), /session 4 in a state of revision 3/],
+    [corrupted(0, 7), /a session of 0 ms/],
+    [corrupted(255, 10), /a session of 4278190130 ms/],
+    [corrupted(255, 17), /a deadline at/],
+    [corrupted(0, 19), /whose lowest sequence is 0/],
+    [corrupted(3, 19), /at byte 29: a reply to write 2/],
+    [corrupted(255, 26), /a session of 65281 replies/],
+    [corrupted(255, 37), /at byte 29: the chunk ends within a session/],
+    [Buffer.concat([corrupted(16, 37), Buffer.alloc(1 << 21)]), /a reply of 1048580 bytes/],
     [chunk!.subarray(0, chunk!.length - 1), /at byte 29: the chunk ends within a session/],
     [chunk!.subarray(0, 20), /at byte 1: the chunk ends within a session/],
   ];
@@ -84,14 +84,14 @@ test("an impossible session is refused, and the error says where", () => {
 test("revisions, versions and deadlines beyond 32 bits round-trip", () => {
   const engine = new Engine([1, 2]);
   engine.beginLoading(2 ** 40 + 7, limits.deadlineMsMax - 1000, [1]);
-  const facts = {
+  const metadata = {
     created: 2 ** 33 + 1,
     modified: 2 ** 40 + 7,
     version: 2 ** 47 + 3,
     flags: 0,
   };
   const key = Buffer.from("a");
-  assert.ok(engine.keyspaces[0]!.restore({ ...facts, deadline: limits.deadlineMsMax }, key, 0, 1, 1));
+  assert.ok(engine.keyspaces[0]!.restore({ ...metadata, deadline: limits.deadlineMsMax }, key, 0, 1, 1));
   const other = fresh(engine);
   for (const chunk of chunksOf(engine)) loadChunk(other, chunk);
   assert.equal(firstDifference(dump(other), dump(engine)), undefined);
@@ -144,19 +144,19 @@ test("an impossible record is refused, and the error says where", () => {
   client.run("SET", "key", "value", "PX", 5);
   client.run("SET", "key", "value", "PX", 5);
   const [chunk] = chunksOf(client.engine);
-  const spoilt = (value: number, from: number, to = from + 1): Buffer =>
+  const corrupted = (value: number, from: number, to = from + 1): Buffer =>
     Buffer.from(chunk!).fill(value, from, to);
   const cases: readonly (readonly [Buffer, RegExp])[] = [
     [Buffer.alloc(0), /kind undefined/],
-    [spoilt(3, 0), /at byte 0: a chunk of kind 3, which this version does not know/],
-    [spoilt(239, 1), /a collection of no known kind/],
-    [spoilt(3, 8), /revisions 1 to 3 in a state of revision 2/],
-    [spoilt(3, 22), /revisions 3 to 2/],
-    [spoilt(0, 22), /revisions 0 to 2/],
-    [spoilt(0, 28), /never written/],
-    [spoilt(127, 14, 22), /a deadline at 91872019504357/],
-    [spoilt(128, 14, 22), /a deadline at -91872019504357/],
-    [spoilt(0, 14, 22), /a deadline at 0/],
+    [corrupted(3, 0), /at byte 0: a chunk of kind 3, which this version does not know/],
+    [corrupted(239, 1), /a collection of no known kind/],
+    [corrupted(3, 8), /revisions 1 to 3 in a state of revision 2/],
+    [corrupted(3, 22), /revisions 3 to 2/],
+    [corrupted(0, 22), /revisions 0 to 2/],
+    [corrupted(0, 28), /never written/],
+    [corrupted(127, 14, 22), /a deadline at 91872019504357/],
+    [corrupted(128, 14, 22), /a deadline at -91872019504357/],
+    [corrupted(0, 14, 22), /a deadline at 0/],
     [chunk!.subarray(0, chunk!.length - 1), /at byte 1: the chunk ends within a record/],
     [chunk!.subarray(0, 10), /at byte 1: the chunk ends within a record/],
     [Buffer.concat([chunk!, Buffer.from([0])]), /at byte 42: the chunk ends within a record/],

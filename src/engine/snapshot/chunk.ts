@@ -390,7 +390,7 @@ export function countChunk(chunk: Buffer, revision: number, counts: Counts): voi
   );
 }
 
-/** Visits each record or session of a chunk. `onRecord` finds the parsed record in `facts` and `location`. */
+/** Visits each record or session of a chunk. `onRecord` finds the parsed record in `metadata` and `location`. */
 function forEachIn(
   chunk: Buffer,
   revision: number,
@@ -444,7 +444,7 @@ interface RecordLocation {
 }
 
 /**
- * Reads a record into `facts` and `location`. `revision` is the snapshot's; a record with a later one is
+ * Reads a record into `metadata` and `location`. `revision` is the snapshot's; a record with a later one is
  * rejected.
  */
 function readRecord(chunk: Buffer, at: number, revision: number): void {

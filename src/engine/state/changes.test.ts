@@ -18,17 +18,17 @@ function differing(before: readonly string[], after: readonly string[]): string[
   return [...new Set(names)].sort();
 }
 
-function member(): { client: EngineClient; heard: Change[]; end: () => void } {
+function member(): { client: EngineClient; received: Change[]; end: () => void } {
   const client = new EngineClient();
   client.engine.raiseVersion(engineVersionMax);
-  const heard: Change[] = [];
-  const end = client.engine.changes.listen((changes) => heard.push(...changes));
-  return { client, heard, end };
+  const received: Change[] = [];
+  const end = client.engine.changes.listen((changes) => received.push(...changes));
+  return { client, received, end };
 }
 
 test("every key change is reported with its revision, and nothing else is", () => {
   const chance = new Chance(7);
-  const { client, heard } = member();
+  const { client, received } = member();
   const { engine } = client;
   let before = dump(engine);
   for (let i = 0; i < 600; i++) {
@@ -41,13 +41,13 @@ test("every key change is reported with its revision, and nothing else is", () =
       engine.advance(client.now, 100);
     } else if (writes.length > 0) execute(engine, itemOf(writes as Words[]));
     else client.run(...anyWrite(chance));
-    const changes = heard.splice(0);
+    const changes = received.splice(0);
     const whole = new Set(changes.filter(({ key }) => key === undefined).map(({ db }) => String(db)));
-    const told = new Set(changes.map(({ db, key }) => `${db} ${key}`));
+    const reported = new Set(changes.map(({ db, key }) => `${db} ${key}`));
     const after = dump(engine);
     for (const name of differing(before, after))
       assert.ok(
-        told.has(name) || whole.has(name.split(" ")[0]!),
+        reported.has(name) || whole.has(name.split(" ")[0]!),
         `${name} has changed, but no change was reported`,
       );
     if (changes.length > 0) assert.equal(engine.revision, revision + 1);
@@ -58,34 +58,34 @@ test("every key change is reported with its revision, and nothing else is", () =
 });
 
 test("a rolled-back transaction reports nothing, and neither does a write without listeners", () => {
-  const { client, heard, end } = member();
+  const { client, received, end } = member();
   client.run("KVORUM", "SCRIPTTIME", 20);
   client.run("SET", "long", "ab".repeat(1_000));
-  heard.length = 0;
+  received.length = 0;
   const lengthy: Words[] = Array.from({ length: 3 }, () => ["LCS", "long", "long"]);
   assert.match(execute(client.engine, itemOf([["SET", "a", "1"], ...lengthy])), /^-EXECABORT/);
   client.run("SET", "b", "1");
   assert.deepEqual(
-    heard.map(({ key, event }) => `${event} ${key}`),
+    received.map(({ key, event }) => `${event} ${key}`),
     ["set b"],
   );
   end();
   client.run("SET", "c", "1");
-  assert.equal(heard.length, 1);
+  assert.equal(received.length, 1);
 });
 
 test("keys deleted with their lease are reported as expired, whatever command came before", () => {
-  const { client, heard } = member();
+  const { client, received } = member();
   const lease = client.run("LEASE", "GRANT", 1_000);
   client.run("LEASE", "SET", lease, "a", "1");
   client.run("LEASE", "SET", lease, "b", "1");
   client.run("SET", "c", "1");
   client.run("RENAME", "c", "d");
-  heard.length = 0;
+  received.length = 0;
   client.now += 1_000;
   client.engine.advance(client.now, 100);
   assert.deepEqual(
-    heard.map(({ key, event }) => `${event} ${key}`),
+    received.map(({ key, event }) => `${event} ${key}`),
     ["expired a", "expired b"],
   );
 });

@@ -235,8 +235,8 @@ export class State {
    * would reappear. The caller retries after `advance` has removed the key.
    */
   setWallAhead(wallAheadMs: number): boolean {
-    const goesBack = wallAheadMs < this.context.wallAheadMs;
-    if (goesBack && this.expiry.hasPendingByWallTime) return false;
+    const movesBackward = wallAheadMs < this.context.wallAheadMs;
+    if (movesBackward && this.expiry.hasPendingByWallTime) return false;
     this.context.wallAheadMs = wallAheadMs;
     this.context.quietUntil = Number.NEGATIVE_INFINITY;
     return true;

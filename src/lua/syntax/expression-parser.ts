@@ -67,7 +67,7 @@ export abstract class ExpressionParser {
   }
 
   #deeper(): void {
-    if (++this.#levels > levelsMax) this.lexer.failPlainly("chunk has too many syntax levels");
+    if (++this.#levels > levelsMax) this.lexer.failWithoutToken("chunk has too many syntax levels");
     this.mostLevels = Math.max(this.mostLevels, this.#levels);
   }
 

@@ -104,11 +104,11 @@ export class Lexer {
 
   fail(message: string): never {
     const near = this.type === endOfText ? endOfText : this.#text.slice(this.#from, this.#at);
-    this.failPlainly(`${message} near '${near}'`);
+    this.failWithoutToken(`${message} near '${near}'`);
   }
 
   /** Throws a syntax error without the "near <token>" suffix. */
-  failPlainly(message: string): never {
+  failWithoutToken(message: string): never {
     throw new LuaError(`${chunkName(this.#source)}:${this.line}: ${message}`, 0);
   }
 

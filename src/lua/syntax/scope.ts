@@ -52,9 +52,9 @@ export class LexicalScope {
     const id = ++this.#variableCount;
     const variable = { name, id, owner: tree, isReassigned: false, isCaptured: false, isNumber: false };
     locals.push(variable);
-    const namesakes = this.#byName.get(name);
-    if (namesakes === undefined) this.#byName.set(name, [variable]);
-    else namesakes.push(variable);
+    const sameName = this.#byName.get(name);
+    if (sameName === undefined) this.#byName.set(name, [variable]);
+    else sameName.push(variable);
     return variable;
   }
 
@@ -78,6 +78,6 @@ export class LexicalScope {
 
   #tooMany({ line }: FunctionTree, what: string): never {
     const name = line === 0 ? "main function" : `function at line ${line}`;
-    return this.#lexer.failPlainly(`${name} has more than ${what}`);
+    return this.#lexer.failWithoutToken(`${name} has more than ${what}`);
   }
 }

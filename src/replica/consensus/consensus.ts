@@ -461,7 +461,7 @@ export class Consensus {
         this.#processReady();
         this.#view.forget(load.to);
       });
-    // If reading the entries from disk fails, retry later. The log has reported the error, and `DiskUpkeep`
+    // If reading the entries from disk fails, retry later. The log has reported the error, and `DiskMaintenance`
     // replaces the damaged segment with a snapshot.
     this.#view.load(load).then(resume, () => this.#parts.clock.after(loadRetryMs, resume));
   }

@@ -47,6 +47,6 @@ export class PortGuard {
 
   /** Disconnects clients that have taken too long to log in. */
   enforce(): void {
-    this.#limits.enforce(this.#server.clock.monotonicMs(), (guest) => guest.isUnauthenticated());
+    this.#limits.enforce(this.#server.clock.monotonicMs(), (connection) => connection.isUnauthenticated());
   }
 }

@@ -5,7 +5,7 @@ import { PUSH, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.t
 import { encodeRequest, type RequestArgument } from "../../../src/protocol/request-encoder.ts";
 
 /** The timeout for expected replies. It allows for a busy machine. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 const star = 0x2a;
 
 /** A client that sends any bytes, valid or not, and exposes what it receives. */
@@ -112,7 +112,7 @@ export class RawClient {
     const timer = setTimeout(() => {
       isLate = true;
       this.#wake();
-    }, patienceMs);
+    }, timeoutMs);
     while (!condition()) {
       if (isLate || (this.#isClosed && !closes)) {
         clearTimeout(timer);

@@ -53,22 +53,22 @@ function isFulfilled(x: Execution, condition: Condition): boolean {
  * lacks the property. A missing key has no value, but counts as the number 0, as for INCR. A collection has
  * neither a value nor a number.
  */
-function orderOf({ args }: Execution, { fact, operand, number }: Condition): number | undefined {
+function orderOf({ args }: Execution, { attribute, operand, number }: Condition): number | undefined {
   const { exists, value, lease } = version;
   const from = args.start[operand]!;
   const to = args.end[operand]!;
-  if (fact === "number") {
+  if (attribute === "number") {
     const operandNumber = numberIn(args.bytes, from, to);
     const actual = !exists ? 0 : version.kind === 0 ? numberIn(value.bytes, value.from, value.to) : undefined;
     return actual === undefined || operandNumber === undefined ? undefined : compare(actual, operandNumber);
   }
-  if (fact === "value")
+  if (attribute === "value")
     return exists && version.kind === 0
       ? value.bytes.compare(args.bytes, from, to, value.from, value.to)
       : undefined;
   if (!exists) return compare(0, number);
-  if (fact === "lease") return compare(lease === undefined ? 0 : viewOf(lease).getBigInt64(0), number);
-  return compare(fact === "revision" ? version.modified : version[fact], number);
+  if (attribute === "lease") return compare(lease === undefined ? 0 : viewOf(lease).getBigInt64(0), number);
+  return compare(attribute === "revision" ? version.modified : version[attribute], number);
 }
 
 /** Parses a number, without loss of precision if it is an integer. */

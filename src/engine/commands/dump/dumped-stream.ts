@@ -53,11 +53,12 @@ export function writeStream(x: Execution, out: Output): RdbVersion {
   const isLegacy = !hasProductionSizes(x);
   stream.open(x, 1);
   const hasReleased =
-    stream.facts.hasDeliveryOrder && readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
+    stream.metadata.hasDeliveryOrder &&
+    readGroups(stream).some(({ number }) => releasedOf(stream, number) > 0);
   out.byte(hasReleased ? valueTypes.stream5 : valueTypes.stream2);
-  const { facts, tree } = stream;
+  const { metadata, tree } = stream;
   const { leaf } = tree;
-  if (isLegacy) size.countLegacy(facts.length, 0);
+  if (isLegacy) size.countLegacy(metadata.length, 0);
   else countEntries(x, size);
   out.length(tree.count - stream.rowsBefore(blocksPart));
   for (let hasBlock = stream.firstBlock(); hasBlock; leaf.forward(), hasBlock = stream.isAt(blocksPart)) {
@@ -68,11 +69,11 @@ export function writeStream(x: Execution, out: Output): RdbVersion {
     out.text(key.bytes, key.from, key.to);
     out.text(value.bytes, value.from, value.to);
   }
-  out.length(facts.length);
-  writeId(out, facts.lastId);
+  out.length(metadata.length);
+  writeId(out, metadata.lastId);
   writeId(out, readFirstId(stream, new StreamId()));
-  writeId(out, facts.deletedId);
-  writeInt64(out, facts.added);
+  writeId(out, metadata.deletedId);
+  writeInt64(out, metadata.added);
   const names = namesAt(groupsPart);
   out.length(names.length);
   for (const name of names) writeGroup(x, out, name, size, hasReleased);
@@ -198,7 +199,7 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);
   else if (!stream.exists) x.out.error("ERR no such key");
-  else if (!startsAfter(from, stream.facts.lastId))
+  else if (!startsAfter(from, stream.metadata.lastId))
     x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
   else {
     addTo(x, from);
@@ -218,14 +219,14 @@ function addTo(x: Execution, from: StreamValue): void {
   const { wallAheadMs } = x.state;
   const isContinued = stream.exists;
   stream.touch();
-  const { facts } = stream;
+  const { metadata } = stream;
   for (let i = 0; i < from.entries.count; i++) {
     addEntry(stream, from.entries.read(i));
     x.work += stepsPerChange;
   }
-  facts.lastId.assign(from.lastId);
-  if (from.deletedId.compare(facts.deletedId) > 0) facts.deletedId.assign(from.deletedId);
-  if (!isContinued || from.added > facts.added) facts.added = from.added;
+  metadata.lastId.assign(from.lastId);
+  if (from.deletedId.compare(metadata.deletedId) > 0) metadata.deletedId.assign(from.deletedId);
+  if (!isContinued || from.added > metadata.added) metadata.added = from.added;
   for (const each of from.groups) {
     const name = new Span().set(each.name, 0, each.name.length);
     if (group.find(stream, name)) {
@@ -249,7 +250,7 @@ function addTo(x: Execution, from: StreamValue): void {
         x.work += stepsPerChange;
       }
     }
-    if (each.released.length > 0) facts.hasDeliveryOrder = true;
+    if (each.released.length > 0) metadata.hasDeliveryOrder = true;
     for (const { id, deliveries } of each.released) {
       const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
       pending.release();

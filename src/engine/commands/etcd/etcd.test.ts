@@ -180,8 +180,8 @@ test("a lease granted elsewhere keeps its original expiry time", () => {
   const id = 77;
   ask("LEASECOPY", [1, 10], [2, id], [3, 4]);
   ask("PUT", [1, "s/1"], [2, "v"], [3, id]);
-  const life = (): unknown => ask("LEASETIMETOLIVE", [1, id]).fields.slice(1);
-  assert.deepEqual(life(), [
+  const timeToLive = (): unknown => ask("LEASETIMETOLIVE", [1, id]).fields.slice(1);
+  assert.deepEqual(timeToLive(), [
     [3, 4],
     [4, 10],
   ]);

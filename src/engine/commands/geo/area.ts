@@ -71,7 +71,7 @@ export function scoresWithin(area: Area): Scores[] {
   }
   const { west, south } = center;
   const isFine = steps >= 2;
-  const goes = {
+  const extendsTo = {
     south: !isFine || edge(south, steps, latitudeMax) >= bounds.south,
     north: !isFine || edge(south + 1, steps, latitudeMax) <= bounds.north,
     west: !isFine || edge(west, steps, longitudeMax) >= bounds.west,
@@ -79,8 +79,8 @@ export function scoresWithin(area: Area): Scores[] {
   };
   const found: Scores[] = [scoresOf(center)];
   for (const [east, north] of directions) {
-    if (north !== 0 && !(north > 0 ? goes.north : goes.south)) continue;
-    if (east !== 0 && !(east > 0 ? goes.east : goes.west)) continue;
+    if (north !== 0 && !(north > 0 ? extendsTo.north : extendsTo.south)) continue;
+    if (east !== 0 && !(east > 0 ? extendsTo.east : extendsTo.west)) continue;
     const scores = scoresOf(neighbour(center, east, north));
     // With very large cells, opposite neighbours are the same cell.
     if (found.length === 1 || scores.first !== found.at(-1)!.first) found.push(scores);

@@ -13,7 +13,7 @@ beforeEach(() => {
 });
 
 /** Runs a command and shows its reply with the events that it caused. */
-function told(...words: Word[]): string {
+function reported(...words: Word[]): string {
   events.length = 0;
   return [c.run(...words), ...events].join(" ");
 }
@@ -23,7 +23,7 @@ const mismatch = "-ERR The `numfields` parameter must match the number of argume
 
 test("HEXPIRE returns a result for each field", () => {
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3);
-  assert.equal(told("HPEXPIRE", "h", 1000, "NX", "FIELDS", 1, "a"), "[1] hexpire");
+  assert.equal(reported("HPEXPIRE", "h", 1000, "NX", "FIELDS", 1, "a"), "[1] hexpire");
   assert.equal(c.run("HPEXPIRE", "h", 1000, "nx", "fields", 3, "a", "b", "x"), "[0, 1, -2]");
   assert.equal(c.run("HPEXPIRE", "h", 900, "GT", "FIELDS", 2, "a", "c"), "[0, 0]");
   assert.equal(c.run("HPEXPIRE", "h", 1000, "GT", "FIELDS", 1, "a"), "[0]");
@@ -39,10 +39,10 @@ test("a past deadline deletes the field, and the key along with its last field",
   c.run("HSET", "h", "a", 1, "b", 2, "c", 3);
   c.run("HEXPIRE", "h", 100, "FIELDS", 1, "c");
   assert.equal(
-    told("HPEXPIREAT", "h", c.now - 1, "NX", "FIELDS", 4, "a", "b", "x", "c"),
+    reported("HPEXPIREAT", "h", c.now - 1, "NX", "FIELDS", 4, "a", "b", "x", "c"),
     "[2, 2, -2, 0] hdel",
   );
-  assert.equal(told("HEXPIRE", "h", 0, "FIELDS", 1, "c"), "[2] hdel del");
+  assert.equal(reported("HEXPIRE", "h", 0, "FIELDS", 1, "c"), "[2] hdel del");
   assert.equal(c.run("EXISTS", "h"), "0");
 });
 
@@ -124,7 +124,7 @@ test("HSET and HPERSIST remove a deadline, and HINCRBY keeps it", () => {
   c.run("HSET", "h", "a", 5);
   c.run("HINCRBY", "h", "b", 5);
   c.run("HINCRBYFLOAT", "h", "c", "0.5");
-  assert.equal(told("HPERSIST", "h", "FIELDS", 3, "d", "a", "x"), "[1, -1, -2] hpersist");
+  assert.equal(reported("HPERSIST", "h", "FIELDS", 3, "d", "a", "x"), "[1, -1, -2] hpersist");
   assert.equal(c.run("HTTL", "h", "FIELDS", 4, "a", "b", "c", "d"), "[-1, 10, 10, -1]");
   assert.equal(c.run("HGETALL", "h"), '["a", "5", "b", "7", "c", "3.5", "d", "4"]');
   assert.equal(c.changes("HPERSIST", "h", "FIELDS", 1, "a"), false);

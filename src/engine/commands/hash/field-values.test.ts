@@ -14,46 +14,46 @@ beforeEach(() => {
 });
 
 /** Runs a command and shows its reply with the events that it caused. */
-function told(...words: Word[]): string {
+function reported(...words: Word[]): string {
   events.length = 0;
   return [c.run(...words), ...events].join(" ");
 }
 
 test("HGETDEL returns the values of fields and deletes them", () => {
-  assert.equal(told("HGETDEL", "h", "FIELDS", 3, "a", "x", "a"), '["1", nil, nil] hdel');
-  assert.equal(told("HGETDEL", "h", "FIELDS", 2, "x", "b"), '[nil, "2"] hdel del');
-  assert.equal(told("HGETDEL", "h", "FIELDS", 1, "b"), "[nil]");
+  assert.equal(reported("HGETDEL", "h", "FIELDS", 3, "a", "x", "a"), '["1", nil, nil] hdel');
+  assert.equal(reported("HGETDEL", "h", "FIELDS", 2, "x", "b"), '[nil, "2"] hdel del');
+  assert.equal(reported("HGETDEL", "h", "FIELDS", 1, "b"), "[nil]");
 });
 
 test("HGETEX returns the values of fields, and sets or removes their deadlines", () => {
-  assert.equal(told("HGETEX", "h", "FIELDS", 2, "a", "x"), '["1", nil]');
-  assert.equal(told("HGETEX", "h", "EX", 10, "FIELDS", 2, "a", "x"), '["1", nil] hexpire');
-  assert.equal(told("HGETEX", "h", "PXAT", c.now + 5, "FIELDS", 1, "b"), '["2"] hexpire');
+  assert.equal(reported("HGETEX", "h", "FIELDS", 2, "a", "x"), '["1", nil]');
+  assert.equal(reported("HGETEX", "h", "EX", 10, "FIELDS", 2, "a", "x"), '["1", nil] hexpire');
+  assert.equal(reported("HGETEX", "h", "PXAT", c.now + 5, "FIELDS", 1, "b"), '["2"] hexpire');
   assert.equal(c.run("HPTTL", "h", "FIELDS", 2, "a", "b"), "[10000, 5]");
-  assert.equal(told("HGETEX", "h", "PERSIST", "FIELDS", 2, "a", "b"), '["1", "2"] hpersist');
-  assert.equal(told("HGETEX", "h", "PERSIST", "FIELDS", 1, "a"), '["1"]');
-  assert.equal(told("HGETEX", "h", "PX", 0, "FIELDS", 1, "a"), '["1"] hdel');
-  assert.equal(told("HGETEX", "h", "EXAT", 1, "FIELDS", 1, "b"), '["2"] hdel del');
+  assert.equal(reported("HGETEX", "h", "PERSIST", "FIELDS", 2, "a", "b"), '["1", "2"] hpersist');
+  assert.equal(reported("HGETEX", "h", "PERSIST", "FIELDS", 1, "a"), '["1"]');
+  assert.equal(reported("HGETEX", "h", "PX", 0, "FIELDS", 1, "a"), '["1"] hdel');
+  assert.equal(reported("HGETEX", "h", "EXAT", 1, "FIELDS", 1, "b"), '["2"] hdel del');
   assert.equal(c.run("HGETEX", "h", "EX", -1, "FIELDS", 1, "a"), "-ERR invalid expire time, must be >= 0");
   assert.match(c.run("HGETEX", "h", "EX", 10, "FIELDS"), /^-ERR wrong number of arguments/);
 });
 
 test("options may follow the fields", () => {
-  assert.equal(told("HSETEX", "h", "FIELDS", 1, "c", 3, "PX", 7, "FNX"), "1 hset hexpire");
-  assert.equal(told("HGETEX", "h", "FIELDS", 1, "a", "PX", 5), '["1"] hexpire');
-  assert.equal(told("HPEXPIRE", "h", 6, "FIELDS", 2, "a", "b", "NX"), "[0, 1] hexpire");
+  assert.equal(reported("HSETEX", "h", "FIELDS", 1, "c", 3, "PX", 7, "FNX"), "1 hset hexpire");
+  assert.equal(reported("HGETEX", "h", "FIELDS", 1, "a", "PX", 5), '["1"] hexpire');
+  assert.equal(reported("HPEXPIRE", "h", 6, "FIELDS", 2, "a", "b", "NX"), "[0, 1] hexpire");
   assert.equal(c.run("HPTTL", "h", "FIELDS", 4, "a", "b", "c", "PX"), "[5, 6, 7, -2]");
 });
 
 test("HSETEX sets fields with a deadline, or keeps their current one", () => {
-  assert.equal(told("HSETEX", "h", "EX", 10, "FIELDS", 2, "a", 3, "c", 4), "1 hset hexpire");
-  assert.equal(told("HSETEX", "h", "KEEPTTL", "FIELDS", 2, "a", 5, "d", 6), "1 hset");
+  assert.equal(reported("HSETEX", "h", "EX", 10, "FIELDS", 2, "a", 3, "c", 4), "1 hset hexpire");
+  assert.equal(reported("HSETEX", "h", "KEEPTTL", "FIELDS", 2, "a", 5, "d", 6), "1 hset");
   assert.equal(c.run("HTTL", "h", "FIELDS", 4, "a", "b", "c", "d"), "[10, -1, 10, -1]");
-  assert.equal(told("HSETEX", "h", "FIELDS", 1, "a", 7), "1 hset");
+  assert.equal(reported("HSETEX", "h", "FIELDS", 1, "a", 7), "1 hset");
   assert.equal(c.run("HTTL", "h", "FIELDS", 1, "a"), "[-1]");
-  assert.equal(told("HSETEX", "h", "PXAT", 1, "FIELDS", 2, "a", 8, "x", 9), "1 hset hdel");
+  assert.equal(reported("HSETEX", "h", "PXAT", 1, "FIELDS", 2, "a", 8, "x", 9), "1 hset hdel");
   assert.equal(c.run("HGETALL", "h"), '["b", "2", "c", "4", "d", "6"]');
-  assert.equal(told("HSETEX", "new", "PX", 0, "FIELDS", 1, "a", 8), "1 hset hdel del");
+  assert.equal(reported("HSETEX", "new", "PX", 0, "FIELDS", 1, "a", 8), "1 hset hdel del");
 });
 
 test("HSETEX sets all fields or none, according to FNX and FXX", () => {

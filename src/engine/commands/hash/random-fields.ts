@@ -45,7 +45,7 @@ function hrandfield(x: Execution): void {
     x.out.null();
     return;
   }
-  goToAny(x, hash.elements, expiredAsOf(x.state.context));
+  seekRandomField(x, hash.elements, expiredAsOf(x.state.context));
   hash.readField(field);
   x.work += field.length;
   replySpan(x, field);
@@ -82,7 +82,7 @@ function* replyRandomFields(x: Execution, budget: Budget, elements: Elements, dr
   const ranks = areDifferent ? yield* drawRanks(x, budget, elements, draws) : undefined;
   for (let i = 0; i < drawn; i++) {
     if (budget.spend(stepsPerDraw)) yield;
-    if (ranks === undefined) goToAny(x, elements, isOver);
+    if (ranks === undefined) seekRandomField(x, elements, isOver);
     else elements.seekRank(ranks[i]!);
     if (isNested) x.out.array(2);
     elements.pack.take(field, value);
@@ -91,15 +91,15 @@ function* replyRandomFields(x: Execution, budget: Budget, elements: Elements, dr
 }
 
 /** Moves to the field at `rank`. Returns false if that field has expired. */
-function goTo(elements: Elements, rank: number, isOver: IsOver): boolean {
+function seekField(elements: Elements, rank: number, isOver: IsOver): boolean {
   elements.seekRank(rank);
   return !isOver(elements.pack.deadlineAt(elements.pack.at));
 }
 
 /** Moves to a random field that has not expired. */
-function goToAny(x: Execution, elements: Elements, isOver: IsOver): void {
+function seekRandomField(x: Execution, elements: Elements, isOver: IsOver): void {
   const { count, pack } = elements;
-  for (let tries = 0; tries < triesMax; tries++) if (goTo(elements, drawBelow(x, count), isOver)) return;
+  for (let tries = 0; tries < triesMax; tries++) if (seekField(elements, drawBelow(x, count), isOver)) return;
   // Nearly all fields have expired and await removal, so scan forward to the next live one.
   for (let left = count; left > 0 && isOver(pack.deadlineAt(pack.at)); left--) {
     elements.forward();
@@ -121,7 +121,7 @@ function* drawRanks(
   const live: number[] = [];
   for (const rank of ranks) {
     if (budget.spendUncounted(stepsPerLookup)) yield;
-    if (goTo(elements, rank, isOver)) live.push(rank);
+    if (seekField(elements, rank, isOver)) live.push(rank);
   }
   while (live.length > drawn) {
     const last = live.pop()!;

@@ -156,8 +156,8 @@ test("MEMORY USAGE checks its options before the key", () => {
 
 test("MEMORY USAGE summed over all keys is close to the engine's memory use", () => {
   for (let i = 0; i < 50_000; i++) c.run("SET", `key:${i}`, "x".repeat(i % 100));
-  let told = 0;
-  for (let i = 0; i < 50_000; i++) told += Number(c.run("MEMORY", "USAGE", `key:${i}`));
+  let reported = 0;
+  for (let i = 0; i < 50_000; i++) reported += Number(c.run("MEMORY", "USAGE", `key:${i}`));
   const held = c.engine.keyspaces[0]!.residentBytes;
-  assert.ok(Math.abs(told / held - 1) < 0.1, `${told} reported, ${held} held`);
+  assert.ok(Math.abs(reported / held - 1) < 0.1, `${reported} reported, ${held} held`);
 });

@@ -4,7 +4,6 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
-  briefFlag,
   bytesOf,
   deadlineOf,
   firstWord,
@@ -13,6 +12,7 @@ import {
   keyLength,
   modifiedOf,
   recordBytes,
+  shortFormFlag,
   valueLength,
   valueStart,
   wordsOf,
@@ -156,9 +156,9 @@ function memoryUsage(x: Execution): void {
  */
 function bytesTakenBy(x: Execution, handle: number): number {
   const { arena } = x.keyspace;
-  // Ignore `briefFlag`, which selects a shorter record layout. It differs between cluster members, depending
+  // Ignore `shortFormFlag`, which selects a shorter record layout. It differs between cluster members, depending
   // on their release and on the snapshot that they started from.
-  const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~briefFlag;
+  const shape = wordsOf(arena, handle)[firstWord(handle)]! & ~shortFormFlag;
   const recordSlotBytes = slotBytes(recordBytes(shape, keyLength(arena, handle), valueLength(arena, handle)));
   const elements = treeBytesOf(x.keyspace, handle);
   return recordSlotBytes + elements + entryBytes + (deadlineOf(arena, handle) === 0 ? 0 : heapEntryBytes);

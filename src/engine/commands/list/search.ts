@@ -97,12 +97,12 @@ function lrem(x: Execution): void {
 /** Removes up to `most` elements that equal argument 3, searching from the head or from the tail. */
 function* removeEqual(x: Execution, budget: Budget, opened: List, most: number, isFromEnd: boolean): Steps {
   const { elements } = opened;
-  const sought = readArgument(x, 3, new Span());
+  const needle = readArgument(x, 3, new Span());
   let removed = 0;
   elements.seekRank(isFromEnd ? opened.count : 0);
   while (removed < most && (isFromEnd ? elements.back() : elements.isAtElement)) {
-    if (budget.spendOnElement(stepsToCompare(sought))) yield;
-    if (opened.isAt(sought)) {
+    if (budget.spendOnElement(stepsToCompare(needle))) yield;
+    if (opened.isAt(needle)) {
       const { rank } = elements;
       elements.remove();
       removed++;
@@ -167,13 +167,13 @@ function* findMatches(
   // More matches would not fit in a reply, where an index takes at least 4 bytes. The second bound keeps the
   // array within the size that V8 supports: in a list that long, an index counts as 11 bytes.
   const wanted = Math.min(count || opened.count, x.state.limits.listingBytesMax / 4 + 1, 2 ** 26);
-  const sought = readArgument(x, 2, new Span());
+  const needle = readArgument(x, 2, new Span());
   const found: number[] = [];
   let skipped = Math.abs(rank) - 1;
   for (let passed = 0; passed < compared && found.length < wanted; passed++) {
-    if (budget.spendOnElement(stepsToCompare(sought))) yield;
+    if (budget.spendOnElement(stepsToCompare(needle))) yield;
     step(opened, passed, isFromEnd);
-    if (opened.isAt(sought) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
+    if (opened.isAt(needle) && skipped-- <= 0) found.push(isFromEnd ? opened.count - passed - 1 : passed);
   }
   return found;
 }

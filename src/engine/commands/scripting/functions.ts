@@ -57,7 +57,7 @@ function call(x: Execution, mayWrite: boolean): void {
   }
   const count = readKeyCount(x, "ERR Bad number of keys provided");
   if (count < 0) return;
-  const isReadOnly = known.facts.flags.includes("no-writes");
+  const isReadOnly = known.info.flags.includes("no-writes");
   if (!mayWrite && !isReadOnly) {
     x.out.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
@@ -71,13 +71,13 @@ function call(x: Execution, mayWrite: boolean): void {
   const keys: string[] = [];
   const argv: string[] = [];
   for (let i = 3; i < args.count; i++) (i < 3 + count ? keys : argv).push(args.text(i));
-  const name = known.facts.name;
+  const name = known.info.name;
   const program = programOfLibrary(state.functions, known.library, rulesOf(state));
   chargeCompilation(x, `#${known.library.name}`, program);
   // Lua needs each command's reply synchronously, so even a read-only function cannot run commands in time
   // slices.
   x.maySlice = false;
-  const allowsFullMemory = known.facts.flags.includes("allow-oom");
+  const allowsFullMemory = known.info.flags.includes("allow-oom");
   runScript(x, {
     name,
     keys,
@@ -354,7 +354,7 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
   for (const library of remaining) metadataBytes += metadataBytesOf(library.functions);
   if (isTooMuchMetadata(x, metadataBytes)) return tooMuchMetadata;
   if (policy === "flush") functions.flush();
-  for (const { name, functions: facts, code } of added) functions.add(name, facts, code);
+  for (const { name, functions: info, code } of added) functions.add(name, info, code);
   return "";
 }
 

@@ -226,14 +226,14 @@ function findConsumer(x: Execution): void {
 
 /** Moves to the first entry that has not been delivered to the group. Returns false if there is none. */
 function seekNew(): boolean {
-  if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
+  if (stream.metadata.lastId.compare(group.lastId) <= 0) return false;
   readFirstId(stream, firstId);
   return hasNew();
 }
 
 /** Whether the stream has an entry that has not been delivered to the group. */
 function hasNew(): boolean {
-  if (stream.facts.lastId.compare(group.lastId) <= 0) return false;
+  if (stream.metadata.lastId.compare(group.lastId) <= 0) return false;
   return id.assign(group.lastId).forward() && walk.seek(stream, id);
 }
 

@@ -159,7 +159,7 @@ function readStart(x: Execution, isCreation: boolean): boolean {
   const countMax = isCreation ? 8 : 7;
   if (args.count > countMax || (!isCreation && args.count === 6)) return refuseSyntax(x);
   if (args.is(4, "$")) {
-    id.assign(stream.facts.lastId);
+    id.assign(stream.metadata.lastId);
     return true;
   }
   if (!isCreation && (args.is(4, "-") || args.is(4, "+"))) return readEnd(x, 4, id, "start");

@@ -137,7 +137,7 @@ function info(x: Execution): void {
   if (!open(x)) return;
   const maxCount = args.count === 3 ? undefined : readFullCount(x);
   if (args.count > 3 && maxCount === undefined) return;
-  const { length, lastId, deletedId, added } = stream.facts;
+  const { length, lastId, deletedId, added } = stream.metadata;
   const blocks = rowsOf(blocksPart);
   const start = out.length;
   listed = 0;
@@ -237,7 +237,7 @@ function replyGroup(x: Execution, most: number): void {
   const { out } = x;
   const { wallAheadMs } = x.state;
   const { rank } = stream.tree;
-  out.map(stream.facts.hasDeliveryOrder ? 8 : 7);
+  out.map(stream.metadata.hasDeliveryOrder ? 8 : 7);
   out.bulkText("name");
   replySpan(x, group.name);
   out.bulkText("last-delivered-id");
@@ -266,7 +266,7 @@ function replyPending(x: Execution, owner: number, most: number): void {
   out.integer(pendingOf(lookupCursor, owner));
   const isOfGroup = owner === group.number;
   // Older clients reject unknown fields, so only streams that have used XNACK or CLAIM report this one.
-  if (isOfGroup && stream.facts.hasDeliveryOrder) {
+  if (isOfGroup && stream.metadata.hasDeliveryOrder) {
     out.bulkText("nacked-count");
     out.integer(releasedOf(lookupCursor, owner));
   }

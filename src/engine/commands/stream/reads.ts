@@ -114,9 +114,9 @@ function readAfter(x: Execution, { firstKey, keys }: Readonly<ReadOptions>): Str
   for (let i = firstKey; i < firstKey + keys; i++) {
     const id = new StreamId();
     if (!openToReadStream(x, stream, i)) return undefined;
-    if (args.is(i + keys, "$")) id.assign(stream.facts.lastId);
+    if (args.is(i + keys, "$")) id.assign(stream.metadata.lastId);
     else if (args.is(i + keys, "+")) {
-      id.assign(stream.facts.lastId);
+      id.assign(stream.metadata.lastId);
       if (!id.isZero) id.back();
     } else if (args.is(i + keys, ">")) {
       out.error(

@@ -60,7 +60,7 @@ function xnack(x: Execution): void {
     if (!pending.find(stream, group.number, id) && !(release.isForced && walk.find(stream, id))) continue;
     count++;
     stream.touch();
-    stream.facts.hasDeliveryOrder = true;
+    stream.metadata.hasDeliveryOrder = true;
     const before = pending.find(stream, group.number, id) ? pending.consumer : 0;
     pending.deliveries = release.recount(before === 0 ? 0 : pending.deliveries);
     pending.release();

@@ -60,7 +60,7 @@ function xadd(x: Execution): void {
  */
 function chooseId({ out, now, state }: Execution): boolean {
   const { id, open } = addition;
-  const { lastId } = stream.facts;
+  const { lastId } = stream.metadata;
   if (lastId.isGreatest) {
     out.error("ERR The stream has exhausted the last possible ID, unable to add more items");
     return false;
@@ -115,7 +115,7 @@ function applyTrim(x: Execution): number {
 }
 
 function xlen(x: Execution): void {
-  if (openToReadStream(x, stream)) x.out.integer(stream.facts.length);
+  if (openToReadStream(x, stream)) x.out.integer(stream.metadata.length);
 }
 
 function xdel(x: Execution): void {
@@ -144,11 +144,11 @@ function xsetid(x: Execution): void {
     x.out.error(`ERR ${refusal}`);
     return;
   }
-  const { facts } = stream;
+  const { metadata } = stream;
   stream.touch();
-  facts.lastId.assign(wanted.id);
-  if (wanted.added !== -1) facts.added = wanted.added;
-  if (!wanted.deletedId.isZero) facts.deletedId.assign(wanted.deletedId);
+  metadata.lastId.assign(wanted.id);
+  if (wanted.added !== -1) metadata.added = wanted.added;
+  if (!wanted.deletedId.isZero) metadata.deletedId.assign(wanted.deletedId);
   stream.save();
   x.out.ok();
 }
@@ -180,14 +180,14 @@ function readSetIdArguments(x: Execution): string {
 
 /** Returns why XSETID cannot be applied to the open stream, or "". */
 function validateSetId(): string {
-  const { facts, exists } = stream;
+  const { metadata, exists } = stream;
   if (!exists) return "no such key";
-  if (wanted.id.compare(facts.deletedId) < 0)
+  if (wanted.id.compare(metadata.deletedId) < 0)
     return "The ID specified in XSETID is smaller than current max_deleted_entry_id";
   if (!walk.seekBack(stream, greatest)) return "";
   if (wanted.id.compare(walk.id) < 0)
     return "The ID specified in XSETID is smaller than the target stream top item";
-  if (wanted.added !== -1 && facts.length > wanted.added)
+  if (wanted.added !== -1 && metadata.length > wanted.added)
     return "The entries_added specified in XSETID is smaller than the target stream length";
   return "";
 }

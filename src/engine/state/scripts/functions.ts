@@ -22,7 +22,7 @@ export interface Library {
 /** A registered function and its library. */
 export interface RegisteredFunction {
   readonly library: Library;
-  readonly facts: FunctionInfo;
+  readonly info: FunctionInfo;
 }
 
 /**
@@ -135,7 +135,7 @@ export class Functions {
 
   #index(library: Library): void {
     this.#libraries.set(library.name, library);
-    for (const facts of library.functions) this.#functions.set(facts.name.toLowerCase(), { library, facts });
+    for (const info of library.functions) this.#functions.set(info.name.toLowerCase(), { library, info });
     this.#bytes += library.bytes;
     this.#metadataBytes += metadataBytesOf(library.functions);
   }

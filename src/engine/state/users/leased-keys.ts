@@ -21,7 +21,7 @@ export class LeasedKeys {
     // A row key consists of the lease ID, one byte for the database, and the key.
     const keyAt = id.length + 1;
     for (let next = id; ; ) {
-      rows.seek(tables.leased, sought.clear().rest(next, 0, next.length));
+      rows.seek(tables.leased, seekKey.clear().rest(next, 0, next.length));
       if (!rows.isAt(tables.leased)) return true;
       const row = rows.readKey(found).copy();
       if (!id.equals(row.subarray(0, id.length))) return true;
@@ -31,5 +31,5 @@ export class LeasedKeys {
   }
 }
 
-const sought: RowKey = new RowKey();
+const seekKey: RowKey = new RowKey();
 const found: Span = new Span();

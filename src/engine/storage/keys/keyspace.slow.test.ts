@@ -70,7 +70,7 @@ function valueText(keyspace: Keyspace, handle: number): string {
 
 test("a record keeps when it was created, when it was modified, and how often", () => {
   const keyspace = newKeyspace(context);
-  const facts = (): number[] => {
+  const metadata = (): number[] => {
     const handle = find(keyspace, "a");
     return [
       createdOf(keyspace.arena, handle),
@@ -80,18 +80,18 @@ test("a record keeps when it was created, when it was modified, and how often", 
   };
   const large = 2 ** 40 + 5;
   put(keyspace, "a", "1", 0, 0, large);
-  assert.deepEqual(facts(), [large, large, 1]);
+  assert.deepEqual(metadata(), [large, large, 1]);
   put(keyspace, "a", "2", 0, 0, large + 1);
-  assert.deepEqual(facts(), [large, large + 1, 2]);
+  assert.deepEqual(metadata(), [large, large + 1, 2]);
   context.revision = large + 2;
   keyspace.expire(find(keyspace, "a"), 99);
-  assert.deepEqual(facts(), [large, large + 2, 3]);
+  assert.deepEqual(metadata(), [large, large + 2, 3]);
   context.revision = large + 3;
   keyspace.resize(find(keyspace, "a"), 5000);
-  assert.deepEqual(facts(), [large, large + 3, 4]);
+  assert.deepEqual(metadata(), [large, large + 3, 4]);
   keyspace.remove(find(keyspace, "a"));
   put(keyspace, "a", "3", 0, 0, large + 9);
-  assert.deepEqual(facts(), [large + 9, large + 9, 1]);
+  assert.deepEqual(metadata(), [large + 9, large + 9, 1]);
 });
 
 test("a record's counters stay correct when they outgrow its header", () => {

@@ -95,10 +95,10 @@ test("an admitted command always gets its memory, even when all other memory is 
   let refused = 0;
   let least = pages;
   for (let i = 0; i < 1500; i++) {
-    const carriedOut = chance.percent(10)
+    const executed = chance.percent(10)
       ? proposer.proposeTogether(...Array.from({ length: 1 + chance.below(12) }, () => write(chance)))
       : proposer.propose(...write(chance));
-    if (!carriedOut) refused++;
+    if (!executed) refused++;
     least = Math.min(least, proposer.pool.leastLeft);
     if (chance.percent(5)) proposer.client.now += 10;
     if (chance.percent(5)) proposer.client.engine.advance(proposer.client.now, 10);

@@ -3,20 +3,20 @@ import type { Arena } from "./arena.ts";
 /**
  * A record holds a key, its value and its metadata in one arena slot. Its layout in 32-bit words:
  *
- *     word 0   flags: history | deadline | raw | collection | brief, 1 bit each | value length 27 bits
+ *     word 0   flags: history | deadline | raw | collection | short, 1 bit each | value length 27 bits
  *     word 1   key length 16 bits | modified revision, high 16 bits
  *     word 2   modified revision, low 32 bits
  *   ┌ word     deadline, low 32 bits            ┐
  *   │ word     deadline, sign and high 21 bits  │ if `deadline`: ms since 1970, negative if absolute
  *   └ word     index in its deadline heap       ┘
  *     word     created revision, low 32 bits                                if `history`
- *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ if `history` and not `brief`
+ *   ┌ word     version, high 16 bits | created revision, high 16 bits     ┐ if `history` and not `short`
  *   └ word     version, low 32 bits                                       ┘
  *     key bytes, value bytes
  *
  * The "history" words hold the created revision and the version. Most keys of a cache are written once and
  * omit them: created = modified and version = 1. Most other keys are short and rarely written, and use the
- * "brief" form: the version takes the upper byte of the key length, and both revisions share their high bits.
+ * "short" form: the version takes the upper byte of the key length, and both revisions share their high bits.
  * Revisions and versions have 48 bits, enough for nine years at a million writes per second.
  */
 export const historyFlag: number = 1 << 31;
@@ -34,10 +34,10 @@ export const etcdFlags: number = rawFlag | collectionFlag;
  * Marks the compact header form, in which the created revision and the version take one extra word instead of
  * three.
  */
-export const briefFlag: number = 1 << 27;
+export const shortFormFlag: number = 1 << 27;
 export const lengthMask = 0x07ffffff;
-/** Maximum key length and maximum version of a record with `briefFlag`. */
-const briefMax = 255;
+/** Maximum key length and maximum version of a record with `shortFormFlag`. */
+const shortFormMax = 255;
 
 const headerWords = 3;
 const deadlineWords = 3;
@@ -153,7 +153,7 @@ export function flagsOf(arena: Arena, handle: number): number {
 export function setFlagsAndLength(arena: Arena, handle: number, flags: number, length: number): void {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
-  words[at] = (words[at]! & (historyFlag | briefFlag | deadlineFlag)) | flags | length;
+  words[at] = (words[at]! & (historyFlag | shortFormFlag | deadlineFlag)) | flags | length;
 }
 
 export function markRaw(arena: Arena, handle: number): void {
@@ -194,7 +194,7 @@ export function createdOf(arena: Arena, handle: number): number {
   const at = firstWord(handle);
   if (words[at]! >= 0) return modifiedOf(arena, handle);
   const history = historyAt(words[at]!, at);
-  const high = words[(words[at]! & briefFlag) === 0 ? history + 1 : at + 1]! & 0xffff;
+  const high = words[(words[at]! & shortFormFlag) === 0 ? history + 1 : at + 1]! & 0xffff;
   return high * 2 ** 32 + (words[history]! >>> 0);
 }
 
@@ -203,7 +203,7 @@ export function versionOf(arena: Arena, handle: number): number {
   const words = wordsOf(arena, handle);
   const at = firstWord(handle);
   if (words[at]! >= 0) return 1;
-  if ((words[at]! & briefFlag) !== 0) return words[at + 1]! >>> 24;
+  if ((words[at]! & shortFormFlag) !== 0) return words[at + 1]! >>> 24;
   const history = historyAt(words[at]!, at);
   return (words[history + 1]! >>> 16) * 2 ** 32 + (words[history + 2]! >>> 0);
 }
@@ -211,8 +211,9 @@ export function versionOf(arena: Arena, handle: number): number {
 /** Returns the flags of the smallest header that can store these revisions and this version. */
 export function historyFor(keyBytes: number, created: number, modified: number, version: number): number {
   if (version === 1 && created === modified) return 0;
-  const isBrief = keyBytes <= briefMax && version <= briefMax && highBits(created) === highBits(modified);
-  return isBrief ? historyFlag | briefFlag : historyFlag;
+  const isShortForm =
+    keyBytes <= shortFormMax && version <= shortFormMax && highBits(created) === highBits(modified);
+  return isShortForm ? historyFlag | shortFormFlag : historyFlag;
 }
 
 /** Writes words 1 and 2 of a record's header: the length of the key and the modified revision. */
@@ -229,7 +230,7 @@ export function writeHistory(words: Int32Array, at: number, created: number, ver
   if (words[at]! >= 0) return;
   const history = historyAt(words[at]!, at);
   words[history] = created | 0;
-  if ((words[at]! & briefFlag) !== 0) words[at + 1] = words[at + 1]! | (version << 24);
+  if ((words[at]! & shortFormFlag) !== 0) words[at + 1] = words[at + 1]! | (version << 24);
   else {
     words[history + 1] = (highBits(version) << 16) | highBits(created);
     words[history + 2] = version | 0;
@@ -244,8 +245,8 @@ export function bumpVersion(words: Int32Array, at: number, revision: number): bo
   const word0 = words[at]!;
   const word1 = words[at + 1]!;
   if (word0 >= 0) return false;
-  if ((word0 & briefFlag) !== 0) {
-    if (word1 >>> 24 === briefMax || (word1 & 0xffff) !== highBits(revision)) return false;
+  if ((word0 & shortFormFlag) !== 0) {
+    if (word1 >>> 24 === shortFormMax || (word1 & 0xffff) !== highBits(revision)) return false;
     words[at + 1] = word1 + (1 << 24);
     words[at + 2] = revision | 0;
     return true;
@@ -267,7 +268,7 @@ function historyAt(word0: number, at: number): number {
 }
 
 /**
- * The size of a record in bytes. `shape` is its word 0; only the history, brief and deadline flags matter.
+ * The size of a record in bytes. `shape` is its word 0; only the history, short and deadline flags matter.
  */
 export function recordBytes(shape: number, keyBytes: number, valueBytes: number): number {
   return headerBytes(shape) + keyBytes + valueBytes;

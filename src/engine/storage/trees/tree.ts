@@ -328,10 +328,10 @@ export class Tree {
     }
     // Elements that arrive in order fill one leaf after another, and a large element gets its own leaf.
     const isEdge = slot === 0 || slot === count;
-    const standsAlone = count < 2 || bytes > nodeBytesMax / 2;
+    const needsOwnNode = count < 2 || bytes > nodeBytesMax / 2;
     const grows = this.#shape.growsAtEnds === true && slot > 0;
-    if (isEdge && (standsAlone || grows || this.#isOuter(slot === 0))) return this.#addLeaf(item);
-    this.#split(0, standsAlone ? slot : count >> 1);
+    if (isEdge && (needsOwnNode || grows || this.#isOuter(slot === 0))) return this.#addLeaf(item);
+    this.#split(0, needsOwnNode ? slot : count >> 1);
     return false;
   }
 

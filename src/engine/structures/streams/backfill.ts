@@ -18,7 +18,7 @@ export function isBackfilled(stream: Stream, group: number): boolean {
  */
 export function backfill(stream: Stream, group: number, most: number): number {
   const { tree } = stream;
-  stream.facts.hasDeliveryOrder = true;
+  stream.metadata.hasDeliveryOrder = true;
   id.fill(0);
   if (seekBackfillRow(stream, group)) {
     const { view, from } = readPosition(stream);

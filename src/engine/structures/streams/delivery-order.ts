@@ -51,7 +51,7 @@ export function removeFromOrder(
 
 /** Removes the delivery order of a group, and the position of its backfill. */
 export function removeOrder(stream: Stream, group: number): void {
-  if (!stream.facts.hasDeliveryOrder) return;
+  if (!stream.metadata.hasDeliveryOrder) return;
   const [first, end] = ranksInOrder(stream, group, Number.POSITIVE_INFINITY);
   stream.tree.removeRange(first, end - first);
   if (seekBackfillRow(stream, group)) stream.tree.remove();
@@ -62,7 +62,7 @@ export function removeOrder(stream: Stream, group: number): void {
  * `releasedAt`, those are the released entries.
  */
 export function ranksInOrder(stream: Stream, group: number, latest: number): [first: number, end: number] {
-  if (!stream.facts.hasDeliveryOrder) return [0, 0];
+  if (!stream.metadata.hasDeliveryOrder) return [0, 0];
   seekRow(stream, group, releasedAt, backfilled);
   const first = stream.tree.rank;
   seekRow(stream, group, latest, Number.POSITIVE_INFINITY);

@@ -19,13 +19,13 @@ import type { Stream } from "./stream.ts";
 /** Appends an entry. Its ID must be greater than any that the stream has ever had. */
 export function addEntry(stream: Stream, entry: NewEntry): void {
   stream.touch();
-  const { facts } = stream;
+  const { metadata } = stream;
   if (stream.lastBlock() && fitsInLastBlock(stream, entry)) appendTo(stream, entry);
   else addBlock(stream, entry);
   if (packed.out.end > retainedBytesMax) packed = new ListpackWriter();
-  facts.length++;
-  facts.countAdded();
-  facts.lastId.assign(entry.id);
+  metadata.length++;
+  metadata.countAdded();
+  metadata.lastId.assign(entry.id);
   stream.save();
   stream.wakeWaiters();
 }
@@ -75,9 +75,9 @@ function appendTo({ tree }: Stream, entry: NewEntry): void {
 export function deleteEntry(stream: Stream, id: StreamId, isResumed: boolean = false): boolean {
   if (!walk.find(stream, id, isResumed)) return false;
   stream.touch();
-  const { facts, tree } = stream;
-  facts.length--;
-  if (id.compare(facts.deletedId) > 0) facts.deletedId.assign(id);
+  const { metadata, tree } = stream;
+  metadata.length--;
+  if (id.compare(metadata.deletedId) > 0) metadata.deletedId.assign(id);
   if (walk.block.count === 1) tree.remove();
   else {
     const at = walk.block.at - walk.block.from;

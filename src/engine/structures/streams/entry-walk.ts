@@ -23,7 +23,7 @@ export class EntryWalk {
    */
   seek(stream: Stream, from: StreamId, isResumed: boolean = false): boolean {
     this.#stream = stream;
-    if (stream.facts.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
+    if (stream.metadata.length === 0 || !(stream.seekBlock(from) || stream.firstBlock())) return false;
     const offset = isResumed && this.id.compare(from) <= 0 ? this.block.at - this.block.from : 0;
     if (offset > 0) resumedBlockId.assign(this.block.firstId);
     this.block.open(stream.tree.leaf);
@@ -41,7 +41,7 @@ export class EntryWalk {
   /** Moves to the last entry with an ID of at most `from`. Returns false if there is none. */
   seekBack(stream: Stream, from: StreamId): boolean {
     this.#stream = stream;
-    if (stream.facts.length === 0 || !stream.seekBlock(from)) return false;
+    if (stream.metadata.length === 0 || !stream.seekBlock(from)) return false;
     this.block.open(stream.tree.leaf);
     this.block.last();
     let isFound = !this.block.isDeleted || this.back();

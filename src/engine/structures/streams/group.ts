@@ -48,8 +48,8 @@ export class Group {
   }
 
   /** Sets `entriesRead` to a client's value, capped at the number of entries ever added. */
-  setEntriesRead({ facts }: Stream, read: Int64): void {
-    this.entriesRead = read > facts.added ? facts.added : read;
+  setEntriesRead({ metadata }: Stream, read: Int64): void {
+    this.entriesRead = read > metadata.added ? metadata.added : read;
   }
 
   /** Writes the row of the group with this name. */
@@ -69,13 +69,13 @@ export class Group {
     const isCounted = this.entriesRead !== unknown && this.lastId.compare(firstId) >= 0;
     if (isCounted && !hasGapAfter(stream, this.lastId))
       this.entriesRead = addInt64(this.entriesRead, 1) ?? unknown;
-    else if (stream.facts.added !== 0) this.entriesRead = entriesUpTo(stream, id, firstId);
+    else if (stream.metadata.added !== 0) this.entriesRead = entriesUpTo(stream, id, firstId);
     this.lastId.assign(id);
   }
 
   /** How many entries the group has not received yet; undefined if deletions make that unknown. */
   lag(stream: Stream, firstId: StreamId): Int64 | undefined {
-    const { length, added, deletedId } = stream.facts;
+    const { length, added, deletedId } = stream.metadata;
     if (added === 0 || length === 0) return 0;
     if (this.lastId.compare(firstId) < 0 && deletedId.compare(firstId) < 0) return length;
     const isKnown = this.entriesRead !== unknown && !hasGapAfter(stream, this.lastId);
@@ -89,11 +89,11 @@ export const unknown = -1;
 
 /** Allocates the internal number of a new group or consumer, and stores its name under that number. */
 export function takeNumber(stream: Stream, name: Span): number {
-  const { facts } = stream;
-  do facts.lastNumber = facts.lastNumber >= numberMax ? 1 : facts.lastNumber + 1;
-  while (stream.seek(facts.lastNumber));
+  const { metadata } = stream;
+  do metadata.lastNumber = metadata.lastNumber >= numberMax ? 1 : metadata.lastNumber + 1;
+  while (stream.seek(metadata.lastNumber));
   stream.write(false, name);
-  return facts.lastNumber;
+  return metadata.lastNumber;
 }
 
 /**
@@ -110,13 +110,13 @@ export function readFirstId(stream: Stream, into: StreamId): StreamId {
 }
 
 /** Whether an entry after this id may have been deleted. */
-function hasGapAfter({ facts }: Stream, id: StreamId): boolean {
-  return facts.length > 0 && !facts.deletedId.isZero && id.compare(facts.deletedId) <= 0;
+function hasGapAfter({ metadata }: Stream, id: StreamId): boolean {
+  return metadata.length > 0 && !metadata.deletedId.isZero && id.compare(metadata.deletedId) <= 0;
 }
 
 /** Number of entries ever added up to `id`, if the stream's metadata determines it; otherwise -1. */
-function entriesUpTo({ facts }: Stream, id: StreamId, firstId: StreamId): Int64 {
-  const { length, added, lastId, deletedId } = facts;
+function entriesUpTo({ metadata }: Stream, id: StreamId, firstId: StreamId): Int64 {
+  const { length, added, lastId, deletedId } = metadata;
   const order = id.compare(lastId);
   if (added === 0) return 0;
   if (length === 0 && order <= 0) return added;

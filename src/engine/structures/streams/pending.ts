@@ -70,7 +70,7 @@ export class Pending {
     const { consumer, deliveries } = this;
     view.setUint32(0, consumer, true);
     view.setFloat64(4, this.deliveredAt, true);
-    const { hasDeliveryOrder } = stream.facts;
+    const { hasDeliveryOrder } = stream.metadata;
     if (hasDeliveryOrder) view.setFloat64(longBytes, this.#reorder(stream), true);
     const isShort = !hasDeliveryOrder && deliveries >= 0 && deliveries < 2 ** 32;
     if (isShort) view.setUint32(12, Number(deliveries), true);
@@ -94,7 +94,7 @@ export class Pending {
   remove(stream: Stream): void {
     stream.tree.remove();
     if (!this.isReleased && stream.seek(this.consumer, key)) stream.tree.remove();
-    if (stream.facts.hasDeliveryOrder) this.#removeFromOrder(stream);
+    if (stream.metadata.hasDeliveryOrder) this.#removeFromOrder(stream);
   }
 
   #removeFromOrder(stream: Stream): void {

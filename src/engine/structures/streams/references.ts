@@ -42,38 +42,38 @@ export function trimByReferences(
   counter: { work: number },
   lookupsMax: number,
 ): number {
-  const { facts } = stream;
-  const { length } = facts;
+  const { metadata } = stream;
+  const { length } = metadata;
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
   const groups = readGroups(stream);
   const isAcked = trim.references === "acked";
   const last = lastTrimmable(trim, groups);
   trimBlocksBefore(stream, trim, firstPending(stream, groups, last));
-  const lengthBeforeSingles = facts.length;
-  const deletedId = new StreamId().assign(facts.deletedId);
+  const lengthBeforeSingles = metadata.length;
+  const deletedId = new StreamId().assign(metadata.deletedId);
   const blockId = new StreamId().fill(-1);
   const id = new StreamId();
   const lookups = Math.max(1, groups.length);
   counter.work += groups.length * stepsPerChange;
   for (let left = lookupsMax; left > 0 && walk.seek(stream, id, left < lookupsMax); left -= lookups) {
     id.assign(walk.id);
-    const isFarEnough = trim.by === "length" ? facts.length <= trim.length : id.compare(trim.id) >= 0;
+    const isFarEnough = trim.by === "length" ? metadata.length <= trim.length : id.compare(trim.id) >= 0;
     if (isFarEnough || id.compare(last) > 0) break;
     // As in Redis, stop before a block unless removing all its entries stays within LIMIT.
     const isNewBlock = blockId.compare(walk.block.firstId) !== 0;
-    if (isNewBlock && trim.limit > 0 && length - facts.length + walk.block.count > trim.limit) break;
+    if (isNewBlock && trim.limit > 0 && length - metadata.length + walk.block.count > trim.limit) break;
     blockId.assign(walk.block.firstId);
     counter.work += (1 + lookups) * stepsPerChange;
     if (!isAcked || !isNeeded(stream, id, groups)) {
-      deleteEntry(stream, id, facts.length < lengthBeforeSingles);
+      deleteEntry(stream, id, metadata.length < lengthBeforeSingles);
       if (!isAcked)
         for (const { number } of groups) if (pending.find(stream, number, id)) pending.remove(stream);
     }
     if (!id.forward()) break;
   }
   // Trimming must not advance the greatest deleted ID; only commands such as XDEL do.
-  facts.deletedId.assign(deletedId);
-  return length - facts.length;
+  metadata.deletedId.assign(deletedId);
+  return length - metadata.length;
 }
 
 /**
@@ -81,7 +81,7 @@ export function trimByReferences(
  * been appended. Changes nothing.
  */
 export function canFinishTrim(stream: Stream, trim: Trim, added: 0 | 1, lookupsMax: number): boolean {
-  const { length } = stream.facts;
+  const { length } = stream.metadata;
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length + added <= trim.length))
     return true;
   const groups = readGroups(stream);

@@ -34,7 +34,7 @@ export function removeConsumer(stream: Stream, group: Group, { number }: Consume
   }
   for (let at = 0; at < ids.length; at += streamIdBytes) {
     key.set(ids, at, at + streamIdBytes);
-    if (!stream.facts.hasDeliveryOrder) {
+    if (!stream.metadata.hasDeliveryOrder) {
       if (stream.seek(group.number, key)) stream.tree.remove();
     } else if (pending.find(stream, group.number, id.read(key.view, at))) pending.remove(stream);
   }

@@ -21,7 +21,7 @@ import { blocksPart, IdKey, noKey } from "./rows.ts";
  * A stream without entries exists until its key is deleted.
  */
 export class Stream {
-  readonly facts: StreamMetadata = new StreamMetadata();
+  readonly metadata: StreamMetadata = new StreamMetadata();
   readonly tree: Tree = new Tree();
   /** The row to search for or to write. */
   readonly row: Item = new Item();
@@ -61,7 +61,7 @@ export class Stream {
     this.keyspace = keyspace;
     this.#handle = handle;
     if (handle === 0) {
-      this.facts.clear();
+      this.metadata.clear();
       this.tree.open(keyspace.nodes, shape, 0, 0, 0);
       return true;
     }
@@ -71,7 +71,7 @@ export class Stream {
     const start = valueStart(arena, handle);
     if ((view.getUint8(start) & 7) !== kinds.stream) return false;
     const height = start + savedTreeBytes(kinds.stream);
-    this.facts.read(view, start + metadataAt);
+    this.metadata.read(view, start + metadataAt);
     this.tree.open(
       keyspace.nodes,
       shape,
@@ -126,10 +126,10 @@ export class Stream {
     const start = valueStart(arena, this.#handle);
     const height = start + savedTreeBytes(kinds.stream);
     view.setUint32(start + 1, tree.count, true);
-    this.facts.write(view, start + metadataAt);
+    this.metadata.write(view, start + metadataAt);
     view.setUint8(height, tree.height);
     view.setUint32(height + 1, tree.root, true);
-    if (wakesClaimers && this.facts.hasDeliveryOrder && this.#isTouched) this.wakeWaiters();
+    if (wakesClaimers && this.metadata.hasDeliveryOrder && this.#isTouched) this.wakeWaiters();
   }
 
   /** Finds a row. If there is none, moves to where it belongs. */

@@ -142,8 +142,11 @@ test("entries take no more memory than in Redis", () => {
   }
   const { usedBytes } = client.engine.keyspaces[0]!.nodes;
   assert.ok(usedBytes < redisBytes, `${usedBytes} bytes`);
-  const told = Number(client.run("MEMORY", "USAGE", "s"));
-  assert.ok(Math.abs(told - usedBytes) < usedBytes / 10, `MEMORY USAGE tells ${told} of ${usedBytes} bytes`);
+  const reported = Number(client.run("MEMORY", "USAGE", "s"));
+  assert.ok(
+    Math.abs(reported - usedBytes) < usedBytes / 10,
+    `MEMORY USAGE tells ${reported} of ${usedBytes} bytes`,
+  );
 });
 
 /** MEMORY USAGE in Redis 7.2 for the same entries. */

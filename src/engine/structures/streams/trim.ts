@@ -28,14 +28,14 @@ export type References = (typeof references)[number];
 
 /** Trims the oldest entries of a stream and returns their number. The caller must then call `Stream.save`. */
 export function trimStream(stream: Stream, trim: Trim): number {
-  const { facts } = stream;
-  const { length } = facts;
+  const { metadata } = stream;
+  const { length } = metadata;
   if (trim.by === "nothing" || length === 0 || (trim.by === "length" && length <= trim.length)) return 0;
   const first = stream.rowsBefore(blocksPart);
   findWhole(stream, trim, first);
   removeWhole(stream, first);
-  if (!trim.isApproximate && facts.length > 0) trimBlock(stream, trim);
-  return length - facts.length;
+  if (!trim.isApproximate && metadata.length > 0) trimBlock(stream, trim);
+  return length - metadata.length;
 }
 
 /**
@@ -73,7 +73,7 @@ function removeWhole(stream: Stream, first: number): void {
   if (whole.blocks === 0) return;
   stream.touch();
   stream.tree.removeRange(first, whole.blocks);
-  stream.facts.length -= whole.entries;
+  stream.metadata.length -= whole.entries;
 }
 
 /** The number of leading blocks selected for removal, and the number of entries in them. */
@@ -95,15 +95,15 @@ function findWhole(stream: Stream, trim: Trim, first: number): void {
     takeUpTo(stream, first, end);
     return;
   }
-  const { length } = stream.facts;
+  const { length } = stream.metadata;
   if (trim.length > length / 2)
     takeFromFront(stream, first, (entries) => length - whole.entries - entries >= trim.length);
   else leaveAtEnd(stream, first, trim.length);
 }
 
 /** Whether the current block may be removed as a whole. */
-function canRemoveBlock({ facts }: Stream, { by, length, id }: Trim): boolean {
-  if (by === "length") return facts.length - whole.entries - block.count >= length;
+function canRemoveBlock({ metadata }: Stream, { by, length, id }: Trim): boolean {
+  if (by === "length") return metadata.length - whole.entries - block.count >= length;
   block.last();
   return block.id.compare(id) < 0;
 }
@@ -127,7 +127,7 @@ function takeFromFront(stream: Stream, first: number, accepts: (entries: number)
  * trimming keeps only a small part of the stream.
  */
 function leaveAtEnd(stream: Stream, first: number, entries: number): void {
-  const { tree, facts } = stream;
+  const { tree, metadata } = stream;
   let left = 0;
   let blocks = 0;
   tree.seekRank(tree.count);
@@ -136,7 +136,7 @@ function leaveAtEnd(stream: Stream, first: number, entries: number): void {
     left += block.count;
   }
   whole.blocks = tree.count - first - blocks;
-  whole.entries = facts.length - left;
+  whole.entries = metadata.length - left;
 }
 
 /** Returns the rank of the first block with an ID of at least `id`, including IDs of deleted entries. */
@@ -149,7 +149,7 @@ function firstToStay(stream: Stream, id: StreamId): number {
 
 /** Selects the blocks before rank `end` for removal. Counts entries on whichever side has fewer blocks. */
 function takeUpTo(stream: Stream, first: number, end: number): void {
-  const { tree, facts } = stream;
+  const { tree, metadata } = stream;
   if (end <= first) return;
   const isShort = end - first <= tree.count - end;
   tree.seekRank(isShort ? first : end);
@@ -160,16 +160,16 @@ function takeUpTo(stream: Stream, first: number, end: number): void {
     entries += block.count;
   }
   whole.blocks = end - first;
-  whole.entries = isShort ? entries : facts.length - entries;
+  whole.entries = isShort ? entries : metadata.length - entries;
 }
 
 /** Marks entries at the beginning of the first block as deleted. */
 function trimBlock(stream: Stream, { by, length, id }: Trim): void {
-  const { facts, tree } = stream;
+  const { metadata, tree } = stream;
   stream.firstBlock();
   block.open(tree.leaf);
   const offsets: number[] = [];
-  const maxCount = by === "length" ? facts.length - length : block.count;
+  const maxCount = by === "length" ? metadata.length - length : block.count;
   block.first();
   do {
     if (offsets.length >= maxCount || (by === "id" && block.id.compare(id) >= 0)) break;
@@ -177,7 +177,7 @@ function trimBlock(stream: Stream, { by, length, id }: Trim): void {
   } while (block.next());
   if (offsets.length === 0) return;
   stream.touch();
-  facts.length -= offsets.length;
+  metadata.length -= offsets.length;
   // Remove the block if no live entry remains, which can happen if its last entries were deleted earlier.
   if (offsets.length === block.count) tree.remove();
   else {

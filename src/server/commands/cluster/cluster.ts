@@ -8,12 +8,12 @@ import { writeHelp } from "../help.ts";
 /** CLUSTER: shows the cluster as one shard of Redis Cluster. The leader is master of all slots, the others are its replicas. */
 export const clusterHandlers: Readonly<Record<string, LocalHandler>> = {
   "cluster|help": requiringCluster(({ out }) => writeHelp(out, commandNamed("cluster")!)),
-  "cluster|info": afterElection(({ out }, standing) => out.verbatim("txt", infoText(standing))),
-  "cluster|keyslot": requiringCluster(({ out }, _standing, args) => {
+  "cluster|info": afterElection(({ out }, topology) => out.verbatim("txt", infoText(topology))),
+  "cluster|keyslot": requiringCluster(({ out }, _topology, args) => {
     out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!));
   }),
   "cluster|myid": requiringCluster(({ out }, { self }) => out.bulkText(self.name)),
-  "cluster|nodes": requiringCluster(({ out }, standing) => out.verbatim("txt", nodesText(standing))),
+  "cluster|nodes": requiringCluster(({ out }, topology) => out.verbatim("txt", nodesText(topology))),
   "cluster|shards": withLeader(writeShards),
   "cluster|slots": withLeader(writeSlots),
 };
@@ -32,7 +32,7 @@ const pollMs = 10;
 
 type ClusterHandler = (
   connection: ClientContext,
-  standing: Topology,
+  topology: Topology,
   ...rest: [Parameters<LocalHandler>[1], Parameters<LocalHandler>[2]]
 ) => void;
 
@@ -51,10 +51,10 @@ type TopologyWithLeader = Topology & { readonly leader: MemberInfo };
  * Wraps a handler to wait for a leader, without which a client cannot connect anywhere. Replies CLUSTERDOWN
  * if none is elected in time.
  */
-function withLeader(write: (connection: ClientContext, standing: TopologyWithLeader) => void): LocalHandler {
-  return afterElection((connection, standing) => {
-    if (hasLeader(standing)) write(connection, standing);
-    else connection.out.error(standing.leader === undefined ? noLeader : noAddress);
+function withLeader(write: (connection: ClientContext, topology: TopologyWithLeader) => void): LocalHandler {
+  return afterElection((connection, topology) => {
+    if (hasLeader(topology)) write(connection, topology);
+    else connection.out.error(topology.leader === undefined ? noLeader : noAddress);
   });
 }
 
@@ -62,10 +62,10 @@ function withLeader(write: (connection: ClientContext, standing: TopologyWithLea
  * Wraps a handler to wait for the end of an election, up to a timeout and never inside EXEC. CLUSTER INFO
  * waits too: if ioredis reads "fail" from it, the promise of `connect` never settles.
  */
-function afterElection(write: (connection: ClientContext, standing: Topology) => void): LocalHandler {
+function afterElection(write: (connection: ClientContext, topology: Topology) => void): LocalHandler {
   return requiringCluster((connection, first) => {
     const { late, server, mayAnswerLater } = connection;
-    const answer = (standing: Topology | undefined): void => write(connection, standing ?? first);
+    const answer = (topology: Topology | undefined): void => write(connection, topology ?? first);
     if (hasLeader(first) || !mayAnswerLater) {
       answer(first);
       return;
@@ -80,8 +80,8 @@ function afterElection(write: (connection: ClientContext, standing: Topology) =>
   });
 }
 
-function hasLeader(standing: Topology | undefined): standing is TopologyWithLeader {
-  return standing?.leader?.client !== undefined;
+function hasLeader(topology: Topology | undefined): topology is TopologyWithLeader {
+  return topology?.leader?.client !== undefined;
 }
 
 /** The members whose client address is known, the leader first. */
@@ -89,8 +89,8 @@ function serving({ leader, members }: TopologyWithLeader): MemberInfo[] {
   return [leader, ...members.filter((member) => member !== leader && member.client !== undefined)];
 }
 
-function writeSlots({ out }: ClientContext, standing: TopologyWithLeader): void {
-  const members = serving(standing);
+function writeSlots({ out }: ClientContext, topology: TopologyWithLeader): void {
+  const members = serving(topology);
   out.array(1);
   out.array(2 + members.length);
   out.integer(0);
@@ -104,8 +104,8 @@ function writeSlots({ out }: ClientContext, standing: TopologyWithLeader): void 
   }
 }
 
-function writeShards({ out }: ClientContext, standing: TopologyWithLeader): void {
-  const members = serving(standing);
+function writeShards({ out }: ClientContext, topology: TopologyWithLeader): void {
+  const members = serving(topology);
   out.array(1);
   out.map(2);
   out.bulkText("slots");
@@ -114,7 +114,7 @@ function writeShards({ out }: ClientContext, standing: TopologyWithLeader): void
   out.integer(slotCount - 1);
   out.bulkText("nodes");
   out.array(members.length);
-  for (const member of members) writeShardNode(out, member, standing);
+  for (const member of members) writeShardNode(out, member, topology);
 }
 
 function writeShardNode(out: ReplyWriter, member: MemberInfo, { leader }: TopologyWithLeader): void {
@@ -155,9 +155,9 @@ function infoText({ leader, term, members }: Topology): string {
   return fields.map(([name, value]) => `${name}:${value}\r\n`).join("");
 }
 
-function nodesText(standing: Topology): string {
-  const known = standing.members.filter(({ client }) => client !== undefined);
-  return known.map((member) => `${nodeLine(member, standing)}\n`).join("");
+function nodesText(topology: Topology): string {
+  const known = topology.members.filter(({ client }) => client !== undefined);
+  return known.map((member) => `${nodeLine(member, topology)}\n`).join("");
 }
 
 /**

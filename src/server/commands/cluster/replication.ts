@@ -14,21 +14,21 @@ function role({ out, server }: ClientContext): void {
   else writeFollower(out, topology);
 }
 
-function writeFollower(out: ReplyWriter, standing: Topology | undefined): void {
-  const leader = standing?.leader;
+function writeFollower(out: ReplyWriter, topology: Topology | undefined): void {
+  const leader = topology?.leader;
   out.array(5);
   out.bulkText("slave");
   out.bulkText(leader?.client?.host ?? "");
   out.integer(leader?.client?.port ?? 0);
   out.bulkText(leader === undefined ? "connect" : "connected");
-  out.integer(standing?.self.index ?? 0);
+  out.integer(topology?.self.index ?? 0);
 }
 
-function writeLeader(out: ReplyWriter, standing: Topology): void {
-  const followers = followersOf(standing);
+function writeLeader(out: ReplyWriter, topology: Topology): void {
+  const followers = followersOf(topology);
   out.array(3);
   out.bulkText("master");
-  out.integer(standing.self.index);
+  out.integer(topology.self.index);
   out.array(followers.length);
   for (const { client, index } of followers) {
     out.array(3);

@@ -213,8 +213,8 @@ function replicationFields(server: ServerContext): Field[] {
   ];
 }
 
-function leaderFields(standing: Topology): Field[] {
-  const followers = followersOf(standing);
+function leaderFields(topology: Topology): Field[] {
+  const followers = followersOf(topology);
   return [
     ["role", "master"],
     ["connected_slaves", followers.length],
@@ -229,9 +229,9 @@ function leaderFields(standing: Topology): Field[] {
   ];
 }
 
-function followerFields(standing: Topology | undefined, { replica, settings }: ServerContext): Field[] {
-  const leader = standing?.leader;
-  const offset = standing?.self.index ?? 0;
+function followerFields(topology: Topology | undefined, { replica, settings }: ServerContext): Field[] {
+  const leader = topology?.leader;
+  const offset = topology?.self.index ?? 0;
   return [
     ["role", "slave"],
     ["master_host", leader?.client?.host ?? ""],

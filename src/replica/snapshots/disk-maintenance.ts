@@ -8,7 +8,7 @@ import { diskAlmostFull, diskFull } from "../errors.ts";
 import type { Member } from "../member.ts";
 import type { Snapshotter } from "./snapshotter.ts";
 
-export interface DiskUpkeepParts {
+export interface DiskMaintenanceParts {
   readonly engine: Engine;
   readonly member: Member;
   readonly snapshotter: Snapshotter;
@@ -27,13 +27,13 @@ const spaceRetryMs = 1000;
  * write fails. Writes that may need space are then rejected, old log segments are deleted, and a leader
  * transfers leadership.
  */
-export class DiskUpkeep {
-  readonly #parts: DiskUpkeepParts;
+export class DiskMaintenance {
+  readonly #parts: DiskMaintenanceParts;
   #isRepairing = false;
   #checkedSpaceMs = Number.NEGATIVE_INFINITY;
   #lastTransferMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: DiskUpkeepParts) {
+  constructor(parts: DiskMaintenanceParts) {
     this.#parts = parts;
   }
 

@@ -7,7 +7,7 @@ import type { Compaction } from "../watches/history-limit.ts";
  * Submits the commands that enable and trim a database's change history (earlier values of keys). A request
  * is ignored while another is in flight; callers repeat it periodically until it takes effect.
  */
-export class HistoryUpkeep {
+export class HistoryMaintenance {
   readonly #replica: Replica;
   #inFlight = 0;
 
