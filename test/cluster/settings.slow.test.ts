@@ -74,7 +74,7 @@ test("a stored setting survives restarts and a restore, until the configuration 
   assert.equal(await get(cluster, "n1", events), "gK");
 });
 
-test("settings change while writes are paused and in MULTI, but not without a quorum", async () => {
+test("settings change while writes are paused, in MULTI and without a quorum", async () => {
   await using cluster = await Cluster.start(...ids);
   await cluster.call("n1", "SET", "a", "1");
   await cluster.call("n1", "CLIENT", "PAUSE", "60000", "WRITE");
@@ -92,23 +92,17 @@ test("settings change while writes are paused and in MULTI, but not without a qu
   await cluster.kill("n2");
   await cluster.kill("n3");
   using isolated = await cluster.client("n1");
-  const refusal = await isolated.call("CONFIG", "SET", events, "Kg", "maxmemory", "2gb", "timeout", "700");
-  assert.match(String(refusal), /^-CLUSTERDOWN CONFIG SET .* needs a quorum: nothing was changed/);
-  await set(cluster, "n1", "slowlog-max-len", "7");
+  assert.match(String(await isolated.call("DBSIZE")), /^-/);
+  await set(cluster, "n1", events, "Kg", "maxmemory", "2gb");
+  assert.equal(await get(cluster, "n1", "maxmemory"), String(2 * gb));
+  // The majority changes one of the two settings later, and that change must win.
+  cluster.pause("n1");
   for (const id of ["n2", "n3"]) cluster.start(id);
-  await set(cluster, "n1", "lfu-log-factor", "7");
-  await becomes(cluster, ids, "lfu-log-factor", 7);
-  const unchanged = { [events]: "", maxmemory: String(gb), timeout: "0" };
-  for (const [name, value] of Object.entries(unchanged))
-    for (const id of ids) assert.equal(await get(cluster, id, name), value, `${name} on ${id}`);
-
-  // Concurrent commands each replicate all five eviction settings, and must not undo each other.
-  await Promise.all([
-    set(cluster, "n1", "lfu-decay-time", "3"),
-    set(cluster, "n1", "maxmemory-samples", "9"),
-  ]);
-  await becomes(cluster, ids, "lfu-decay-time", 3);
-  await becomes(cluster, ids, "maxmemory-samples", 9);
+  await cluster.call("n2", "SET", "a", "3");
+  await set(cluster, "n2", "maxmemory", "3gb");
+  cluster.resume("n1");
+  await becomes(cluster, ids, events, "gK");
+  await becomes(cluster, ids, "maxmemory", 3 * gb);
 });
 
 test(

@@ -72,7 +72,7 @@ test("each subscriber receives an event once, on any member", async () => {
   const listeners = await Promise.all(ids.map((id) => cluster.client(id)));
   for (const listener of listeners) await listener.call("psubscribe", "__keyevent@*");
   // A setting made on one member applies to all, including one that starts later.
-  assert.equal(await cluster.call("n2", "config", "set", "notify-keyspace-events", "EAm"), "OK");
+  assert.equal(await clients[1]!.call("config", "set", "notify-keyspace-events", "EAm"), "OK");
   for (const client of clients)
     await becomes(client, ["config", "get", "notify-keyspace-events"], ["notify-keyspace-events", "AEm"]);
   // Only the member on which the key miss occurs reports it, so that member must know the subscribers of the
@@ -110,8 +110,8 @@ test("a restarted member sends no notifications for its old entries, and all for
   await cluster.call("n1", "eval", script, "0", "old");
   for (const id of ids) await cluster.kill(id);
   // Alone, the member cannot learn that the end of its log is committed.
-  cluster.start("n1", "--cluster", cluster.list, "--notify-keyspace-events", "EA");
-  await cluster.serving("n1");
+  cluster.start("n1");
+  await cluster.call("n1", "config", "set", "notify-keyspace-events", "EA");
   await cluster.logs("n1", /recovered up to/);
   using listener = await cluster.client("n1");
   await listener.call("psubscribe", "*");

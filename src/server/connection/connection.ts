@@ -322,8 +322,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
   sendReplies(): void {
     const { length, heldBytes, overflowed } = this.out;
     if (this.isGone || length + heldBytes === 0 || this.#text?.isTranslating) return;
-    const maySend = !overflowed && this.stream.unsentBytes === 0 && !this.late.isWithholding;
-    if (length > 0 && maySend) this.#writeToStream();
+    if (length > 0 && !overflowed && this.stream.unsentBytes === 0) this.#writeToStream();
     this.checkOutput();
   }
 

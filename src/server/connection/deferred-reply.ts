@@ -7,7 +7,6 @@ interface Connection {
   readonly isGone: boolean;
   answersLater(): void;
   answered(): void;
-  disconnect(reason: string): void;
 }
 
 /**
@@ -23,8 +22,6 @@ export class DeferredReply {
   #onUnblock: (() => void) | undefined;
   /** Called when the command stops blocking: by its event, the timeout, CLIENT UNBLOCK or a disconnect. */
   #release: () => void = nothing;
-  /** The number of unfinished `withholdUntil` calls. */
-  #unconfirmed = 0;
 
   constructor(connection: Connection, clock: Clock) {
     this.#clock = clock;
@@ -49,27 +46,6 @@ export class DeferredReply {
       () => this.#end(() => answer(undefined)),
       (failure: Error) => this.#end(() => answer(failure)),
     );
-  }
-
-  /** Whether the replies written so far must not be sent yet. */
-  get isWithholding(): boolean {
-    return this.#unconfirmed > 0;
-  }
-
-  /**
-   * Keeps the replies from being sent until `work` succeeds. This is for a command inside EXEC, which has to
-   * write its reply immediately. If `work` fails, the connection closes without the reply, which tells the client
-   * that the outcome is unknown.
-   */
-  withholdUntil(work: Promise<void>): void {
-    this.#unconfirmed++;
-    this.when(work, (failure) => {
-      if (failure === undefined) this.#unconfirmed--;
-      else
-        this.#connection.disconnect(
-          `the reply to its transaction could not be confirmed: ${failure.message}`,
-        );
-    });
   }
 
   /**

@@ -1,10 +1,9 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
-import { type Clock, pause } from "../../platform/clock.ts";
+import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { catchUp } from "../../replica/caller.ts";
 import type { Replica } from "../../replica/contract.ts";
-import { loading } from "../../replica/errors.ts";
 import { Invalid } from "../../settings/definition.ts";
 import type { SettingChanges, Settings } from "../../settings/settings.ts";
 import {
@@ -41,8 +40,11 @@ const policy = settingWithKey("maxmemoryPolicy");
  * leader's own `maxmemory-policy` disagrees with the stored one.
  */
 const leaderEvictsRow = "leader-evicts";
-/** How often CONFIG SET checks whether the node has finished loading. */
-const loadingPollMs = 20;
+/**
+ * Maximum time that CONFIG SET waits for its write to commit. It then replies, and the write continues in the
+ * background.
+ */
+const commitWaitMs = 1_000;
 /**
  * How long after a rolling upgrade members wait for the leader to record that it evicts keys. After that,
  * they assume that it does not.
@@ -69,8 +71,6 @@ export class ReplicatedSettings {
   /** The store's count of snapshot loads (`snapshotLoads`) when this member last caught up. */
   #caughtUpAtLoad: number | undefined;
   #isReadInFlight = false;
-  /** Resolves when the latest `commit` has ended. Each one builds on the values of the previous one. */
-  #lastCommit: Promise<unknown> = Promise.resolve();
 
   constructor(parts: ReplicatedSettingsParts) {
     const { replica, clock, relay } = parts;
@@ -86,72 +86,36 @@ export class ReplicatedSettings {
     if (replica.persistence !== undefined) replica.store.settings.onChange = () => this.#applyStored();
   }
 
-  /** Whether a CONFIG SET with these values concerns all members, rather than only this node. */
-  isClusterWide(changes: SettingChanges): boolean {
-    return this.#sharedBy(changes).length > 0;
-  }
-
   /**
-   * Checks that a quorum is reachable, and brings this member's settings up to date. A write without that check
-   * could stay in the log of an isolated leader with an unknown outcome. Rejects with the error reply.
-   */
-  async confirmQuorum(): Promise<void> {
-    const { replica, clock, settings: current } = this.#parts;
-    // Redis accepts CONFIG SET while it is loading, so startup scripts do not expect the error LOADING.
-    const endMs = clock.monotonicMs() + current.writeTimeoutMs;
-    while (replica.trouble === loading && clock.monotonicMs() < endMs) await pause(clock, loadingPollMs);
-    const error = await this.#catchUp();
-    if (error !== "") throw new Error(replica.trouble?.everything ?? noQuorum);
-  }
-
-  /**
-   * Writes the cluster-wide values of a CONFIG SET to the log, then applies all its values. If the write fails,
-   * rejects with the error reply and applies none.
-   */
-  commit(changes: SettingChanges): Promise<void> {
-    const result = this.#lastCommit.then(() => this.#commit(changes));
-    this.#lastCommit = result.catch(() => {});
-    return result;
-  }
-
-  async #commit(changes: SettingChanges): Promise<void> {
-    const shared = this.#sharedBy(changes);
-    if (shared.length === 0) return this.set(changes);
-    const error = await this.#writer.write(this.#rowsOf(shared, changes), this.#timeAfter(namesOf(shared)));
-    // Members of earlier releases cannot store settings in the log, so these are relayed instead.
-    if (!this.#parts.replica.store.settings.isSupported) return this.set(changes);
-    if (error !== "") throw new Error(error);
-    // The shared values come from the log, where a later entry may already have replaced them.
-    this.#applyStored();
-    const own = Object.entries(changes).filter(([name]) => !shared.some(({ key }) => key === name));
-    await this.set(Object.fromEntries(own));
-  }
-
-  /**
-   * Applies the values of a CONFIG SET immediately, as a transaction requires. Cluster-wide values are then
-   * written to the log, with retries. If there are any, the result settles with the first attempt.
+   * Applies the values of a CONFIG SET to this node, and replicates those of scope `cluster`. If a write to the log has started,
+   * returns a promise that resolves when the client should get its reply.
    */
   set(changes: SettingChanges): Promise<void> | undefined {
-    const shared = this.#sharedBy(changes);
-    // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
-    for (const setting of cacheSettings)
-      if (setting.key in changes && !shared.includes(setting))
-        this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
-    this.#parts.settings.update(changes);
-    return shared.length === 0 ? undefined : this.#replicate(shared);
-  }
-
-  /** Returns the settings whose values all members take from this node after a CONFIG SET. */
-  #sharedBy(changes: SettingChanges): Setting[] {
-    const { settings: current, replica } = this.#parts;
-    if (replica.persistence === undefined) return [];
+    const { settings: current, replica, clock } = this.#parts;
+    const wasEvicting = this.#evicts;
+    current.update(changes);
+    if (replica.persistence === undefined) return undefined;
     const named = clusterSettings.filter(({ key }) => key in changes);
-    const others = named.filter((setting) => !cacheSettings.includes(setting));
-    const involvesEviction = this.#evicts || (changes.maxmemoryPolicy ?? noEviction) !== noEviction;
-    if (others.length === named.length || !involvesEviction) return others;
-    // A member without a limit must not remove one that was set on another member.
-    const hasLimit = named.includes(limit) || current.maxmemoryBytes > 0;
-    return [...others, ...cacheSettings.filter((setting) => setting !== limit || hasLimit)];
+    const namedCache = named.filter((setting) => cacheSettings.includes(setting));
+    const shared = named.filter((setting) => !cacheSettings.includes(setting));
+    if (namedCache.length > 0 && (wasEvicting || this.#evicts)) {
+      // A member without a limit must not remove one that was set on another member.
+      const hasLimit = named.includes(limit) || current.maxmemoryBytes > 0;
+      shared.push(...cacheSettings.filter((setting) => setting !== limit || hasLimit));
+    } else {
+      // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
+      for (const setting of namedCache)
+        this.#replacedAtMs.set(setting, this.#writer.changedAtMs(setting.name));
+    }
+    const write = shared.length === 0 ? undefined : this.#replicate(shared);
+    if (write === undefined) return undefined;
+    return new Promise((resolve) => {
+      const timer = clock.after(commitWaitMs, resolve);
+      void write.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   /**
@@ -161,7 +125,7 @@ export class ReplicatedSettings {
   tick(): void {
     const { replica, clock } = this.#parts;
     if (replica.persistence === undefined || replica.trouble?.everything !== undefined) return;
-    if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUpInBackground();
+    if (!this.#isCaughtUp && !this.#isReadInFlight) void this.#catchUp();
     if (!replica.store.settings.isSupported) {
       if (replica.store.revision > 0) this.#upgradeGraceEndMs = clock.monotonicMs() + upgradeGraceMs;
       if (replica.leads) this.#sendLeaderEvicts();
@@ -186,45 +150,34 @@ export class ReplicatedSettings {
     return this.#caughtUpAtLoad === this.#parts.replica.store.settings.snapshotLoads;
   }
 
-  /** Makes one attempt to catch up with the leader through a linearizable read. Resolves with its error, or "". */
-  async #catchUp(): Promise<string> {
+  /** Makes one attempt to catch up with the leader through a linearizable read. `tick` retries on failure. */
+  async #catchUp(): Promise<void> {
     const { replica } = this.#parts;
     const { snapshotLoads } = replica.store.settings;
+    this.#isReadInFlight = true;
     const error = await catchUp(replica);
-    if (error !== "") return error;
+    this.#isReadInFlight = false;
+    if (error !== "") return;
     this.#caughtUpAtLoad = snapshotLoads;
     this.#applyStored();
-    return "";
   }
 
-  async #catchUpInBackground(): Promise<void> {
-    this.#isReadInFlight = true;
-    await this.#catchUp();
-    this.#isReadInFlight = false;
-  }
-
-  /** Replicates this node's current values. Returns the write to the log, or undefined during a rolling upgrade. */
+  /** Replicates this node's current values. Returns the write to the log, or undefined if it has to be deferred. */
   #replicate(shared: readonly Setting[]): Promise<void> | undefined {
-    const changedAtMs = this.#timeAfter(namesOf(shared));
-    const rows = this.#rowsOf(shared, {});
-    this.#writer.defer(rows, changedAtMs);
-    if (this.#parts.replica.store.settings.isSupported)
-      return this.#writer.write(rows, changedAtMs).then((error) => {
-        if (error !== "") throw new Error(error);
-      });
-    this.#bridge.sendValues(rows);
-    if (shared.includes(policy)) this.#sendLeaderEvicts();
-    return undefined;
-  }
-
-  /** Returns the rows that store the `shared` settings, with the values in `changes` or else the current ones. */
-  #rowsOf(shared: readonly Setting[], changes: SettingChanges): SettingTexts {
+    const { settings: current, replica } = this.#parts;
+    const changedAtMs = this.#timeAfter(shared.map(({ name }) => name));
     const rows: Record<string, string> = {};
     for (const setting of shared) {
-      rows[setting.name] = textOf(setting, changes[setting.key] ?? this.#parts.settings[setting.key]);
+      rows[setting.name] = textOf(setting, current[setting.key]);
       rows[this.#ownRow("configured", setting)] = this.#configuredText(setting);
     }
-    return rows;
+    if (this.#writer.canWrite) return this.#writer.write(rows, changedAtMs);
+    this.#writer.defer(rows, changedAtMs);
+    if (!replica.store.settings.isSupported) {
+      this.#bridge.sendValues(rows);
+      if (shared.includes(policy)) this.#sendLeaderEvicts();
+    }
+    return undefined;
   }
 
   /**
@@ -373,13 +326,6 @@ export class ReplicatedSettings {
   #ownRow(kind: "configured" | "overridden", { name }: Setting): string {
     return `${name} ${kind} ${this.#parts.nodeId}`;
   }
-}
-
-const noQuorum =
-  "CLUSTERDOWN CONFIG SET of a cluster-wide setting needs a quorum: nothing was changed, try again when a majority of the members is reachable";
-
-function namesOf(shared: readonly Setting[]): string[] {
-  return shared.map(({ name }) => name);
 }
 
 function textOf(setting: Setting, value: unknown): string {

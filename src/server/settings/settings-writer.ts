@@ -8,7 +8,7 @@ import type { SettingTexts } from "./legacy-bridge.ts";
 const retryMs = 1_000;
 
 /**
- * Writes settings to the log as name-value records ("rows"), and keeps deferred rows pending until applied.
+ * Writes settings to the log as name-value records ("rows"), and keeps each row pending until it is applied.
  * It bypasses admission control, so that settings can change while memory is full or writes are paused.
  */
 export class SettingsWriter {
@@ -25,7 +25,7 @@ export class SettingsWriter {
   }
 
   /** Whether a write is likely to succeed now: all members support KVORUM SETTINGS, and there is a leader. */
-  get #canWrite(): boolean {
+  get canWrite(): boolean {
     const { store, trouble, leads, status } = this.#replica;
     return (
       store.settings.isSupported &&
@@ -44,9 +44,10 @@ export class SettingsWriter {
     return Math.max(stored?.changedAtMs ?? -1, this.#pending.get(name)?.changedAtMs ?? -1);
   }
 
-  /** Writes rows now, replacing whatever is stored. Resolves with the error reply, or "" once they are applied. */
-  write(values: SettingTexts, changedAtMs: number): Promise<string> {
-    return this.#send("ALWAYS", Object.entries(values), changedAtMs);
+  /** Writes rows now, replacing whatever is stored. If that fails, they are retried as deferred rows. Never rejects. */
+  write(values: SettingTexts, changedAtMs: number): Promise<void> {
+    this.defer(values, changedAtMs);
+    return this.#send("ALWAYS", Object.keys(values), changedAtMs);
   }
 
   /** Queues rows for `flush`. A deferred row does not replace a stored row that was changed at the same time or later. */
@@ -56,32 +57,21 @@ export class SettingsWriter {
 
   /** Writes the pending rows, unless a write is in flight or has just failed. */
   flush(): void {
-    if (this.#inFlight > 0 || !this.#canWrite || this.#clock.monotonicMs() < this.#retryAtMs) return;
+    if (this.#inFlight > 0 || !this.canWrite || this.#clock.monotonicMs() < this.#retryAtMs) return;
     const rows = [...this.#pending];
     for (const timeMs of new Set(rows.map(([, row]) => row.changedAtMs))) {
-      const due = rows.filter(([, row]) => row.changedAtMs === timeMs);
-      void this.#send(
-        "IFNEWER",
-        due.map(([name, { value }]) => [name, value]),
-        timeMs,
-      );
+      const names = rows.filter(([, row]) => row.changedAtMs === timeMs).map(([name]) => name);
+      void this.#send("IFNEWER", names, timeMs);
     }
   }
 
-  async #send(
-    mode: "ALWAYS" | "IFNEWER",
-    rows: readonly (readonly [name: string, value: string])[],
-    changedAtMs: number,
-  ): Promise<string> {
-    const superseded = rows.map(([name]) => [name, this.#pending.get(name)] as const);
+  async #send(mode: "ALWAYS" | "IFNEWER", names: readonly string[], changedAtMs: number): Promise<void> {
+    const rows = names.map((name) => [name, this.#pending.get(name)!] as const);
+    const pairs = rows.flatMap(([name, { value }]) => [name, value]);
     this.#inFlight++;
-    const reply = await call(this.#replica, ["KVORUM", "SETTINGS", mode, changedAtMs, ...rows.flat()]);
+    const reply = await call(this.#replica, ["KVORUM", "SETTINGS", mode, changedAtMs, ...pairs]);
     this.#inFlight--;
-    if (reply instanceof ReplyError) {
-      this.#retryAtMs = this.#clock.monotonicMs() + retryMs;
-      return reply.message;
-    }
-    for (const [name, row] of superseded) if (this.#pending.get(name) === row) this.#pending.delete(name);
-    return "";
+    if (reply instanceof ReplyError) this.#retryAtMs = this.#clock.monotonicMs() + retryMs;
+    else for (const [name, row] of rows) if (this.#pending.get(name) === row) this.#pending.delete(name);
   }
 }

@@ -67,31 +67,28 @@ function set(client: ClientContext, args: Arguments): void {
     out.error(changes);
     return;
   }
+  const reply = (error?: Error): void => (error === undefined ? out.ok() : out.error(error.message));
   const steps = stepsFor(client, changes);
-  if (mayAnswerLater && (steps.length > 0 || server.replicatedSettings.isClusterWide(changes))) {
-    late.when(runStepsAndCommit(steps, changes, server), (error) =>
-      error === undefined ? out.ok() : out.error(error.message),
-    );
-  } else if (steps.length === 0) {
-    const write = server.replicatedSettings.set(changes);
-    out.ok();
-    if (write !== undefined) late.withholdUntil(write);
-  } else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
+  if (steps.length === 0) {
+    const replicated = server.replicatedSettings.set(changes);
+    if (replicated !== undefined && mayAnswerLater) late.when(replicated, reply);
+    else reply();
+  } else if (mayAnswerLater) late.when(runStepsAndSet(steps, changes, server), reply);
+  else out.error(`ERR ${steps[0]!.name} cannot be set inside a transaction: send it alone`);
 }
 
-async function runStepsAndCommit(
+async function runStepsAndSet(
   steps: readonly Step[],
   changes: SettingChanges,
-  { replicatedSettings }: ServerContext,
+  server: ServerContext,
 ): Promise<void> {
-  if (replicatedSettings.isClusterWide(changes)) await replicatedSettings.confirmQuorum();
   const done: Step[] = [];
   try {
     for (const step of steps) {
       await step.run();
       done.unshift(step);
     }
-    await replicatedSettings.commit(changes);
+    await server.replicatedSettings.set(changes);
   } catch (error) {
     for (const step of done) await step.undo?.();
     throw error;
