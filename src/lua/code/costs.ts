@@ -24,3 +24,12 @@ export class Cost {
   items = 0;
   bytes = 0;
 }
+
+/**
+ * Returns the factor by which the costs of a function of this many tokens are multiplied. V8 does not optimize
+ * a function of more than a few thousand, and the code of a much larger one also exceeds the CPU caches.
+ */
+export function slownessOf(tokens: number): number {
+  if (tokens < 2_500) return 1;
+  return tokens < 20_000 ? 6 : 16;
+}

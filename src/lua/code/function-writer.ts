@@ -3,7 +3,7 @@ import type { Rules } from "../rules.ts";
 import type { Expression, FunctionTree, Variable } from "../syntax/tree.ts";
 import type { Table } from "../table.ts";
 import type { Value } from "../value.ts";
-import { Cost, costs } from "./costs.ts";
+import { Cost, costs, slownessOf } from "./costs.ts";
 import { noScope, Roots } from "./roots.ts";
 
 /**
@@ -119,6 +119,11 @@ export class FunctionWriter {
       this.expressionWords +
       this.roots.stackWords
     );
+  }
+
+  /** The steps to charge for the function body or loop iteration that has just been generated. */
+  get steps(): number {
+    return this.cost.steps * (this.script.rules.isLegacy ? 1 : slownessOf(this.tree.tokens));
   }
 
   /** Epilogue code that releases the call's frame size from the depth and stack budgets. */

@@ -160,7 +160,7 @@ function depthWordsOf(writer: FunctionWriter): number {
  */
 function writeBody(writer: FunctionWriter, block: string, depthWords: number): string {
   const { tree } = writer;
-  const steps = (writer.script.rules.isLegacy ? costs.legacyFunction : costs.function) + writer.cost.steps;
+  const steps = (writer.script.rules.isLegacy ? costs.legacyFunction : costs.function) + writer.steps;
   return (
     `let L=${tree.line};const w=${depthWords}${tree.isVariadic ? "+va.length" : ""};` +
     `if((budget.steps-=${steps})<0||(budget.depth-=w)<0)exhausted();${writer.writeRegisters()}${writer.writeExtraCost()}` +

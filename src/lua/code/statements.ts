@@ -57,7 +57,7 @@ function writeLoopBody(writer: FunctionWriter, block: Block, items: number, fram
   writer.cost.items = items;
   roots.loop = roots.beginBlock();
   const text = writeBlock(writer, block, frame);
-  const chargeCode = `if((budget.steps-=${writer.cost.steps})<0)exhausted();`;
+  const chargeCode = `if((budget.steps-=${writer.steps})<0)exhausted();`;
   const prologue = chargeCode + writer.writeRefund() + writer.writeExtraCost();
   writer.cost = cost;
   roots.loop = loop;

@@ -30,6 +30,8 @@ export class Lexer {
   lastLine = 1;
   /** Whether any name or string read so far contains the word "coroutine". */
   mentionsCoroutine = false;
+  /** The number of tokens read so far. */
+  tokens = 0;
   readonly #source: string;
   readonly #text: string;
   #at = 0;
@@ -45,6 +47,7 @@ export class Lexer {
   }
 
   next(): void {
+    this.tokens++;
     this.lastLine = this.line;
     this.#skipSpace();
     this.#from = this.#at;

@@ -28,11 +28,13 @@ class Parser extends ExpressionParser {
     const tree = this.scope.begin(0, true);
     tree.block = this.#block();
     this.lexer.expect(endOfText);
+    tree.tokens += this.lexer.tokens;
     return { main: tree, levels: this.mostLevels, mentionsCoroutine: this.lexer.mentionsCoroutine };
   }
 
   protected override functionTree(line: number, hasSelf: boolean): FunctionTree {
     const loops = this.#loops;
+    const tokensBefore = this.lexer.tokens;
     this.#loops = 0;
     const tree = this.scope.begin(line, false);
     if (hasSelf) tree.parameters.push(this.scope.declare("self"));
@@ -40,6 +42,8 @@ class Parser extends ExpressionParser {
     tree.block = this.#block();
     this.lexer.expect("end", "function", line);
     this.scope.end();
+    tree.tokens += this.lexer.tokens - tokensBefore;
+    this.scope.current.tokens -= this.lexer.tokens - tokensBefore;
     this.#loops = loops;
     return tree;
   }

@@ -22,7 +22,15 @@ export class LexicalScope {
   /** Enters a new function. */
   begin(line: number, isVariadic: boolean): FunctionTree {
     const index = this.#functionCount++;
-    const tree: FunctionTree = { index, upvalues: new Set(), parameters: [], isVariadic, line, block: [] };
+    const tree: FunctionTree = {
+      index,
+      upvalues: new Set(),
+      parameters: [],
+      isVariadic,
+      line,
+      block: [],
+      tokens: 0,
+    };
     this.#functions.push({ tree, locals: [] });
     return tree;
   }

@@ -22,6 +22,8 @@ export interface FunctionTree {
   isVariadic: boolean;
   readonly line: number;
   block: Block;
+  /** The number of tokens in the function, excluding those of the functions inside it. */
+  tokens: number;
 }
 
 export type Block = readonly Statement[];
