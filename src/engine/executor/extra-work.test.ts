@@ -93,3 +93,20 @@ test("rejecting a corrupt payload counts towards the time limit", () => {
     assert.match(execute(clientWithTimeLimit(100).engine, item), /^-EXECABORT.* takes longer than 100 ms/);
   }
 });
+
+test("adding members one by one counts a search for each", () => {
+  const client = filled(newestClient());
+  const some = members.slice(0, 100);
+  assert.ok(stepsOf(client, ["SADD", "set", ...some]) > stepsOf(client, ["SMISMEMBER", "set", ...some]));
+});
+
+test("a loop counts more in a function that is too large for V8 to optimize, but not beside one", () => {
+  const client = newestClient();
+  const filler = `if ARGV[1] then local x = 0 ${"x = x + 1 ".repeat(1_000)} end`;
+  const loop = "for i = 1, 1e6 do end";
+  const [inside, beside] = [`${filler} ${loop}`, `local function f() ${filler} end ${loop}`].map((script) => {
+    client.run("SCRIPT", "LOAD", script);
+    return stepsOf(client, ["EVAL", script, 0]);
+  });
+  assert.ok(inside! > 4 * beside!, `${inside} and ${beside} steps`);
+});

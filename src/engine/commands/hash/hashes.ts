@@ -160,7 +160,9 @@ function hdel(x: Execution): void {
  * scattered in memory.
  */
 function countChanges(x: Execution, fields: number): void {
-  if (hash.elements.isTree) x.work += stepsOfChanges(fields);
+  if (!hash.elements.isTree) return;
+  x.work += stepsOfChanges(fields);
+  x.extraWork += Math.max(fields - 1, 0) * hash.elements.searchSteps;
 }
 
 function hexists(x: Execution): void {

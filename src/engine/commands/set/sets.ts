@@ -39,6 +39,7 @@ function sadd(x: Execution): void {
   let at = 2;
   for (; at < x.args.count && !shouldMerge(x, set.elements, at, 1); at++)
     if (set.add(readArgument(x, at, member))) added++;
+  x.extraWork += 2 * Math.max(at - 3, 0) * set.elements.searchSteps;
   x.out.integer(at < x.args.count ? added + mergeMembers(x, set.elements, at) : added);
 }
 

@@ -141,6 +141,7 @@ export function addMembers(
     zset.put(member, score);
   }
   x.work += stepsOfChanges(added + updated);
+  x.extraWork += 2 * Math.max(i - 1, 0) * zset.elements.searchSteps;
   if (at < args.count) {
     const merged = mergeScoredMembers(
       x,
