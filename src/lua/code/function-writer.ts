@@ -123,7 +123,11 @@ export class FunctionWriter {
 
   /** The steps to charge for the function body or loop iteration that has just been generated. */
   get steps(): number {
-    return this.cost.steps * (this.script.rules.isLegacy ? 1 : slownessOf(this.tree.tokens));
+    const { steps, items } = this.cost;
+    if (this.script.rules.isLegacy) return steps;
+    // Creating tables and closures takes place outside the function, at the usual speed.
+    const ownSteps = Math.min(steps, costs.round + costs.index * items);
+    return steps + ownSteps * (slownessOf(this.tree.tokens) - 1);
   }
 
   /** Epilogue code that releases the call's frame size from the depth and stack budgets. */
