@@ -75,9 +75,10 @@ for (const [line, prepare, count] of cases) {
   });
 }
 
-test("a transaction may contain a command whose added work alone exceeds the limit", () => {
+test("the added work of a single command counts in full", () => {
   const client = newestClient();
   client.run("LEASE", "GRANT", 60_000);
   for (let i = 0; i < 11_000; i++) client.run("LEASE", "SET", 1, i, "");
-  assert.ok(fits(client, ["SWAPDB", 0, 1], 1));
+  assert.ok(!fits(client, ["SWAPDB", 0, 1], 1));
+  assert.deepEqual(client.transaction(["SWAPDB", 0, 1]), ["OK"]);
 });
