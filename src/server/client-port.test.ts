@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { LiveServer } from "../../test/support/server/live-server.ts";
 import { makeServer } from "../../test/support/server/make-server.ts";
 import { RawClient } from "../../test/support/server/raw-client.ts";
+import { reserveSubnet } from "../../test/support/subnet.ts";
 import { KvorumError } from "../base/errors.ts";
 import { Engine } from "../engine/engine.ts";
 import { systemClock } from "../platform/clock.ts";
@@ -11,6 +12,7 @@ import { systemNet } from "../platform/net/net-system.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import type { ServerSettings } from "../settings/settings.ts";
 
+const subnet = reserveSubnet();
 const failure = (name: string, reason: string): string =>
   `-ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
 const bindFailure = failure("bind", "Failed to bind to specified addresses.");
@@ -24,7 +26,7 @@ test("CONFIG SET moves the port, keeps connections, and keeps the old port on fa
   await using node = await LiveServer.start();
   using client = await RawClient.connect(node.port);
   // Other tests do not use these addresses, so nobody takes a port between its release and its next use.
-  const [first, second] = [`127.255.${process.pid % 250}.1`, `127.255.${process.pid % 250}.2`];
+  const [first, second] = [`${subnet}.1`, `${subnet}.2`];
   const { port } = node;
   assert.equal(await client.call("CONFIG", "SET", "bind", `${first} ${second}`), "OK");
   assert.deepEqual([await ping(port, first), await ping(port, second)], ["PONG", "PONG"]);
@@ -123,7 +125,7 @@ test("two clients that change bind and port at the same time both succeed", asyn
   await using node = await LiveServer.start();
   using one = await RawClient.connect(node.port);
   using other = await RawClient.connect(node.port);
-  const [first, second] = [`127.255.${process.pid % 250}.5`, `127.255.${process.pid % 250}.6`];
+  const [first, second] = [`${subnet}.5`, `${subnet}.6`];
   const port = 7_379;
   assert.equal(await one.call("CONFIG", "SET", "bind", first), "OK");
   const replies = [one.call("CONFIG", "SET", "port", port), other.call("CONFIG", "SET", "bind", second)];

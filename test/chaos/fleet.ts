@@ -4,6 +4,7 @@ import { closeSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";
 import type { Change } from "../../src/raft/configuration.ts";
 import type { NodeId } from "../../src/raft/types.ts";
+import { reserveSubnet } from "../support/subnet.ts";
 import type { Namespaces } from "./namespaces.ts";
 import type { Answer, DiskState, NodeState, Order } from "./orders.ts";
 import { Links, PeerProxy } from "./peer-proxy.ts";
@@ -13,8 +14,6 @@ const clientPort = 6379;
 const peerPort = 16379;
 /** The timeout after which an expected event is assumed never to happen. */
 const timeoutMs = 60_000;
-/** Counts the fleets of this process, so that no two share an address. */
-let fleets = 0;
 
 /** One process of a node, from start to exit. */
 interface ProcessRun {
@@ -36,7 +35,7 @@ interface ProcessRun {
 export class Fleet {
   readonly links: Links = new Links();
   readonly #directory: string;
-  readonly #net: string;
+  readonly #net: string = reserveSubnet();
   readonly #founders: readonly NodeId[];
   readonly #namespaces: Namespaces | undefined;
   readonly #processRuns: Map<NodeId, ProcessRun> = new Map();
@@ -54,7 +53,6 @@ export class Fleet {
     this.#directory = directory;
     this.#founders = founders;
     this.#namespaces = namespaces;
-    this.#net = `127.${1 + (process.pid % 250)}.${(((process.pid >> 8) ^ 0x80) % 250) ^ (++fleets % 250)}`;
   }
 
   /** The address at which clients reach a node. */

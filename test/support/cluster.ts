@@ -5,10 +5,9 @@ import type { Address } from "../../src/base/address.ts";
 import type { Reply } from "../../src/protocol/reply.ts";
 import { type Ending, type Running, startKvorum } from "./command-line.ts";
 import { RawClient } from "./server/raw-client.ts";
+import { reserveSubnet } from "./subnet.ts";
 import { TemporaryFolder } from "./temporary-folder.ts";
 
-/** The number of clusters that this process has created. It gives each cluster its own addresses. */
-let clusters = 0;
 /**
  * The time after which a node is killed. It allows for the longest tests, which replay long command sequences
  * or kill leaders repeatedly.
@@ -23,7 +22,7 @@ const peerPort = 16379;
  */
 export class Cluster {
   readonly #folder = new TemporaryFolder();
-  readonly #net: string;
+  readonly #net: string = reserveSubnet();
   readonly #nodes = new Map<string, Running>();
   readonly #listed: readonly string[];
   /**
@@ -36,7 +35,6 @@ export class Cluster {
 
   constructor(ids: readonly string[]) {
     this.#listed = ids;
-    this.#net = `127.${1 + (process.pid % 250)}.${((process.pid >> 8) % 250) ^ (++clusters % 250)}`;
   }
 
   /** Starts a new cluster and waits until all members serve clients. */
@@ -47,7 +45,12 @@ export class Cluster {
   static async startWith(options: readonly string[], ...ids: readonly string[]): Promise<Cluster> {
     const cluster = new Cluster(ids);
     for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...options);
-    for (const id of ids) await cluster.serving(id);
+    try {
+      for (const id of ids) await cluster.serving(id);
+    } catch (error) {
+      await cluster[Symbol.asyncDispose]();
+      throw error;
+    }
     return cluster;
   }
 
