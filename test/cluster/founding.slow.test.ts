@@ -142,6 +142,7 @@ test("of two copies of a directory, only the newer one is accepted as the member
 test("a text protocol client is given the leader's address, and can read from any member", async () => {
   await using cluster = await Cluster.start("n1", "n2", "n3");
   assert.equal(await cluster.call("n2", "SET", "a", "1"), "OK");
+  for (const id of ["n1", "n3"]) assert.equal(await cluster.call(id, "GET", "a"), "1");
   const leaders = await Promise.all(["n1", "n2", "n3"].map((id) => say(cluster, id, "WHO_IS_LEADER")));
   const leader = ["n1", "n2", "n3"].find((id) => leaders[0] === `LEADER ${cluster.clientsOf(id)}`)!;
   assert.deepEqual(new Set(leaders), new Set([`LEADER ${cluster.clientsOf(leader)}`]));

@@ -37,11 +37,15 @@ export class Cluster {
     this.#listed = ids;
   }
 
-  /** Starts a new cluster and waits until all members serve clients. */
-  static start(...ids: readonly string[]): Promise<Cluster> {
-    return Cluster.startWith([], ...ids);
+  /** Starts a new cluster and waits until all members serve clients and know the leader. */
+  static async start(...ids: readonly string[]): Promise<Cluster> {
+    const cluster = await Cluster.startWith([], ...ids);
+    // A successful write does not show this, since it needs only a majority.
+    for (const id of ids) await cluster.logs(id, /(leads|follows \S+) in term/);
+    return cluster;
   }
 
+  /** Starts a new cluster with more options, and waits until all members serve clients. */
   static async startWith(options: readonly string[], ...ids: readonly string[]): Promise<Cluster> {
     const cluster = new Cluster(ids);
     for (const id of ids) cluster.start(id, "--cluster", cluster.list, ...options);
