@@ -110,3 +110,9 @@ test("a loop counts more in a function that is too large for V8 to optimize, but
   });
   assert.ok(inside! > 4 * beside!, `${inside} and ${beside} steps`);
 });
+
+test("an intersection of small sets counts its linear searches", () => {
+  const client = newestClient();
+  client.run("SADD", "numbers", ...Array.from({ length: 500 }, (_, i) => i));
+  assert.ok(stepsOf(client, ["SINTERCARD", 2, "numbers", "numbers"]) > 500 * 500 * 4);
+});

@@ -1,4 +1,4 @@
-import { stepsPerElement } from "../../costs.ts";
+import { stepsPerElement, stepsPerSearchedElement } from "../../costs.ts";
 import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution, Handler } from "../../executor/execution.ts";
@@ -161,7 +161,12 @@ class SetTask implements RetryJob {
     this.elements = elementsOfLookups(x, this.lookups);
     const handles = sets.map(({ elements }) => elements.handle);
     this.bytes = bytesOfLookups(x, handles, this.lookups);
-    this.work = stepsToCombine(x, handles, operation.walked?.(this.counts) ?? -1, this);
+    const walked = operation.walked?.(this.counts) ?? -1;
+    this.work = stepsToCombine(x, handles, walked, this);
+    // A lookup in a small set is a linear search.
+    for (const [i, { elements }] of sets.entries())
+      if (walked >= 0 && i !== walked && !elements.isTree)
+        x.extraWork += this.counts[walked]! * elements.count * stepsPerSearchedElement;
     return true;
   }
 

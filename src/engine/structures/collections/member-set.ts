@@ -44,10 +44,10 @@ export class MemberSet {
     const { elements } = this;
     elements.item.key.assign(member);
     if (elements.encoding > 0 || elements.isTree || elements.count === 0) return elements.find();
-    return this.#findNumber(member);
+    return elements.find() || this.#findNumber(member);
   }
 
-  /** Searches a small set of integers, which are stored in ascending order. */
+  /** Searches a small set of integers, which are stored in ascending order. This is slower than `find`. */
   #findNumber(member: Span): boolean {
     const { elements } = this;
     if (!isNumber(member.bytes, member.from, member.to)) {
@@ -128,7 +128,8 @@ function isNumber(bytes: Buffer, from: number, to: number): boolean {
 function compareNumbers(a: Span, b: Span): number {
   const isNegative = a.bytes[a.from] === MINUS;
   if (isNegative !== (b.bytes[b.from] === MINUS)) return isNegative ? -1 : 1;
-  const order = a.length - b.length || a.bytes.compare(b.bytes, b.from, b.to, a.from, a.to);
+  let order = a.length - b.length;
+  for (let i = 0; order === 0 && i < a.length; i++) order = a.bytes[a.from + i]! - b.bytes[b.from + i]!;
   return isNegative ? -order : order;
 }
 
