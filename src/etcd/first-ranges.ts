@@ -26,6 +26,7 @@ export class FirstRanges {
       ...method,
       answer: (call, bytes, from, to) => {
         const request = Buffer.from(bytes.subarray(from, to));
+        if (request.equals(healthCheck)) return method.answer!(call, bytes, from, to);
         this.#held.push(() => {
           if (call.isOver) return;
           try {
@@ -61,3 +62,5 @@ export class FirstRanges {
 
 /** The database that is exposed to etcd clients. */
 const database = 0;
+/** The request of `etcdctl endpoint health`: a RangeRequest for the key "health". It starts no history. */
+const healthCheck: Buffer = Buffer.from("\x0a\x06health", "latin1");

@@ -1,5 +1,6 @@
 import { type Address, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
+import { etcdDatabase } from "../engine/state/databases.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
@@ -42,6 +43,12 @@ const standaloneCluster: EtcdClusterOptions = { secret: "", changes: () => undef
 /** The interval for refreshing the IDs and term in response headers, and for enforcing login timeouts. */
 const pollIntervalMs = 100;
 
+/**
+ * Matches the methods that change keys. They need the history, because clients read and watch from the
+ * revisions in their responses. Ranges and watches start it themselves, and no other method needs it.
+ */
+const writesKeys = /^\/(etcdserverpb\.KV\/(?!Range$)|v3lockpb\.|v3electionpb\.)/;
+
 /** Serves etcd's API: gRPC and JSON on one port. */
 export class EtcdServer implements CallHost {
   readonly answers: ResponseEncoder = new ResponseEncoder();
@@ -69,7 +76,7 @@ export class EtcdServer implements CallHost {
   readonly #pollTimer: Timer;
   #listener: Listener | undefined;
   #isClosing = false;
-  #keepsHistory = false;
+  #isStartingHistory = false;
   /** The ACL change counter (`users.changes`) at the last permission recheck of all long-running calls. */
   #reviewedAt = -1;
 
@@ -148,7 +155,7 @@ export class EtcdServer implements CallHost {
     pass.permissions = permissions;
     pass.checkedAt = this.#server.replica.store.users.changes;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
-    if (!this.#keepsHistory && !client.isUnauthenticated) this.#keepHistory();
+    if (!this.#hasHistory && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
     if (needsLeader && topologyOf(this.#server)?.leader === undefined) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
@@ -177,16 +184,21 @@ export class EtcdServer implements CallHost {
     call.refused(permissionsChanged);
   }
 
+  /** Whether the history of the etcd database exists, or this node has already requested it. */
+  get #hasHistory(): boolean {
+    return this.#isStartingHistory || this.#server.replica.store.history.firstKnown(etcdDatabase) !== 0;
+  }
+
   /**
-   * Enables key history, which etcd clients rely on. The command enters the log before the first client
-   * request, and has no effect if history is already enabled.
+   * Starts the history. The command enters the log before the write that needs it. If it fails, for lack of a
+   * leader or of free space, the next write retries.
    */
-  #keepHistory(): void {
-    this.#keepsHistory = true;
-    this.#ownClient.request("keep", {}).catch(() => {
-      // Enabling the history failed, for lack of a leader or of free space. The next call retries.
-      this.#keepsHistory = false;
-    });
+  #startHistory(): void {
+    this.#isStartingHistory = true;
+    const done = (): void => {
+      this.#isStartingHistory = false;
+    };
+    this.#ownClient.request("keep", {}).then(done, done);
   }
 
   #accept(stream: Stream): StreamHandler {

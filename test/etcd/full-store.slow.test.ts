@@ -57,7 +57,7 @@ test("a cache with a history accepts every write, and keeps most of its capacity
   await using front = await Front.start({ maxmemoryBytes, maxmemoryPolicy: "allkeys-lru" });
   await using etcd = await GrpcClient.connect(front.port);
   using redis = await RawClient.connect(front.redis.port);
-  await etcd.call("KV/Range", ["RangeRequest", { key: bytes("health") }], "RangeResponse");
+  await etcd.call("KV/Range", ["RangeRequest", { key: bytes("a") }], "RangeResponse");
   assert.deepEqual(await flood(redis, 6_000, set), []);
   const keys = Number(await redis.call("DBSIZE"));
   assert.ok(keys * value.length > 0.7 * maxmemoryBytes, `${keys} keys are left`);
