@@ -1,25 +1,33 @@
-import type { StreamHandler } from "../platform/net/net.ts";
+import { limits } from "../base/limits.ts";
+import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import type { StartupGate } from "./startup.ts";
 
 /** The start of the HTTP/2 connection preface. No HTTP/1.1 request starts with these bytes. */
 const http2 = "PRI";
 
+export interface DetectorParts {
+  readonly stream: Stream;
+  readonly gate: StartupGate;
+  /** Returns the handler that receives all bytes of the connection, including the first ones. */
+  readonly choose: (isHttp2: boolean) => StreamHandler;
+  /** Called when the connection is closed. */
+  readonly closed: () => void;
+}
+
 /**
- * Detects a connection's protocol from its first bytes. `choose` then returns the handler that receives those
- * bytes and all later ones.
+ * Detects a connection's protocol from its first bytes. An HTTP/2 connection gets its handler, and therefore
+ * its first response, only once the startup gate is open.
  */
 export class HttpVersionDetector implements StreamHandler {
-  readonly #choose: (isHttp2: boolean) => StreamHandler;
-  readonly #closed: () => void;
+  readonly #parts: DetectorParts;
   #handler: StreamHandler | undefined;
   #first: Buffer = Buffer.alloc(0);
 
-  /** `closed` is called when the connection is closed. */
-  constructor(closed: () => void, choose: (isHttp2: boolean) => StreamHandler) {
-    this.#closed = closed;
-    this.#choose = choose;
+  constructor(parts: DetectorParts) {
+    this.#parts = parts;
   }
 
-  /** Whether the protocol has been detected. */
+  /** Whether the connection has its handler. */
   get hasBegun(): boolean {
     return this.#handler !== undefined;
   }
@@ -29,8 +37,11 @@ export class HttpVersionDetector implements StreamHandler {
     this.#first = Buffer.concat([this.#first, buffer.subarray(0, length)]);
     const begun = this.#first.toString("latin1", 0, http2.length);
     if (begun.length < http2.length && http2.startsWith(begun)) return true;
-    this.#handler = this.#choose(begun === http2);
-    return this.#handler.received(this.#first, this.#first.length);
+    const { gate } = this.#parts;
+    if (begun !== http2 || gate.isOpen) return this.#begin(begun === http2);
+    gate.whenOpen(this.#beginDelayed);
+    // Keep reading, which is the only way to notice that the client has disconnected.
+    return this.#first.length < limits.etcdEarlyBytesMax;
   }
 
   drained(): void {
@@ -38,14 +49,26 @@ export class HttpVersionDetector implements StreamHandler {
   }
 
   ended(): void {
-    // The client closed before its protocol was known. Treat it as an incomplete HTTP/1.1 request, which gets
-    // no response.
-    this.#handler ??= this.#choose(false);
+    this.#parts.gate.cancel(this.#beginDelayed);
+    // A connection without a handler is treated as an incomplete HTTP/1.1 request, which gets no response.
+    this.#handler ??= this.#parts.choose(false);
     this.#handler.ended();
   }
 
   closed(error: Error | undefined): void {
+    this.#parts.gate.cancel(this.#beginDelayed);
     this.#handler?.closed(error);
-    this.#closed();
+    this.#parts.closed();
   }
+
+  #begin(isHttp2: boolean): boolean {
+    const first = this.#first;
+    this.#first = Buffer.alloc(0);
+    this.#handler = this.#parts.choose(isHttp2);
+    return this.#handler.received(first, first.length);
+  }
+
+  readonly #beginDelayed = (): void => {
+    if (this.#handler !== undefined || this.#begin(true)) this.#parts.stream.resume();
+  };
 }

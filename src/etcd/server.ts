@@ -14,6 +14,8 @@ import { ResponseEncoder } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
 import { Client } from "./calls/client.ts";
 import type { CallCredentials } from "./calls/credentials.ts";
+import { Deadlines } from "./calls/deadlines.ts";
+import type { Store } from "./calls/lane.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
 import { FirstRanges } from "./first-ranges.ts";
 import { Gateway } from "./gateway/gateway.ts";
@@ -24,6 +26,7 @@ import { pagesOf } from "./pages.ts";
 import { HttpVersionDetector } from "./protocol-detector.ts";
 import { Services } from "./services/index.ts";
 import { withPermissionCheck } from "./services/permission-checks.ts";
+import { StartupGate } from "./startup.ts";
 
 /** The cluster-level dependencies of the etcd server. */
 export interface EtcdClusterOptions {
@@ -54,6 +57,7 @@ export class EtcdServer implements CallHost {
   readonly answers: ResponseEncoder = new ResponseEncoder();
   readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
+  readonly deadlines: Deadlines;
   /**
    * The address that etcd clients use to reach this node. Undefined before `listen`, or if it is a wildcard
    * address and none was announced.
@@ -61,11 +65,13 @@ export class EtcdServer implements CallHost {
   address: Address | undefined;
 
   readonly #server: ServerContext;
+  readonly #store: Store;
   /** The internal client for requests that the node makes on its own behalf. */
   readonly #ownClient: Client;
   readonly #services: Services;
   readonly #firstRanges: FirstRanges;
   readonly #guard: PortGuard;
+  readonly #gate: StartupGate;
   readonly #stats = new EtcdStats();
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
@@ -88,8 +94,12 @@ export class EtcdServer implements CallHost {
     this.#server = server;
     this.clock = server.clock;
     server.stats.etcd = this.#stats;
+    this.deadlines = new Deadlines(server.clock);
     this.#guard = new PortGuard(server);
-    this.#ownClient = new Client(server, this.#outputPool);
+    this.#gate = new StartupGate(server, () => this.#poll());
+    const { replica, admission, pause } = server;
+    this.#store = { replica, admission, pause, gate: this.#gate };
+    this.#ownClient = new Client(this.#store, this.#outputPool);
     this.#services = new Services({
       server,
       random,
@@ -102,7 +112,7 @@ export class EtcdServer implements CallHost {
       hasPeerTls,
     });
     this.#firstRanges = new FirstRanges(server.replica.store.history, server.watches);
-    this.#gateway = new Gateway(this, pagesOf(server));
+    this.#gateway = new Gateway(this, pagesOf(server), this.#gate);
     this.#pollTimer = server.clock.every(pollIntervalMs, () => this.#poll());
     this.#poll();
   }
@@ -134,15 +144,18 @@ export class EtcdServer implements CallHost {
     const { clock } = this.#server;
     await this.#listener?.close();
     this.#server.pause.end();
+    for (const [stream, { hasBegun }] of this.#open) if (!hasBegun) stream.destroy();
+    this.#gate.stop();
+    this.#services.health.stop();
     for (const call of this.longCalls) call.refused(stopped);
     this.#gateway.close();
     for (const connection of this.#grpc) connection.closeWhenAnswered();
-    for (const [stream, { hasBegun }] of this.#open) if (!hasBegun) stream.destroy();
     for (const endMs = clock.monotonicMs() + limits.shutdownMsMax; this.#open.size > 0; ) {
       if (clock.monotonicMs() > endMs) for (const stream of this.#open.keys()) stream.destroy();
       await pause(clock, 1);
     }
     this.#pollTimer.cancel();
+    this.deadlines.close();
     this.#services.close();
   }
 
@@ -202,16 +215,20 @@ export class EtcdServer implements CallHost {
   }
 
   #accept(stream: Stream): StreamHandler {
-    const client = new Client(this.#server, this.#outputPool, stream);
+    const client = new Client(this.#store, this.#outputPool, stream);
     const closed = (): void => {
       this.#open.delete(stream);
       this.#stats.openConnections = this.#open.size;
       this.#guard.leave(stream);
       client.close();
     };
-    const detector = new HttpVersionDetector(closed, (isHttp2) =>
-      isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
-    );
+    const detector = new HttpVersionDetector({
+      stream,
+      gate: this.#gate,
+      choose: (isHttp2) =>
+        isHttp2 ? this.#acceptGrpc(stream, client) : this.#gateway.accept(stream, client),
+      closed,
+    });
     this.#open.set(stream, detector);
     this.#stats.openConnections = this.#open.size;
     this.#stats.connections++;
@@ -254,6 +271,8 @@ export class EtcdServer implements CallHost {
 
   #poll(): void {
     this.answers.identify(identityOf(this.#server, topologyOf(this.#server)));
+    this.#gate.poll();
+    this.#services.health.poll();
     this.#guard.enforce();
     const { changes } = this.#server.replica.store.users;
     if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);

@@ -85,6 +85,16 @@ export const programLimits = {
    * requests are rejected.
    */
   etcdHeldBytesMax: 16_777_216, // 16 MiB
+  /**
+   * How long a member that has loaded its data delays etcd clients while it knows no leader. It is several
+   * elections, and shorter than the 5 s after which etcdctl gives up.
+   */
+  etcdLeaderWaitMs: 3_000,
+  /**
+   * A starting member stops reading from a gRPC connection after this many bytes. HTTP/2 lets a client send
+   * 64 KiB of request bodies before the server's first frame.
+   */
+  etcdEarlyBytesMax: 131_072, // 128 KiB
   /** Maximum size of an etcd response buffer that is kept for reuse. */
   etcdSpareBytesMax: 4_194_304, // 4 MiB
 

@@ -9,6 +9,7 @@ import { commandNamed } from "../../protocol/commands/table.ts";
 import { LATER } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
+import { StartupGate } from "../startup.ts";
 import { RequestLane } from "./lane.ts";
 
 /** Two lanes of a cache. `submitted` collects views of the bodies that reach the replica, and `copies` their text at that time. */
@@ -26,7 +27,8 @@ function setUp() {
     copies.push(args.text(2));
     return LATER;
   };
-  const newLane = () => new RequestLane(server, "linearizable", server.outputPool);
+  const store = Object.assign(server, { gate: new StartupGate(server, () => {}) });
+  const newLane = () => new RequestLane(store, "linearizable", server.outputPool);
   return { clock, server, submitted, copies, first: newLane(), second: newLane() };
 }
 

@@ -8,6 +8,7 @@ import { writeNumber } from "../../protocol/text-bytes.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../replica/contract.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
+import type { StartupGate } from "../startup.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
@@ -23,7 +24,9 @@ export interface ReplyReceiver {
 }
 
 /** The parts of the node that handle requests. */
-export type Store = Pick<ServerContext, "replica" | "admission" | "pause">;
+export type Store = Pick<ServerContext, "replica" | "admission" | "pause"> & {
+  readonly gate: Pick<StartupGate, "isOpen" | "whenOpen" | "cancel">;
+};
 
 /**
  * A queued request that admission control has delayed, or for which the replication layer (`replica`) had no
@@ -51,6 +54,7 @@ export class RequestLane implements Origin {
   readonly #held = new Fifo<QueuedRequest>();
   #heldBytes = 0;
   #isOffering = false;
+  readonly #onGateOpen = (): void => this.drain();
 
   constructor(store: Store, readMode: ReadMode, pool: OutputPool) {
     this.#store = store;
@@ -108,6 +112,7 @@ export class RequestLane implements Origin {
   close(): void {
     this.isGone = true;
     this.#store.pause.forget(this);
+    this.#store.gate.cancel(this.#onGateOpen);
     for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
       receiver.refused(stopped);
     for (let held = this.#held.shift(); held !== undefined; held = this.#held.shift())
@@ -136,6 +141,11 @@ export class RequestLane implements Origin {
   }
 
   #admitAndSubmit(command: Command, args: Arguments, receiver: ReplyReceiver): boolean {
+    const { gate } = this.#store;
+    if (!gate.isOpen) {
+      gate.whenOpen(this.#onGateOpen);
+      return false;
+    }
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;

@@ -7,6 +7,7 @@ import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { CallCredentials } from "../calls/credentials.ts";
 import { errorOf } from "../calls/status.ts";
+import type { StartupGate } from "../startup.ts";
 import { JsonCall } from "./json-call.ts";
 import { methodPaths } from "./paths.ts";
 
@@ -26,11 +27,13 @@ export type Pages = Readonly<
 export class Gateway {
   readonly #host: CallHost;
   readonly #pages: Pages;
+  readonly #gate: StartupGate;
   readonly #http: Server;
   readonly #clients = new WeakMap<object, Client>();
 
-  /** `pages` are the handlers of the non-API HTTP endpoints, such as /version. */
-  constructor(host: CallHost, pages: Pages) {
+  /** `pages` are the handlers of the non-API HTTP endpoints, such as /version. `gate` does not delay them. */
+  constructor(host: CallHost, pages: Pages, gate: StartupGate) {
+    this.#gate = gate;
     this.#host = host;
     this.#pages = pages;
     this.#http = createServer((request, response) => this.#serve(request, response));
@@ -67,7 +70,11 @@ export class Gateway {
       );
     else if (method === undefined || !path.startsWith("/v3")) sendPlainText(response, 404, "Not Found");
     else if (request.method !== "POST") sendPlainText(response, 405, "Method Not Allowed");
-    else this.#call(request, response, method);
+    else {
+      const call = (): void => this.#call(request, response, method);
+      request.on("close", () => this.#gate.cancel(call));
+      this.#gate.whenOpen(call);
+    }
   }
 
   #call(request: IncomingMessage, response: ServerResponse, path: string): void {
@@ -100,7 +107,7 @@ export class Gateway {
       if (response.headersSent) return;
       const call = new JsonCall(client, credentials, response, method, this.#host);
       this.#host.review(call);
-      if (!call.isOver) call.take(body.take().toString());
+      if (!call.isOver) call.take(body.take().toString(), request.headers["grpc-timeout"]?.toString());
     });
   }
 }

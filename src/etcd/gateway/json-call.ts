@@ -16,6 +16,7 @@ export class JsonCall implements Call {
   readonly client: Client;
   readonly needsLeader = false;
   isOver = false;
+  deadlineSlot = -1;
   /** The response body of a unary method. */
   #unaryBody = "";
   readonly pass: CallCredentials;
@@ -44,10 +45,11 @@ export class JsonCall implements Call {
     response.on("close", () => this.#close());
   }
 
-  /** Parses the request body and executes the call. */
-  take(text: string): void {
+  /** Parses the request body and executes the call. `timeout` is the value of the Grpc-Timeout header. */
+  take(text: string, timeout: string | undefined): void {
     const { request, answer, open } = this.#method;
     try {
+      if (timeout !== undefined) this.#host.deadlines.add(this, this.#startMs, timeout);
       const writer = new ProtobufWriter();
       const messages = (open === undefined ? [text] : valuesIn(text)).map((value) => {
         encode(request, fromJson(request, value), writer);
@@ -67,7 +69,7 @@ export class JsonCall implements Call {
   replied(revision: number, bytes: Buffer, from: number, to: number): void {
     const { buffer, length } = this.#host.answers.frame(revision, bytes, from, to);
     this.send(buffer, 0, length);
-    if (!this.isOver) this.end();
+    this.end();
   }
 
   send(frames: Buffer, from: number, to: number): boolean {
@@ -102,8 +104,9 @@ export class JsonCall implements Call {
   }
 
   end(): void {
+    if (this.isOver) return;
     this.#response.end(this.#unaryBody);
-    if (!this.isOver) this.#host.answered(this.pass, this.#method, this.#startMs, false);
+    this.#host.answered(this.pass, this.#method, this.#startMs, false);
     this.#close();
   }
 
@@ -118,6 +121,7 @@ export class JsonCall implements Call {
     if (this.isOver) return;
     this.isOver = true;
     this.#host.longCalls.delete(this);
+    this.#host.deadlines.remove(this);
     this.onOver();
   }
 

@@ -11,13 +11,12 @@ import { errorTrailer, firstHeader, okTrailer } from "./trailer.ts";
 /**
  * One gRPC call: an HTTP/2 stream whose body is a sequence of messages, each prefixed with a compression flag
  * (0) and a four-byte length.
- *
- * The grpc-timeout header is ignored, because the client cancels the call itself when its deadline passes.
  */
 export class GrpcCall implements StreamHandler, Call {
   readonly client: Client;
   needsLeader = false;
   isOver = false;
+  deadlineSlot = -1;
   readonly pass: CallCredentials = new CallCredentials();
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
@@ -34,6 +33,8 @@ export class GrpcCall implements StreamHandler, Call {
   #wantedBytes = prefixBytes;
   #hasBegun = false;
   readonly #startMs: number;
+  /** The value of the grpc-timeout header. */
+  #timeout: string | undefined;
 
   constructor(stream: Http2Stream, client: Client, host: CallHost) {
     this.#stream = stream;
@@ -47,10 +48,12 @@ export class GrpcCall implements StreamHandler, Call {
     if (name === ":path") this.pass.path = value;
     else if (name === "token" || name === "authorization") this.pass.token = value;
     else if (name === "hasleader") this.needsLeader = value === "true";
+    else if (name === "grpc-timeout") this.#timeout = value;
   }
 
   opened(): void {
     try {
+      if (this.#timeout !== undefined) this.#host.deadlines.add(this, this.#startMs, this.#timeout);
       this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
       if (this.#method.streamsResponses || this.#method.isLong) this.#host.longCalls.add(this);
       this.#requestStream = this.#method.open?.(this);
@@ -118,6 +121,7 @@ export class GrpcCall implements StreamHandler, Call {
   #close(): void {
     this.isOver = true;
     this.#parts.drop();
+    this.#host.deadlines.remove(this);
     if (this.#method?.streamsResponses || this.#method?.isLong) this.#host.longCalls.delete(this);
     this.onOver();
   }

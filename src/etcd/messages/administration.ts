@@ -1,8 +1,10 @@
 /**
- * The protobuf messages of etcd's Cluster, Maintenance and Auth services. Each field is [field number, type];
- * see schema.ts.
+ * The protobuf messages of etcd's Cluster, Maintenance and Auth services, and of gRPC's health service. Each
+ * field is [field number, type]; see schema.ts.
  */
 export const administrationMessages = {
+  HealthCheckRequest: { service: [1, "string"] },
+  HealthCheckResponse: { status: [1, "ServingStatus"] },
   HashKVRequest: { revision: [1, "int64"] },
   HashKVResponse: {
     header: [1, "ResponseHeader"],

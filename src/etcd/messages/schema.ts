@@ -13,6 +13,7 @@ const enums = {
   AlarmType: ["NONE", "NOSPACE", "CORRUPT"],
   AlarmAction: ["GET", "ACTIVATE", "DEACTIVATE"],
   DowngradeAction: ["VALIDATE", "ENABLE", "CANCEL"],
+  ServingStatus: ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"],
   PermissionType: ["READ", "WRITE", "READWRITE"],
 } as const;
 

@@ -97,7 +97,7 @@ export class Auth {
       client.isUnauthenticated = false;
       return undefined;
     }
-    if (path === authenticate) return noPermissions;
+    if (path === authenticate || path.startsWith("/grpc.health.v1.Health/")) return noPermissions;
     const { access, settings } = this.#server;
     const { users } = access;
     // The cached token is valid only for the same `requirepass` and user table, so it is verified again after

@@ -9,6 +9,7 @@ import type { Client } from "../calls/client.ts";
 import { Auth } from "./auth.ts";
 import { clusterService } from "./cluster.ts";
 import { electionService } from "./election.ts";
+import { HealthService } from "./health.ts";
 import { kvService } from "./kv.ts";
 import { leaseService, newLease } from "./lease.ts";
 import { lockService } from "./lock.ts";
@@ -42,6 +43,7 @@ export class Services implements Answering, WaitQueueHost {
   /** Methods by their paths in gRPC, such as /etcdserverpb.KV/Put. */
   readonly methods: ReadonlyMap<string, Method>;
   readonly auth: Auth;
+  readonly health: HealthService;
   readonly answers: ResponseEncoder;
   readonly watches: Watches;
   readonly ownClient: Client;
@@ -55,6 +57,7 @@ export class Services implements Answering, WaitQueueHost {
     this.ownClient = ownClient;
     this.#parts = parts;
     this.auth = new Auth(this, server, random, parts.secret);
+    this.health = new HealthService(server.replica);
     this.#watch = new WatchService(answers, watches, server.clock, () => this.revision);
     const services: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
       "etcdserverpb.KV": kvService,
@@ -65,6 +68,7 @@ export class Services implements Answering, WaitQueueHost {
       "etcdserverpb.Cluster": clusterService(this, server, parts.address, parts.hasPeerTls),
       "etcdserverpb.Maintenance": maintenanceService(this, server),
       "etcdserverpb.Auth": this.auth.methods,
+      "grpc.health.v1.Health": this.health.methods,
     };
     this.methods = new Map(
       Object.entries(services).flatMap(([service, methods]) =>

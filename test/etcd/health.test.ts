@@ -1,0 +1,87 @@
+import { deepEqual, equal, ok, rejects } from "node:assert/strict";
+import { test } from "node:test";
+import type { Unavailability } from "../../src/replica/contract.ts";
+import { loading } from "../../src/replica/errors.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+
+/** gRPC's health service, call deadlines, and calls to a member that is loading a snapshot. */
+
+const [serving, notServing, serviceUnknown] = [1, 2, 3];
+const key = Buffer.from("a");
+
+function check(client: GrpcClient, service: string = "") {
+  return client.call(
+    "grpc.health.v1.Health/Check",
+    ["HealthCheckRequest", { service }],
+    "HealthCheckResponse",
+  );
+}
+
+function watchHealth(client: GrpcClient, service: string = "") {
+  const call = client.open("grpc.health.v1.Health/Watch", "HealthCheckRequest", "HealthCheckResponse");
+  call.send({ service });
+  call.endRequests();
+  return call;
+}
+
+function setTrouble(front: Front, value: Unavailability | undefined): void {
+  Object.defineProperty(front.redis.server.replica, "trouble", { value, configurable: true });
+}
+
+test("the health service needs no login, grants none, and knows only the whole server", async () => {
+  await using front = await Front.start({ requirepass: "secret" });
+  await using client = await GrpcClient.connect(front.port);
+  deepEqual(await check(client), { status: serving });
+  await rejects(check(client, "other"), { code: 5, message: "unknown service" });
+  equal((await watchHealth(client, "other").next()).value!.status, serviceUnknown);
+  await rejects(client.call("KV/Range", ["RangeRequest", { key }], "RangeResponse"), { code: 3 });
+});
+
+test("a member that loads a snapshot is NOT_SERVING, and answers its calls afterwards", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const health = watchHealth(client);
+  equal((await health.next()).value!.status, serving);
+  setTrouble(front, loading);
+  const put = client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
+  equal((await health.next()).value!.status, notServing);
+  // The put was sent before this call on the same connection, so it has arrived.
+  deepEqual(await check(client), { status: notServing });
+  setTrouble(front, undefined);
+  ok((await put).header!.revision > 0n);
+  equal((await health.next()).value!.status, serving);
+  const stopped = front[Symbol.asyncDispose]();
+  equal((await health.next()).value!.status, notServing);
+  await rejects(health.next(), { code: 14 });
+  await stopped;
+});
+
+test("each call ends at its own grpc-timeout", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const watch = (timeout: string) =>
+    client.open("Watch/Watch", "WatchRequest", "WatchResponse", { "grpc-timeout": timeout });
+  const range = (timeout: string) =>
+    client.call("KV/Range", ["RangeRequest", { key }], "RangeResponse", { "grpc-timeout": timeout });
+  const long = ["99999999H", "10M", "600S", "600000m"].map(watch);
+  const short = ["60m", "1n", "30000u"].map(watch);
+  await range("1H");
+  for (const call of short) await rejects(call.next(), { code: 4, message: "context deadline exceeded" });
+  for (const call of long) {
+    call.send({ create_request: { key } });
+    ok((await call.next()).value!.created);
+  }
+  for (const timeout of ["5", "S", "1s", "-1S", "123456789S"])
+    await rejects(range(timeout), { code: 13, message: `malformed grpc-timeout: ${timeout}` });
+});
+
+test("a gateway call ends at its Grpc-Timeout", async () => {
+  await using front = await Front.start();
+  const response = await fetch(`http://127.0.0.1:${front.port}/v3/watch`, {
+    method: "POST",
+    headers: { "grpc-timeout": "20m" },
+    body: '{"create_request":{"key":"YQ=="}}',
+  });
+  ok((await response.text()).includes("context deadline exceeded"));
+});

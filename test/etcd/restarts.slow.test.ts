@@ -1,0 +1,40 @@
+import { equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { Cluster } from "../support/cluster.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { endpoint, etcdPort, ids } from "../support/etcd/members.ts";
+import { until } from "../support/until.ts";
+
+const key = Buffer.from("a");
+
+test("a starting member answers probes and delays calls; without a quorum it serves local reads", async () => {
+  await using cluster = new Cluster(ids);
+  const options = ["--cluster", cluster.list, "--write-timeout", "120000"];
+  const start = (id: string) => cluster.start(id, ...options, "--etcd-listen", endpoint(cluster, id));
+  const url = `http://${endpoint(cluster, "n1")}`;
+  const statusOf = (path: string): Promise<number> =>
+    fetch(url + path).then(
+      ({ status }) => status,
+      () => 0,
+    );
+
+  // The member cannot finish starting until the others do.
+  start("n1");
+  await until(async () => (await statusOf("/livez")) === 200, 50);
+  await using client = await GrpcClient.connect(etcdPort, cluster.hostOf("n1"));
+  const put = client.call("KV/Put", ["PutRequest", { key, value: Buffer.alloc(500_000) }], "PutResponse");
+  const jsonPut = fetch(`${url}/v3/kv/put`, { method: "POST", body: '{"key":"Yg=="}' });
+  equal(await statusOf("/readyz"), 503);
+  start("n2");
+  start("n3");
+  ok((await put).header!.member_id > 0n);
+  equal((await jsonPut).status, 200);
+
+  for (const id of ids) await cluster.stop(id);
+  start("n1");
+  await until(async () => (await statusOf("/livez")) === 200, 50);
+  await using alone = await GrpcClient.connect(etcdPort, cluster.hostOf("n1"));
+  equal((await alone.call("Maintenance/Status", ["Nothing", {}], "StatusResponse")).leader, 0n);
+  const range = await alone.call("KV/Range", ["RangeRequest", { key, serializable: true }], "RangeResponse");
+  equal(range.count, 1n);
+});
