@@ -1,4 +1,4 @@
-import type { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { Store } from "../replica/contract.ts";
 import type { Watch, Watches } from "../watches/contract.ts";
 import type { Method } from "./calls/call.ts";
 import { errorOf } from "./calls/status.ts";
@@ -9,19 +9,20 @@ import { errorOf } from "./calls/status.ts";
  * watch would fail as compacted.
  */
 export class FirstRanges {
-  readonly #changes: ChangeReader;
+  readonly #store: Store;
   readonly #watches: Watches;
   readonly #held: (() => void)[] = [];
   #beginning: Watch | undefined;
 
-  constructor(changes: ChangeReader, watches: Watches) {
-    this.#changes = changes;
+  constructor(store: Store, watches: Watches) {
+    this.#store = store;
     this.#watches = watches;
   }
 
   /** Returns `method` unchanged if the history is available, otherwise a wrapper that waits for it first. */
   afterHistoryStarts(method: Method): Method {
-    if (this.#held.length === 0 && this.#changes.firstKnown(database) !== 0) return method;
+    const { history, etcdDatabase } = this.#store;
+    if (this.#held.length === 0 && history.firstKnown(etcdDatabase) !== 0) return method;
     return {
       ...method,
       answer: (call, bytes, from, to) => {
@@ -45,7 +46,7 @@ export class FirstRanges {
    * no leader, the delayed requests are served from the local data.
    */
   #await(): Watch {
-    const range = { db: database, from: Buffer.alloc(1), to: Buffer.alloc(2) };
+    const range = { db: this.#store.etcdDatabase, from: Buffer.alloc(1), to: Buffer.alloc(2) };
     return this.#watches.watch(range, 0, {
       begun: () => this.#answerAll(),
       changed: () => true,
@@ -60,7 +61,5 @@ export class FirstRanges {
   }
 }
 
-/** The database that is exposed to etcd clients. */
-const database = 0;
 /** The request of `etcdctl endpoint health`: a RangeRequest for the key "health". It starts no history. */
 const healthCheck: Buffer = Buffer.from("\x0a\x06health", "latin1");

@@ -1,6 +1,5 @@
 import { type Address, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
-import { etcdDatabase } from "../engine/state/databases.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
@@ -27,6 +26,7 @@ import { HttpVersionDetector } from "./protocol-detector.ts";
 import { Services } from "./services/index.ts";
 import { withPermissionCheck } from "./services/permission-checks.ts";
 import { StartupGate } from "./startup.ts";
+import { DatabaseWatches } from "./watch/database-watches.ts";
 
 /** The cluster-level dependencies of the etcd server. */
 export interface EtcdClusterOptions {
@@ -100,10 +100,11 @@ export class EtcdServer implements CallHost {
     const { replica, admission, pause } = server;
     this.#store = { replica, admission, pause, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
+    const watches = new DatabaseWatches(server);
     this.#services = new Services({
       server,
       random,
-      watches: server.watches,
+      watches,
       answers: this.answers,
       ownClient: this.#ownClient,
       address: () => this.address,
@@ -111,7 +112,7 @@ export class EtcdServer implements CallHost {
       changes,
       hasPeerTls,
     });
-    this.#firstRanges = new FirstRanges(server.replica.store.history, server.watches);
+    this.#firstRanges = new FirstRanges(server.replica.store, watches);
     this.#gateway = new Gateway(this, pagesOf(server), this.#gate);
     this.#pollTimer = server.clock.every(pollIntervalMs, () => this.#poll());
     this.#poll();
@@ -199,7 +200,8 @@ export class EtcdServer implements CallHost {
 
   /** Whether the history of the etcd database exists, or this node has already requested it. */
   get #hasHistory(): boolean {
-    return this.#isStartingHistory || this.#server.replica.store.history.firstKnown(etcdDatabase) !== 0;
+    const { history, etcdDatabase } = this.#server.replica.store;
+    return this.#isStartingHistory || history.firstKnown(etcdDatabase) !== 0;
   }
 
   /**

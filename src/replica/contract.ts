@@ -320,6 +320,10 @@ export interface Store {
   keyspace(db: number): KeyspaceView;
   /** Resident memory of all records and tables, in bytes. */
   readonly residentBytes: number;
+  /** The database that the etcd API serves. */
+  readonly etcdDatabase: number;
+  /** The memory of that database's keys and of the leases, in bytes. `gapBytes` of it are free for new keys. */
+  readonly etcdMemory: Readonly<Record<"residentBytes" | "gapBytes", number>>;
   readonly revision: number;
   readonly expiredKeys: number;
   /** Number of hash fields that have expired. */
@@ -332,7 +336,7 @@ export interface Store {
    */
   readonly scripting: Readonly<Record<"scripts" | "functions" | "libraries" | "limitMs", number>>;
   /** The cluster-wide settings, which are replicated through the log. */
-  readonly settings: Omit<StoredSettings, "set">;
+  readonly settings: Omit<StoredSettings, "set" | "reload">;
   /**
    * Whether a script or transaction would finish within `ms` of counted time, according to a trial run on this
    * member that changes nothing. Returns undefined while a long write prevents a trial run.

@@ -69,6 +69,15 @@ export class EngineStore implements Store {
     return this.#engine.residentBytes;
   }
 
+  get etcdDatabase(): number {
+    return this.#engine.etcdDatabase;
+  }
+
+  get etcdMemory(): Store["etcdMemory"] {
+    const { db, residentBytes, gapBytes } = this.#engine.etcdKeyspace;
+    return { residentBytes: residentBytes + this.#engine.leases.bytesWithKeysIn(db), gapBytes };
+  }
+
   get version(): number {
     return this.#engine.version;
   }

@@ -27,17 +27,19 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  * processCommand, so that clients get the same error. An x marks the protocols to which a rule applies:
  *
  *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
- *     eviction is lagging                  hold      x                  x
+ *     eviction is lagging                  hold      x                  (2)
  *     not authenticated                    refuse    x                  (1)    x
  *     ACL                                  refuse    x                  (1)
  *     loading, read-only, disk full        refuse    x                  x
  *     MOVED, request too large             refuse    x
- *     over maxmemory                       refuse    x                  x
+ *     over maxmemory                       refuse    x                  (2)
  *     not allowed while subscribed         refuse    x                         x
+ *     etcd-database is not stored yet      hold                         x
  *     CLIENT PAUSE                         hold      x                  x
  *
  * (1) An etcd call carries its own token and names its keys in Protocol Buffers. etcd/services checks both when the call starts,
  * against the same users.
+ * (2) Only while etcd clients share database 0. A database of their own is limited by `etcd-quota` instead.
  */
 export class Admission {
   readonly #server: ServerContext;
@@ -53,17 +55,24 @@ export class Admission {
    * node's state apply.
    */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
-    const { evictor } = this.#server;
+    const { evictor, etcdDatabase } = this.#server;
     const transaction = client?.state.transaction;
     // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
     const awaitsInvalidation =
       evictor.isEvictingAfterGrowth && command.route === "read" && client?.state.tracker?.isOn === true;
-    if (awaitsInvalidation || (evictor.isBehind && mayAllocateMemory(command, transaction))) {
+    const awaitsEviction =
+      evictor.isBehind && mayAllocateMemory(command, transaction) && !this.#usesEtcdQuota(command);
+    if (awaitsInvalidation || awaitsEviction) {
       evictor.hold(waiter);
       return HOLD;
     }
     const refusal = this.#refusalOf(command, args, client);
     if (refusal !== "") return refusal;
+    if (etcdDatabase.isPending && isEtcdRequest(command)) {
+      if (etcdDatabase.error !== "") return etcdDatabase.error;
+      etcdDatabase.hold(waiter);
+      return HOLD;
+    }
     return this.#isPaused(waiter, command, args, transaction) ? HOLD : ADMIT;
   }
 
@@ -208,7 +217,17 @@ export class Admission {
 
   #outOfMemory(command: Command, args: Arguments, transaction: Transaction | undefined): string {
     const mayGrow = transaction === undefined ? command.denyOom : !isAllowedOverMemory(transaction, command);
-    return mayGrow && this.isOverMemory(command, args) ? overMaxmemory : "";
+    if (!mayGrow) return "";
+    const { replica, budget, etcdDatabase } = this.#server;
+    // The request is held, and checked again when it is known which limit applies.
+    if (etcdDatabase.isPending && isEtcdRequest(command)) return "";
+    if (!this.#usesEtcdQuota(command)) return this.isOverMemory(command, args) ? overMaxmemory : "";
+    if (replica.store.isFull) return overMaxmemory;
+    return budget.isOverEtcdQuota ? overEtcdQuota : "";
+  }
+
+  #usesEtcdQuota(command: Command): boolean {
+    return this.#server.replica.store.etcdDatabase !== 0 && isEtcdRequest(command);
   }
 
   /** Whether CLIENT PAUSE holds the command. If so, `waiter` is notified when the pause ends. */
@@ -237,6 +256,10 @@ function ignoresPause(command: Command, args: Arguments): boolean {
 function mayAllocateMemory(command: Command, transaction: Transaction | undefined): boolean {
   if (command === execCommand) return transaction?.mayWrite === true;
   return command.denyOom || command.wrappedCommandAt !== undefined || isScript(command);
+}
+
+function isEtcdRequest({ fullName }: Command): boolean {
+  return fullName.startsWith("etcd|");
 }
 
 export function isScript({ group, isLogged }: Command): boolean {
@@ -269,4 +292,5 @@ function refusalOfSubscriber({ out, state }: ClientContext, { fullName, whileSub
 /** The arguments of the command wrapped in SESSION ID. The object is reused for each check. */
 const wrappedArgs = new Arguments();
 export const noAuth = "NOAUTH Authentication required.";
+const overEtcdQuota = "OOM the etcd database has reached 'etcd-quota': delete keys, or raise it";
 const notOfKeys = "ERR a transaction can be numbered only if all its commands read or write keys";

@@ -26,6 +26,7 @@ import type { MemoryBudget } from "./memory/budget.ts";
 import type { Evictor } from "./memory/evictor.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
+import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
@@ -86,6 +87,7 @@ export interface ServerContext {
   readonly parts: ServerParts;
   readonly settings: Settings;
   readonly replicatedSettings: ReplicatedSettings;
+  readonly etcdDatabase: EtcdDatabase;
   readonly stats: Stats;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;

@@ -34,6 +34,7 @@ import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
+import { EtcdDatabase } from "./settings/etcd-database.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
@@ -83,6 +84,7 @@ export class Server implements ServerContext {
   readonly #connectionLimits: ConnectionLimits<Connection>;
   readonly budget: MemoryBudget;
   readonly evictor: Evictor;
+  readonly etcdDatabase: EtcdDatabase;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.freeBytes());
   readonly #toFlush: Connection[] = [];
   /**
@@ -148,10 +150,12 @@ export class Server implements ServerContext {
       if (notifyClasses !== undefined) this.messages.notices.choose(notifyClasses);
       if (loglevel !== undefined) this.logger.setLevel?.(loglevel);
     });
+    this.etcdDatabase = new EtcdDatabase({ ...parts, configured: this.settings.etcdDatabase });
     this.replicatedSettings = new ReplicatedSettings({
       settings: this.settings,
       replica: this.replica,
       evictor: this.evictor,
+      etcdDatabase: this.etcdDatabase,
       relay: this.messages.settingRelay,
       clock: this.clock,
       logger: this.logger,
@@ -166,6 +170,7 @@ export class Server implements ServerContext {
     this.backups = new Backups(parts.clock);
     this.loop = parts.process.watchLoop();
     this.coarseMs = parts.clock.monotonicMs();
+    this.etcdDatabase.tick();
     this.#ticks = parts.clock.every(coarseTickMs, () => this.#tick());
   }
 
@@ -316,7 +321,7 @@ export class Server implements ServerContext {
 
   /** Returns the total memory use in bytes: process baseline, store and client buffers. */
   usedBytes(): number {
-    return this.budget.countedBytes + this.clientMemory.bytes;
+    return this.budget.programBytes + this.replica.store.residentBytes + this.clientMemory.bytes;
   }
 
   /** The number of key lookups by clients that found a key (hits) and that did not (misses). */
@@ -391,6 +396,7 @@ export class Server implements ServerContext {
     this.clientMemory.enforce();
     for (const connection of this.slowClients) connection.checkOutput();
     this.replicatedSettings.tick();
+    this.etcdDatabase.tick();
     this.evictor.tick();
     this.watches.tick();
     this.tracking.tick();

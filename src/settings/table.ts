@@ -3,6 +3,7 @@ import { type Definition, Invalid, type Syntax } from "./definition.ts";
 import { ClientSettings } from "./definitions/clients.ts";
 import { ClusterSettings } from "./definitions/cluster.ts";
 import { CompatibilitySettings, ignoredParameters } from "./definitions/compatibility.ts";
+import { EtcdSettings } from "./definitions/etcd.ts";
 import { MemorySettings } from "./definitions/memory.ts";
 import { MonitoringSettings } from "./definitions/monitoring.ts";
 import { NetworkSettings } from "./definitions/network.ts";
@@ -15,6 +16,7 @@ type Definitions = NetworkSettings &
   SecuritySettings &
   ClientSettings &
   MemorySettings &
+  EtcdSettings &
   MonitoringSettings &
   CompatibilitySettings;
 
@@ -43,6 +45,7 @@ export const sections: ReadonlyMap<string, readonly Setting[]> = new Map([
   ["Security", settingsOf(new SecuritySettings())],
   ["Clients", settingsOf(new ClientSettings())],
   ["Memory", settingsOf(new MemorySettings())],
+  ["etcd API", settingsOf(new EtcdSettings())],
   ["Monitoring", settingsOf(new MonitoringSettings())],
 ]);
 

@@ -2,7 +2,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { endpoints, startMembers } from "../support/etcd/members.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
-import { type Answer, ApiServer, apiServer, type WatchEvent } from "./api-server.ts";
+import { type Answer, ApiServer, apiServer, memberFlags, type WatchEvent } from "./api-server.ts";
 
 /** Kubernetes' API server on three members, compared with one on a real etcd. */
 
@@ -81,7 +81,7 @@ test("Kubernetes' API server behaves the same on three members as on etcd", {
   skip: apiServer.skip || etcd.skip,
 }, async () => {
   await using real = await startEtcd();
-  await using cluster = await startMembers();
+  await using cluster = await startMembers(...memberFlags);
   const ours = ApiServer.start(cluster.hostOf("p11"), endpoints(cluster, "n1"));
   await using theirs = await ApiServer.start(cluster.hostOf("p12"), [`127.0.0.1:${real.port}`]);
   await using server = await ours;
@@ -90,7 +90,7 @@ test("Kubernetes' API server behaves the same on three members as on etcd", {
 });
 
 test("Kubernetes' API server misses nothing while the leader of its store is killed", apiServer, async () => {
-  await using cluster = await startMembers();
+  await using cluster = await startMembers(...memberFlags);
   await using server = await ApiServer.start(cluster.hostOf("p11"), endpoints(cluster, "n1"));
   const { metadata } = await server.call("GET", maps);
   const watch = server.watch(`${maps}?watch=1&resourceVersion=${metadata.resourceVersion}`);

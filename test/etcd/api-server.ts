@@ -17,6 +17,9 @@ export const apiServer: { readonly skip: string | false } = requireRight(
   "kubernetes.test.ts sends its requests",
 );
 
+/** The flags that the Kubernetes guide recommends for the members of the store. */
+export const memberFlags: readonly string[] = ["--etcd-database", "15"];
+
 const port = 6443;
 const token = "secret";
 const runMsMax = 300_000;

@@ -12,6 +12,7 @@ import { leaseCommands } from "./coordination/leases.ts";
 import { lockCommands } from "./coordination/locks.ts";
 import { rangeCommands } from "./coordination/ranges.ts";
 import { dumpCommands } from "./dump/dump.ts";
+import { etcdDatabaseCommands } from "./etcd/database.ts";
 import { etcdCommands } from "./etcd/etcd.ts";
 import { etcdImportCommands } from "./etcd/import.ts";
 import { geoCommands } from "./geo/geo.ts";
@@ -93,6 +94,7 @@ const engineCommands: EngineCommands = {
   ...longArgumentCommands,
   ...userCommands,
   ...settingCommands,
+  ...etcdDatabaseCommands,
   ...etcdImportCommands,
   ...bitCommands,
   ...bitRangeCommands,

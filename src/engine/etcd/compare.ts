@@ -1,5 +1,4 @@
 import type { Spend } from "../costs.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
@@ -15,7 +14,7 @@ export type Operand = number | Buffer;
  */
 export function holds(state: State, compare: Compare, spend: Spend): boolean {
   const { key, rangeEnd } = compare;
-  const keyspace = state.keyspaces[etcdDatabase]!;
+  const keyspace = state.etcdKeyspace;
   if (rangeEnd === undefined) {
     present.readRecord(keyspace, keyspace.find(key, 0, key.length));
     return isTrue(compare, present);

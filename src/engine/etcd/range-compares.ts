@@ -1,6 +1,5 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
 import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import { forEachKey } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
 import { absent, actualOf, expectedOf, isTrue, type Operand, orderOf, targetOf } from "./compare.ts";
@@ -48,7 +47,7 @@ export function evaluateRanges(
     if (open.size === 0 || key === undefined) continue;
     const range = { from: key, to: bounds[segment + 1]!.key };
     forEachKey(
-      state.keyspaces[etcdDatabase]!,
+      state.etcdKeyspace,
       range,
       false,
       (_, version) => {

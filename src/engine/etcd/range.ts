@@ -8,7 +8,6 @@ import {
   uncounted,
 } from "../costs.ts";
 import type { Slice } from "../executor/execution.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import {
   countKeys,
   countKeysAt,
@@ -56,7 +55,7 @@ export function writeRange(
   { isCommitted = false, spend = uncounted }: RangeOptions,
 ): void {
   const { key, rangeEnd, keysOnly, limit } = request;
-  const keyspace = state.keyspaces[etcdDatabase]!;
+  const keyspace = state.etcdKeyspace;
   const { history } = state;
   checkRevision(state, request.revision, revision);
   const isPast = request.revision !== 0 && request.revision < revision;
@@ -152,9 +151,9 @@ export function countingOf(state: State, request: RangeRequest): Slice {
   let count = 0;
   return () => {
     const { history, listings } = state;
-    const keyspace = state.keyspaces[etcdDatabase]!;
+    const keyspace = state.etcdKeyspace;
     // There is nothing to count for a compacted or future revision; the reply reports the error.
-    const isKept = history.isKept(etcdDatabase) && revision >= history.oldest(etcdDatabase);
+    const isKept = history.isKept(state.etcdDatabase) && revision >= history.oldest(state.etcdDatabase);
     if (!isKept || revision >= state.revision) return true;
     if (listings.find(revision, range.from, range.to) !== undefined) return true;
     const part = countPartAt(keyspace, history, { from: from!, to: range.to }, revision, changedKeysPerSlice);
@@ -167,7 +166,7 @@ export function countingOf(state: State, request: RangeRequest): Slice {
 }
 
 /** Throws EtcdFault if a revision is compacted or later than `now`. Revision 0 means the current one. */
-export function checkRevision({ history }: State, revision: number, now: number): void {
+export function checkRevision({ history, etcdDatabase }: State, revision: number, now: number): void {
   if (revision > now) throw futureRevision();
   if (revision === 0 || revision === now) return;
   if (!history.isKept(etcdDatabase) || revision < history.oldest(etcdDatabase)) throw compacted();
@@ -176,7 +175,7 @@ export function checkRevision({ history }: State, revision: number, now: number)
 /** Writes the reply for a range of a single key. */
 function writeSingleKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
   const { key } = request;
-  const keyspace = state.keyspaces[etcdDatabase]!;
+  const keyspace = state.etcdKeyspace;
   named.set(key, 0, key.length);
   if (isPast) state.history.readAt(keyspace, named, request.revision, present);
   else present.readRecord(keyspace, keyspace.find(key, 0, key.length));

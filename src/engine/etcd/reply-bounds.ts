@@ -1,5 +1,4 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import { countRecords, forEachRecord } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
@@ -32,7 +31,7 @@ export class ReplyBounds {
       sizes.push({ created, modified, bytes });
       return true;
     };
-    forEachRecord(state.keyspaces[etcdDatabase]!, { from: Buffer.alloc(0), to: undefined }, false, true, add);
+    forEachRecord(state.etcdKeyspace, { from: Buffer.alloc(0), to: undefined }, false, true, add);
     const [rows, span, version] = [new Rows(state.tables), new Span(), new KeyVersion()];
     for (rows.seek(tables.replaced, new RowKey()); rows.isAt(tables.replaced); rows.next()) {
       version.readRow(rows.readValue(span));
@@ -54,7 +53,7 @@ export class ReplyBounds {
   of(request: RangeRequest): { readonly matching: number; readonly reply: number } {
     const { key, rangeEnd, revision, limit, countOnly } = request;
     if (countOnly) return { matching: 0, reply: keyOverheadBytes };
-    const keyspace = this.#state.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.etcdKeyspace;
     // The transaction's own puts have the next revision.
     const mayMatchPuts = Math.max(request.modifiedMin, request.createdMin) <= this.#state.revision + 1;
     const putBytes = mayMatchPuts ? this.#putBytes : 0;

@@ -1,7 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerWalkedKey } from "../costs.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import type { State } from "../state/state.ts";
 import { checkRevision, writeRange } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
@@ -81,7 +80,7 @@ export class TransactionRanges {
     const state = this.#state;
     // Skipping needs `ReplyBounds`, which reads all keys. That pays off only once the transaction has done as
     // much work itself.
-    const worthwhile = (state.keyspaces[etcdDatabase]!.records + state.tables.count) * stepsPerWalkedKey;
+    const worthwhile = (state.etcdKeyspace.records + state.tables.count) * stepsPerWalkedKey;
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);
     const { matching, reply } = this.#bounds.of(request);

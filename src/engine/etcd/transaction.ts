@@ -1,6 +1,5 @@
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerCommand } from "../costs.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import { countRecords } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
 import { holds } from "./compare.ts";
@@ -45,7 +44,7 @@ export class EtcdTransaction {
         // Counting the range builds the ordered key index. Do it before the first write, since a rollback
         // would discard the index.
         if (request.rangeEnd !== undefined)
-          countRecords(state.keyspaces[etcdDatabase]!, keyRangeOf(request.key, request.rangeEnd));
+          countRecords(state.etcdKeyspace, keyRangeOf(request.key, request.rangeEnd));
       }
     const start = this.#writer.length;
     try {

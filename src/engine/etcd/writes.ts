@@ -1,7 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerChange } from "../costs.ts";
-import { etcdDatabase } from "../state/databases.ts";
 import { countRecords, forEachKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
@@ -46,7 +45,7 @@ export class EtcdWrites {
    */
   checkPut({ key, lease, ignoresValue, ignoresLease }: PutRequest, isInTransaction: boolean = false): void {
     const { leases } = this.#state;
-    const keyspace = this.#state.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.etcdKeyspace;
     const lacksLease = lease !== undefined && leases.read(lease) === undefined;
     if (lacksLease && !isInTransaction) throw noLease();
     before.readRecord(keyspace, keyspace.find(key, 0, key.length));
@@ -68,7 +67,7 @@ export class EtcdWrites {
       this.changed = true;
       return key.length;
     }
-    const keyspace = this.#state.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.etcdKeyspace;
     const { leases } = this.#state;
     const handle = keyspace.find(key, 0, key.length);
     before.readRecord(keyspace, handle);
@@ -79,7 +78,7 @@ export class EtcdWrites {
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
     if (this.#state.version >= introducedIn.containment) markEtcdKey(keyspace.arena, record);
-    if (owner !== undefined) leases.attach(etcdDatabase, named, owner);
+    if (owner !== undefined) leases.attach(keyspace.db, named, owner);
     this.changed = true;
     return key.length + bytes.length;
   }
@@ -87,7 +86,7 @@ export class EtcdWrites {
   /** Throws EtcdFault if a range has more keys than a request may delete. */
   checkDelete({ key, rangeEnd }: DeleteRequest): void {
     if (rangeEnd === undefined) return;
-    const count = countRecords(this.#state.keyspaces[etcdDatabase]!, keyRangeOf(key, rangeEnd));
+    const count = countRecords(this.#state.etcdKeyspace, keyRangeOf(key, rangeEnd));
     // With the work limit, `delete` enforces the total. Older log entries are limited by the sum over all
     // ranges, which counts a key once for each range that contains it.
     this.#toDelete = this.meter.isLimited ? count : this.#toDelete + count;
@@ -96,7 +95,7 @@ export class EtcdWrites {
 
   /** Deletes keys, and writes fields of DeleteRangeResponse. Returns the number of keys. May throw after deleting some. */
   delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): number {
-    const keyspace = this.#state.keyspaces[etcdDatabase]!;
+    const keyspace = this.#state.etcdKeyspace;
     const { spend, isLimited } = this.meter;
     const keys: Buffer[] = [];
     if (rangeEnd === undefined) {

@@ -4,9 +4,6 @@ import { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Shared } from "../storage/keys/shared.ts";
 import { type KeyDependents, KeyNotifier } from "./key-notifier.ts";
 
-/** The database that holds the keys of etcd clients. */
-export const etcdDatabase = 0;
-
 /** The parts of the state that keyspaces use or notify. */
 type Parts = KeyDependents & Pick<Shared, "pages" | "segments" | "context" | "accesses">;
 

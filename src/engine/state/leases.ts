@@ -62,6 +62,15 @@ export class Leases {
     return this.#keys[db]!;
   }
 
+  /** The approximate memory of all leases, and of their attachments to the keys of one database. */
+  bytesWithKeysIn(db: number): number {
+    const rows = this.#rows;
+    this.#seekFirst(tables.leases);
+    const first = rows.rank;
+    this.#seekFirst(tables.ends);
+    return (rows.rank - first) * leaseBytes + this.#keys[db]! * attachmentBytes;
+  }
+
   /**
    * Finds a lease. Returns undefined if there is none, or if it has expired and its last keys are being
    * removed.
@@ -290,6 +299,11 @@ function workOf(keys: number): number {
 function rowKeyOf(id: LeaseId): RowKey {
   return row.clear().rest(id, 0, id.length);
 }
+
+/** The memory of a lease's two rows. */
+const leaseBytes = 56;
+/** The memory of the two rows that attach a key of 64 bytes to its lease. */
+const attachmentBytes = 200;
 
 const row: RowKey = new RowKey();
 const value: RowKey = new RowKey();

@@ -155,16 +155,30 @@ export class State {
   /** Bytes of all records and sessions, which is about the size of a snapshot. */
   get recordBytes(): number {
     let bytes = this.sessions.residentBytes + this.tables.usedBytes + this.longArguments.residentBytes;
-    for (const { arena, nodes } of this.keyspaces) bytes += arena.usedBytes + nodes.usedBytes;
+    for (const keyspace of this.keyspaces) bytes += keyspace.usedBytes;
     return bytes;
   }
 
   /** Bytes of `residentBytes` that are free for new records: the gaps left by deleted ones. */
   get gapBytes(): number {
     let bytes = this.pages.spareBytes + this.tables.residentBytes - this.tables.usedBytes;
-    for (const { arena, nodes } of this.keyspaces)
-      bytes += arena.residentBytes - arena.usedBytes + nodes.residentBytes - nodes.usedBytes;
+    for (const keyspace of this.keyspaces) bytes += keyspace.gapBytes;
     return bytes;
+  }
+
+  /** The database that the etcd API serves: the setting `etcd-database`. */
+  get etcdDatabase(): number {
+    return this.settings.etcdDatabase;
+  }
+
+  /** The keys that etcd clients see. */
+  get etcdKeyspace(): Keyspace {
+    return this.keyspaces[this.settings.etcdDatabase]!;
+  }
+
+  /** Whether FLUSHALL, SWAPDB and eviction must leave a database alone. Database 0 is always shared with Redis clients. */
+  isReservedForEtcd(db: number): boolean {
+    return db !== 0 && db === this.settings.etcdDatabase;
   }
 
   /** Cluster time of the last applied log entry, in ms since 1970. */
@@ -401,7 +415,7 @@ export class State {
     this.users.changes++;
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
-    this.settings.onChange();
+    this.settings.reload();
   }
 
   /** Empties the state, after a snapshot that was being loaded turned out to be damaged. */

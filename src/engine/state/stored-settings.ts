@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { Span } from "../storage/trees/item.ts";
 import { introducedIn } from "../version.ts";
 import { RowKey } from "./tables/row-key.ts";
@@ -9,9 +10,12 @@ export interface StoredSetting {
   readonly changedAtMs: number;
 }
 
+/** The name of the row that holds `StoredSettings.etcdDatabase`. */
+export const etcdDatabaseRow = "etcd-database";
+
 /**
- * The cluster-wide settings, stored in a system table. The engine does not interpret them, and they never
- * affect how a log entry is applied. A row's key is the setting's name; its value is `changedAtMs`, a space
+ * The cluster-wide settings, stored in a system table. Only `etcdDatabase` affects how log entries are
+ * applied; the engine does not interpret the others. A row's key is the setting's name; its value is `changedAtMs`, a space
  * and the setting's value. All are latin1 text.
  */
 export class StoredSettings {
@@ -22,6 +26,8 @@ export class StoredSettings {
   onChange: () => void = () => {};
   /** The number of snapshots that this member has begun to load. Not replicated. */
   snapshotLoads = 0;
+  /** The database that the etcd API serves, cached from its row. ETCD DATABASE changes it. */
+  etcdDatabase = 0;
   readonly #state: { readonly version: number };
   readonly #tables: Tables;
   readonly #rows: Rows;
@@ -54,6 +60,13 @@ export class StoredSettings {
     for (const [name, text] of values)
       if (timeMs >= earliestMs(name))
         this.#tables.set(tables.settings, bytesOf(name, key), bytesOf(`${timeMs} ${text}`, value));
+    this.reload();
+  }
+
+  /** Updates the cached value and calls `onChange`, after rows were written, loaded or restored by an undo. */
+  reload(): void {
+    const db = Number(this.get(etcdDatabaseRow)?.value);
+    this.etcdDatabase = Number.isInteger(db) && db > 0 && db < limits.databases ? db : 0;
     this.onChange();
   }
 }

@@ -154,6 +154,7 @@ export class RequestLane implements Origin {
     }
     this.#request.command = command;
     this.#request.args = args;
+    this.#request.db = this.#store.replica.store.etcdDatabase;
     const verdict = this.#store.replica.submit(this.#request);
     if (verdict === FULL) return false;
     if (verdict === LATER) this.#inFlight.push(receiver);

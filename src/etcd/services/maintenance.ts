@@ -64,14 +64,15 @@ export function maintenanceService(
 }
 
 function statusOf(server: ServerContext): Draft<"StatusResponse"> {
-  const { store, status, persistence, trouble } = server.replica;
+  const { store, status, trouble } = server.replica;
+  const { bytes, usedBytes } = server.budget.etcdSize;
   const topology = topologyOf(server);
   const applied = BigInt(status?.applyIndex ?? store.revision);
   const problem = trouble?.everything ?? trouble?.everyWrite ?? trouble?.growth;
   return {
     version: etcdVersion,
-    dbSize: BigInt(store.residentBytes + (persistence?.logBytes ?? 0)),
-    dbSizeInUse: BigInt(store.residentBytes),
+    dbSize: BigInt(bytes),
+    dbSizeInUse: BigInt(usedBytes),
     leader: topology?.leader === undefined ? 0n : numberOf(topology.leader.name),
     raftIndex: status === undefined ? applied : BigInt(status.commitIndex),
     raftTerm: BigInt(topology?.term ?? 0),
@@ -88,15 +89,18 @@ function statusOf(server: ServerContext): Draft<"StatusResponse"> {
 function alarmsOf(server: ServerContext): Draft<"AlarmMember">[] {
   const { trouble, persistence } = server.replica;
   const { isFull } = server.replica.store;
-  const { maxmemoryBytes } = server.settings;
-  const { evictor, budget } = server;
-  const isOver =
-    maxmemoryBytes > 0 && (evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.freeBytes() < 0);
   const self = topologyOf(server)?.self;
   if (self === undefined) return [];
-  const alarms = isFull || isOver || trouble?.growth !== undefined ? [noSpace] : [];
+  const alarms = isFull || isOverLimit(server) || trouble?.growth !== undefined ? [noSpace] : [];
   if ((persistence?.stateCheck.alarm ?? "none") !== "none") alarms.push(corrupt);
   return alarms.map((alarm) => ({ memberID: numberOf(self.name), alarm }));
+}
+
+/** Whether the memory limit that applies to etcd clients has been reached. */
+function isOverLimit({ replica, settings, evictor, budget }: ServerContext): boolean {
+  if (replica.store.etcdDatabase !== 0) return budget.isOverEtcdQuota;
+  if (settings.maxmemoryBytes === 0) return false;
+  return evictor.isOn ? evictor.isFull : !evictor.awaitsLeader && budget.freeBytes() < 0;
 }
 
 const noSpace = 1;

@@ -6,7 +6,7 @@ import type { Stats } from "../stats/stats.ts";
 
 /**
  * Determines what counts towards maxmemory, and how much of it the change history (earlier values of keys,
- * kept for watches) may use. Client buffers have a separate limit.
+ * kept for watches) may use. Client buffers and a database that is reserved for etcd clients have separate limits.
  */
 export class MemoryBudget {
   /** Whether the node was started with --cache, in which case the limit applies only to the data. */
@@ -34,7 +34,36 @@ export class MemoryBudget {
   }
 
   get countedBytes(): number {
-    return this.programBytes + this.#replica.store.residentBytes;
+    return this.programBytes + this.#replica.store.residentBytes - this.etcdBytes;
+  }
+
+  /**
+   * The memory that counts toward `etcd-quota` instead of maxmemory. Redis commands are not checked against the
+   * quota, so whatever they store above it counts toward maxmemory again.
+   */
+  get etcdBytes(): number {
+    const { store } = this.#replica;
+    if (store.etcdDatabase === 0) return 0;
+    const { residentBytes, gapBytes } = store.etcdMemory;
+    return Math.min(residentBytes, this.#etcdQuotaBytes + gapBytes);
+  }
+
+  /** Whether the database that is reserved for etcd clients has reached `etcd-quota`. */
+  get isOverEtcdQuota(): boolean {
+    return this.etcdSize.usedBytes >= this.#etcdQuotaBytes;
+  }
+
+  /** What etcd calls the size of the database, in total and in use. While database 0 is shared, that is all data. */
+  get etcdSize(): Readonly<Record<"bytes" | "usedBytes", number>> {
+    const { store, persistence } = this.#replica;
+    if (store.etcdDatabase === 0)
+      return { bytes: store.residentBytes + (persistence?.logBytes ?? 0), usedBytes: store.residentBytes };
+    const { residentBytes, gapBytes } = store.etcdMemory;
+    return { bytes: residentBytes, usedBytes: residentBytes - gapBytes };
+  }
+
+  get #etcdQuotaBytes(): number {
+    return this.#settings.etcdQuotaBytes || Number.POSITIVE_INFINITY;
   }
 
   /**

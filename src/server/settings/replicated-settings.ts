@@ -15,6 +15,7 @@ import {
   settingWithKey,
 } from "../../settings/table.ts";
 import type { Evictor } from "../memory/evictor.ts";
+import type { EtcdDatabase } from "./etcd-database.ts";
 import { LegacyBridge, type LegacyBridgeParts, type SettingTexts } from "./legacy-bridge.ts";
 import { SettingsWriter } from "./settings-writer.ts";
 
@@ -22,12 +23,14 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly settings: Settings;
   readonly replica: Replica;
   readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "reconfigure">;
+  readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
 }
 
-const clusterSettings = settings.filter(({ scope }) => scope === "cluster");
+/** The settings that this file replicates. `EtcdDatabase` has stricter rules for its one. */
+const clusterSettings = settings.filter(({ scope, key }) => scope === "cluster" && key !== "etcdDatabase");
 /**
  * The memory limit and eviction settings. They are replicated together, because a policy is useless without
  * its limit.
@@ -83,7 +86,10 @@ export class ReplicatedSettings {
       onValues: (values, changedAtMs) => this.#adopt(values, changedAtMs),
       onLeaderEvicts: (evicts) => this.#setLeaderEvicts(evicts),
     });
-    if (replica.persistence !== undefined) replica.store.settings.onChange = () => this.#applyStored();
+    replica.store.settings.onChange = () => {
+      parts.etcdDatabase.refresh();
+      if (replica.persistence !== undefined) this.#applyStored();
+    };
   }
 
   /**

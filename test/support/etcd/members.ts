@@ -4,10 +4,11 @@ import { Cluster } from "../cluster.ts";
 export const etcdPort = 26_379;
 export const ids = ["n1", "n2", "n3"] as const;
 
-/** Starts a cluster of three members that serve the etcd API. */
-export async function startMembers(): Promise<Cluster> {
+/** Starts a cluster of three members that serve the etcd API. `options` are further flags. */
+export async function startMembers(...options: readonly string[]): Promise<Cluster> {
   const cluster = new Cluster(ids);
-  for (const id of ids) cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id));
+  for (const id of ids)
+    cluster.start(id, "--cluster", cluster.list, "--etcd-listen", endpoint(cluster, id), ...options);
   for (const id of ids) await cluster.serving(id);
   return cluster;
 }

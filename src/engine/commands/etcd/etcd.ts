@@ -142,7 +142,7 @@ function finish(x: Execution, { changed, meter }: EtcdWrites): void {
 /** Discards the history before a revision. */
 function compact(x: Execution, request: ProtobufReader): void {
   const { history, revision } = x.state;
-  const { db } = x;
+  const db = x.state.etcdDatabase || x.db;
   let wanted = 0;
   while (request.next()) {
     if (request.field === 1) wanted = request.number();
@@ -240,7 +240,9 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWri
   }
   response.number(3, Math.ceil((times.deadline - x.now) / 1000));
   response.number(4, times.ttlMs / 1000);
-  for (const { key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
+  const { etcdDatabase } = x.state;
+  for (const { db, key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
+    if (etcdDatabase !== 0 && db !== etcdDatabase) continue;
     response.bytes(5, key);
     checkLength(response);
   }

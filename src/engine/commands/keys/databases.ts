@@ -139,6 +139,10 @@ function swapdb(x: Execution): void {
     x.out.error(databaseOutOfRange);
     return;
   }
+  if (first !== second && (x.state.isReservedForEtcd(first) || x.state.isReservedForEtcd(second))) {
+    x.out.error(`ERR database ${x.state.etcdDatabase} is reserved by etcd-database and cannot be swapped`);
+    return;
+  }
   if (first !== second) addWork(x, 2 * (stepsToEmpty(x, first) + stepsToEmpty(x, second)));
   if (x.state.databases.swap(first, second)) x.changed = true;
   x.out.ok();
@@ -161,7 +165,7 @@ function dbsize(x: Execution): void {
 function flushall(x: Execution): void {
   if (!hasFlushMode(x)) return;
   x.work += stepsPerFlush;
-  for (let db = 0; db < limits.databases; db++) clear(x, db);
+  for (let db = 0; db < limits.databases; db++) if (!x.state.isReservedForEtcd(db)) clear(x, db);
   if (!x.changed) x.state.changes.onEmptyFlush?.();
   x.out.ok();
 }

@@ -15,7 +15,6 @@ import {
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
-import { etcdDatabase } from "../databases.ts";
 import type { ActiveSnapshot, State } from "../state.ts";
 import { type EvictionPolicy, policyNamed } from "./policy.ts";
 import { lastUnmarkedRevision, mayBeEtcdKey } from "./unmarked-keys.ts";
@@ -64,20 +63,22 @@ export class Eviction {
     this.accesses.begin(kind, this.#state.now);
   }
 
-  /** Bytes of memory that eviction cannot free: fragmentation, and data retained only for a snapshot. */
+  /** Bytes within maxmemory that eviction cannot free: fragmentation, and data retained only for a snapshot. */
   get looseBytes(): number {
-    const { gapBytes, image } = this.#state;
+    const { image, etcdDatabase, etcdKeyspace } = this.#state;
+    const gapBytes = this.#state.gapBytes - (etcdDatabase === 0 ? 0 : etcdKeyspace.gapBytes);
     return image === undefined
       ? gapBytes
       : gapBytes + image.residentBytes + (this.#retainedBytes.get(image) ?? 0);
   }
 
   /**
-   * Whether a key may be evicted. Keys written through the etcd API and keys with a lease are exempt, since
-   * their owners rely on them. With `isVolatile`, so are keys without a TTL.
+   * Whether a key may be evicted. Keys written through the etcd API, keys in a database reserved for it and keys with
+   * a lease are exempt, since their owners rely on them. With `isVolatile`, so are keys without a TTL.
    */
   mayGo({ arena, db }: Keyspace, handle: number, isVolatile: boolean): boolean {
     const { leases } = this.#state;
+    if (this.#state.isReservedForEtcd(db)) return false;
     if (isEtcdKey(arena, handle) || (isVolatile && deadlineOf(arena, handle) === 0)) return false;
     return !leases.hasKeysIn(db) || !leases.has(db, readKeyOf(arena, handle, sampledKey));
   }
@@ -122,15 +123,17 @@ export class Eviction {
     const { policy } = this;
     this.isExhausted = true;
     if (policy === undefined) return [];
-    const { keyspaces, recordBytes, revision } = this.#state;
+    const { revision, etcdDatabase, etcdKeyspace } = this.#state;
     // Vary the seed, since members with the same random sequence would choose the same keys.
     this.#seed ^= Math.imul(revision, 0x9e3779b1) ^ bytes;
+    const keyspaces = this.#state.keyspaces.filter(({ db }) => !this.#state.isReservedForEtcd(db));
     const records = keyspaces.reduce((sum, keyspace) => sum + keyspace.records, 0);
+    const recordBytes = this.#state.recordBytes - (etcdDatabase === 0 ? 0 : etcdKeyspace.usedBytes);
     if (records === 0) return [];
     const perKey = this.samples * samplesFactor;
     const needed = Math.ceil(bytes / (recordBytes / records + entryBytes));
     const count = Math.min(needed, maxKeys, Math.floor(limits.evictionCandidatesMax / perKey));
-    const found = this.#sample(policy, Math.max(candidatesMin, count * perKey));
+    const found = this.#sample(keyspaces, policy, Math.max(candidatesMin, count * perKey));
     const chosen = new Map<number, Victims>();
     let left = bytes;
     for (const { keyspace, handle } of coldest(found, count)) {
@@ -150,8 +153,7 @@ export class Eviction {
   }
 
   /** Finds about `wanted` random evictable keys. */
-  #sample(policy: EvictionPolicy, wanted: number): Candidate[] {
-    const { keyspaces } = this.#state;
+  #sample(keyspaces: readonly Keyspace[], policy: EvictionPolicy, wanted: number): Candidate[] {
     const rules = this.#rules(policy);
     for (const keyspace of keyspaces) {
       if (keyspace.candidates?.rule !== rules[keyspace.db]!.name) keyspace.candidates = undefined;
@@ -163,11 +165,11 @@ export class Eviction {
      * Per database: the number of sampled keys that are exempt from eviction, minus `protectedPerEvictable`
      * for each evictable one. At `excessMax`, the database switches to a `CandidateSet`.
      */
-    const excess = keyspaces.map(() => 0);
+    const excess = rules.map(() => 0);
     for (let rounds = roundsMax; rounds > 0 && found.length < wanted; rounds--) {
-      const total = this.#population(policy);
+      const total = populationOf(keyspaces, policy);
       if (found.length >= total) break;
-      const keyspace = this.#drawKeyspace(policy, total);
+      const keyspace = this.#drawKeyspace(keyspaces, policy, total);
       const { db, candidates } = keyspace;
       const { name, allows } = rules[db]!;
       const visit = (handle: number, hash: number): void => {
@@ -186,7 +188,8 @@ export class Eviction {
       keyspace.candidates.scan();
     }
     this.isExhausted =
-      this.#population(policy) === 0 && keyspaces.every(({ candidates }) => candidates?.isComplete !== false);
+      populationOf(keyspaces, policy) === 0 &&
+      keyspaces.every(({ candidates }) => candidates?.isComplete !== false);
     return found;
   }
 
@@ -194,20 +197,13 @@ export class Eviction {
   #rules({ isVolatile }: EvictionPolicy): Rule[] {
     const unmarked = lastUnmarkedRevision(this.#state);
     return this.#state.keyspaces.map((keyspace) => {
-      const upTo = keyspace.db === etcdDatabase && unmarked > 0 && this.servesEtcd() ? unmarked : 0;
+      const upTo = keyspace.db === 0 && unmarked > 0 && this.servesEtcd() ? unmarked : 0;
       return {
         name: `${isVolatile} ${upTo}`,
         allows: (handle) =>
           !mayBeEtcdKey(keyspace.arena, handle, upTo) && this.mayGo(keyspace, handle, isVolatile),
       };
     });
-  }
-
-  /** The number of keys that samples are drawn from. */
-  #population(policy: EvictionPolicy): number {
-    let total = 0;
-    for (const keyspace of this.#state.keyspaces) total += sizeOf(keyspace, policy);
-    return total;
   }
 
   #coldness({ by }: EvictionPolicy, keyspace: Keyspace, handle: number, hash: number): number {
@@ -217,13 +213,13 @@ export class Eviction {
   }
 
   /** Picks a random database, weighted by its number of keys. */
-  #drawKeyspace(policy: EvictionPolicy, total: number): Keyspace {
+  #drawKeyspace(keyspaces: readonly Keyspace[], policy: EvictionPolicy, total: number): Keyspace {
     let left = this.#random(total);
-    for (const keyspace of this.#state.keyspaces) {
+    for (const keyspace of keyspaces) {
       left -= sizeOf(keyspace, policy);
       if (left < 0) return keyspace;
     }
-    return this.#state.keyspaces[0]!;
+    return keyspaces[0]!;
   }
 
   /** A pseudorandom integer in [0, below). */
@@ -258,6 +254,13 @@ function coldest(found: readonly Candidate[], count: number): Candidate[] {
   ]!;
   const colder = found.filter(({ coldness }) => coldness > bound).sort((a, b) => b.coldness - a.coldness);
   return colder.concat(found.filter(({ coldness }) => coldness === bound)).slice(0, count);
+}
+
+/** The number of keys that samples are drawn from. */
+function populationOf(keyspaces: readonly Keyspace[], policy: EvictionPolicy): number {
+  let total = 0;
+  for (const keyspace of keyspaces) total += sizeOf(keyspace, policy);
+  return total;
 }
 
 function sizeOf(keyspace: Keyspace, { isVolatile }: EvictionPolicy): number {

@@ -2,7 +2,6 @@ import type { Arena } from "../../storage/memory/arena.ts";
 import { deadlineOf, flagsOf, modifiedOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
-import { etcdDatabase } from "../databases.ts";
 import type { State } from "../state.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, tables } from "../tables/tables.ts";
@@ -13,14 +12,14 @@ import { Rows, tables } from "../tables/tables.ts";
  * show which API wrote them.
  */
 export function recordEtcdFlagStart(state: State): void {
-  if (state.keyspaces[etcdDatabase]!.records === 0) return;
+  if (state.keyspaces[0]!.records === 0) return;
   state.tables.set(tables.etcdMarks, new RowKey(), new RowKey().number(state.revision));
 }
 
-/** Returns the last revision at which an etcd put may have written a key without the etcd flag; 0 if none. */
+/** Returns the last revision at which an etcd put may have written a key of database 0 without the etcd flag; 0 if none. */
 export function lastUnmarkedRevision(state: State): number {
   // The first etcd request enables the database's MVCC history, so a database without one has no etcd keys.
-  if (!state.history.isKept(etcdDatabase)) return 0;
+  if (!state.history.isKept(0) || state.etcdDatabase !== 0) return 0;
   if (state.version < introducedIn.containment) return Number.POSITIVE_INFINITY;
   const rows = new Rows(state.tables);
   return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;

@@ -106,6 +106,16 @@ export class Keyspace {
     return this.store.residentBytes + this.nodes.residentBytes + (this.order?.residentBytes ?? 0);
   }
 
+  /** Bytes of the records and of the tree nodes of collections. */
+  get usedBytes(): number {
+    return this.arena.usedBytes + this.nodes.usedBytes;
+  }
+
+  /** Bytes of `residentBytes` that are free for new records and tree nodes. */
+  get gapBytes(): number {
+    return this.arena.residentBytes + this.nodes.residentBytes - this.usedBytes;
+  }
+
   /** The per-key LRU or LFU statistics. */
   get uses(): Uses {
     return this.#index;

@@ -81,6 +81,15 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
         syntax: "revision",
       },
       {
+        ...maintenance(
+          "database",
+          "Selects the database that the etcd API serves, and optionally moves the keys there",
+          "O(N) where N is the number of keys in the current database",
+        ),
+        arity: -3,
+        syntax: "index [MOVE | LEAVE | INITIAL]",
+      },
+      {
         ...read("roles", "Lists the roles with their key ranges", "O(N) where N is the number of users"),
         arity: 2,
         syntax: "",

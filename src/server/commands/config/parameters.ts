@@ -45,6 +45,7 @@ const liveValues: { readonly [Key in keyof SettingValues]?: (server: ServerConte
     isClusterEnabled: (server) => redisTopologyOf(server)?.isCluster === true,
     appendonly: ({ replica }) => (replica.persistence === undefined ? "no" : "yes"),
     fsync: ({ replica, settings: current }) => replica.persistence?.fsync ?? current.fsync,
+    etcdDatabase: ({ replica }) => replica.store.etcdDatabase,
     scriptMsMax: ({ replica }) => replica.store.scripting.limitMs,
   };
 

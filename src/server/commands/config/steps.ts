@@ -18,16 +18,18 @@ export interface Step {
 }
 
 /**
- * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit is replicated
- * state, and so is `requirepass` once the user "default" has ACL rules, so these need a quorum write.
+ * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit and `etcd-database`
+ * are replicated state, and so is `requirepass` once the user "default" has ACL rules, so these need a quorum write.
  * Changing `fsync` waits for the disk, and changing `bind` or `port` for the new listener.
  */
 export function stepsFor(client: ClientContext, changes: SettingChanges): Step[] {
   const { server } = client;
-  const { scriptMsMax, requirepass, fsync } = changes;
+  const { scriptMsMax, requirepass, fsync, etcdDatabase } = changes;
   const steps = listenerSteps(server, changes);
   if (scriptMsMax !== undefined)
     steps.push({ name: "busy-reply-threshold", run: () => setScriptTime(client, scriptMsMax) });
+  if (etcdDatabase !== undefined)
+    steps.push({ name: "etcd-database", run: () => setEtcdDatabase(client, etcdDatabase) });
   if (requirepass !== undefined && server.access.isDefaultChanged) {
     const rule = requirepass === "" ? "nopass" : `>${Buffer.from(requirepass).toString("latin1")}`;
     steps.push({
@@ -88,4 +90,10 @@ async function setFsync(
 async function setScriptTime(client: ClientContext, ms: number): Promise<void> {
   const reply = await client.server.admission.callerFor(client)(["kvorum", "scripttime", ms]);
   if (reply instanceof ReplyError) throw new Error(reply.message);
+}
+
+async function setEtcdDatabase(client: ClientContext, db: number): Promise<void> {
+  const reply = await client.server.admission.callerFor(client)(["etcd", "database", db]);
+  if (!(reply instanceof ReplyError)) return;
+  throw new Error(reply.code === "ERR" ? setFailure("etcd-database", reply.message.slice(4)) : reply.message);
 }

@@ -106,7 +106,7 @@ function memoryFields(server: ServerContext): Field[] {
     ...bytesFields("maxmemory", settings.maxmemoryBytes),
     ["maxmemory_policy", settings.maxmemoryPolicy],
     ["mem_fragmentation_ratio", (resident / Math.max(1, used)).toFixed(2)],
-    ["mem_not_counted_for_evict", clientMemory.bytes],
+    ["mem_not_counted_for_evict", clientMemory.bytes + server.budget.etcdBytes],
     ["mem_history", replica.store.history.bytes],
     ["lazyfree_pending_objects", 0],
     ["mem_clients_slaves", 0],

@@ -1,0 +1,98 @@
+import type { ServerContext } from "../../server/context.ts";
+import type { KeyRange, Watch, Watcher, Watches } from "../../watches/contract.ts";
+
+type Server = Pick<ServerContext, "watches" | "replica" | "etcdDatabase">;
+
+/**
+ * Opens the watches of the etcd API in the database that `etcd-database` selects, whichever one their ranges name.
+ * If the setting changes, they end, and their clients resume in the new database.
+ */
+export class DatabaseWatches implements Watches {
+  readonly #server: Server;
+  readonly #open = new Set<DatabaseWatch>();
+
+  constructor(server: Server) {
+    this.#server = server;
+    server.etcdDatabase.onChange(() => {
+      for (const watch of [...this.#open]) watch.review();
+    });
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  watch(range: KeyRange, fromRevision: number, watcher: Watcher): Watch {
+    const watch = new DatabaseWatch(this.#server, this.#open, range, fromRevision, watcher);
+    this.#open.add(watch);
+    if (!this.#server.etcdDatabase.isPending) watch.review();
+    return watch;
+  }
+}
+
+class DatabaseWatch implements Watch {
+  readonly #server: Server;
+  readonly #open: Set<DatabaseWatch>;
+  readonly #range: KeyRange;
+  readonly #fromRevision: number;
+  readonly #watcher: Watcher;
+  /** The underlying watch; undefined until the cluster has selected a database. */
+  #watch: Watch | undefined;
+  #db = 0;
+
+  constructor(
+    server: Server,
+    open: Set<DatabaseWatch>,
+    range: KeyRange,
+    fromRevision: number,
+    watcher: Watcher,
+  ) {
+    this.#server = server;
+    this.#open = open;
+    this.#range = range;
+    this.#fromRevision = fromRevision;
+    this.#watcher = watcher;
+  }
+
+  get upTo(): number {
+    return this.#isCurrent ? (this.#watch?.upTo ?? 0) : 0;
+  }
+
+  resume(): void {
+    this.#watch?.resume();
+  }
+
+  close(): void {
+    this.#open.delete(this);
+    this.#watch?.close();
+  }
+
+  /** Starts the watch once the database is known. Ends it if the database has changed or cannot be selected. */
+  review(): void {
+    const { isPending, error } = this.#server.etcdDatabase;
+    if (!this.#open.has(this)) return;
+    if (this.#watch === undefined && !isPending) this.#start();
+    else if (this.#watch === undefined ? error !== "" : !this.#isCurrent) {
+      this.close();
+      this.#watcher.ended({ reason: "cut-off", next: this.#fromRevision });
+    }
+  }
+
+  get #isCurrent(): boolean {
+    return this.#db === this.#server.replica.store.etcdDatabase;
+  }
+
+  #start(): void {
+    const watcher = this.#watcher;
+    this.#db = this.#server.replica.store.etcdDatabase;
+    this.#watch = this.#server.watches.watch({ ...this.#range, db: this.#db }, this.#fromRevision, {
+      begun: (revision) => watcher.begun(revision),
+      changed: (batch) => this.#isCurrent && watcher.changed(batch),
+      postpones: () => watcher.postpones?.() === true,
+      ended: (end) => {
+        this.#open.delete(this);
+        watcher.ended(end);
+      },
+    });
+  }
+}

@@ -1,0 +1,115 @@
+import { etcdDatabaseRow } from "../../engine/state/stored-settings.ts";
+import { introducedIn } from "../../engine/version.ts";
+import type { Clock } from "../../platform/clock.ts";
+import type { Logger } from "../../platform/logger.ts";
+import { ReplyError } from "../../protocol/reply.ts";
+import { Call, encodeCall } from "../../replica/caller.ts";
+import type { Replica } from "../../replica/contract.ts";
+import type { Waiter } from "../pause.ts";
+
+export interface EtcdDatabaseParts {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The value of `--etcd-database` on this member. */
+  readonly configured: number;
+}
+
+/**
+ * Proposes this member's `--etcd-database` to a cluster that has not selected a database yet. Unlike other cluster
+ * settings, this one decides the results of log entries, so the stored value always wins over the configured one.
+ */
+export class EtcdDatabase {
+  /**
+   * Whether the cluster may still adopt the configured value. etcd requests then wait, because a single key in
+   * database 0 would prevent that.
+   */
+  isPending: boolean;
+  /** The error of a failed proposal, while the waiting requests are being released to receive it; otherwise "". */
+  error = "";
+  readonly #parts: EtcdDatabaseParts;
+  readonly #listeners: (() => void)[] = [];
+  readonly #held = new Set<Waiter>();
+  #isProposing = false;
+  /** The database that the listeners know. */
+  #notified = 0;
+  #loggedConflict: string | undefined;
+
+  constructor(parts: EtcdDatabaseParts) {
+    this.#parts = parts;
+    this.isPending = parts.configured !== 0;
+  }
+
+  /** Explains why the configured value is not in effect; undefined if it is, or may still be. */
+  get conflict(): string | undefined {
+    const { configured, replica } = this.#parts;
+    const { etcdDatabase } = replica.store;
+    if (configured === 0 || configured === etcdDatabase || !this.#isStored) return undefined;
+    return (
+      `etcd-database is ${configured} on this node, but the cluster serves etcd clients from database ${etcdDatabase}. ` +
+      `Correct the setting, or move all keys of that database with ETCD DATABASE ${configured} MOVE.`
+    );
+  }
+
+  /** Makes a client wait until the proposal has succeeded or failed, then calls its `drain`. */
+  hold(client: Waiter): void {
+    this.#held.add(client);
+  }
+
+  /** Registers a listener for a change of the database, and for the success or failure of the proposal. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Proposes the configured value if necessary, and logs a conflict. The server calls this periodically. */
+  tick(): void {
+    const { replica, configured, logger } = this.#parts;
+    if (replica.trouble?.everything !== undefined) return;
+    this.refresh();
+    const { conflict } = this;
+    if (conflict !== undefined && conflict !== this.#loggedConflict) logger.error(conflict);
+    this.#loggedConflict = conflict;
+    if (configured === 0 || this.#isStored || this.#isProposing) return;
+    // During a rolling upgrade, the command is rejected until the last member has been replaced.
+    if (!this.isPending && !replica.store.settings.isSupported) return;
+    this.#isProposing = true;
+    const args = encodeCall(["ETCD", "DATABASE", configured, "INITIAL"]);
+    new Call(replica, args, {}, (reply) => {
+      this.#isProposing = false;
+      if (reply instanceof ReplyError) this.#onFailure(reply.message);
+    }).submit();
+  }
+
+  /** Must be called when the stored settings may have changed. It can run while a log entry is being applied. */
+  refresh(): void {
+    const { etcdDatabase } = this.#parts.replica.store;
+    if (etcdDatabase === this.#notified && !(this.isPending && this.#isStored)) return;
+    this.#notified = etcdDatabase;
+    if (this.#isStored) this.isPending = false;
+    this.#notify("");
+  }
+
+  get #isStored(): boolean {
+    return this.#parts.replica.store.settings.get(etcdDatabaseRow) !== undefined;
+  }
+
+  #onFailure(error: string): void {
+    const { store, trouble } = this.#parts.replica;
+    // Members of release 0.1.0 serve etcd clients from database 0, so this one must too.
+    const isUpgrading = store.version >= introducedIn.history && !store.settings.isSupported;
+    if (isUpgrading && trouble === undefined) this.isPending = false;
+    this.#notify(this.isPending ? error : "");
+  }
+
+  /** Notifies in the next event loop iteration, since clients must not submit commands while an entry is applied. */
+  #notify(error: string): void {
+    this.#parts.clock.nextTurn(() => {
+      const held = [...this.#held];
+      this.#held.clear();
+      this.error = error;
+      for (const client of held) client.drain();
+      for (const listener of this.#listeners) listener();
+      this.error = "";
+    });
+  }
+}

@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { flood, info } from "../support/server/cache-load.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+
+/** The setting `etcd-database` on a single node. */
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const everything = { key: Buffer.alloc(1), range_end: Buffer.alloc(1) };
+const noSpace = { code: 8, message: /database space exceeded/ };
+
+function put(etcd: GrpcClient, key: string, more: Draft<"PutRequest"> = {}) {
+  return etcd.call("KV/Put", ["PutRequest", { key: bytes(key), ...more }], "PutResponse");
+}
+
+function grant(etcd: GrpcClient, ID: bigint) {
+  return etcd.call("Lease/LeaseGrant", ["LeaseGrantRequest", { ID, TTL: 600n }], "LeaseGrantResponse");
+}
+
+async function list(etcd: GrpcClient) {
+  const request = { ...everything, keys_only: true };
+  return (await etcd.call("KV/Range", ["RangeRequest", request], "RangeResponse")).kvs;
+}
+
+async function countAlarms(etcd: GrpcClient): Promise<number> {
+  return (await etcd.call("Maintenance/Alarm", ["AlarmRequest", {}], "AlarmResponse")).alarms.length;
+}
+
+test("keys, watches, locks and hashes of etcd clients are in their own database", async () => {
+  await using front = await Front.start({ etcdDatabase: 15 });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const watch = etcd.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  watch.send({ create_request: everything });
+  assert.ok((await watch.next()).value!.created);
+  await redis.call("SET", "cached", "1");
+  for (const id of [1n, 2n]) await grant(etcd, id);
+  const lock = (lease: bigint) =>
+    etcd.call("v3lockpb.Lock/Lock", ["LockRequest", { name: bytes("job"), lease }], "LockResponse");
+  await lock(1n);
+  const second = lock(2n);
+  const seen: string[] = [];
+  while (seen.length < 2) for (const { kv } of (await watch.next()).value!.events) seen.push(String(kv!.key));
+  assert.deepEqual(seen, ["job/1", "job/2"]);
+  watch.cancel();
+
+  const hash = async () =>
+    (await etcd.call("Maintenance/HashKV", ["HashKVRequest", {}], "HashKVResponse")).hash;
+  const before = await hash();
+  for (const command of [["MULTI"], ["SELECT", 15], ["FLUSHALL"], ["SWAPDB", 15, 0]])
+    await redis.call(...command);
+  assert.match(String(await redis.call("EXEC")), /^OK,OK,.*reserved by etcd-database/);
+  assert.equal(await redis.call("DBSIZE"), 2);
+  assert.equal(await hash(), before);
+  assert.deepEqual(await redis.call("CONFIG", "GET", "etcd-database"), ["etcd-database", "15"]);
+  assert.equal(front.redis.server.replica.store.history.firstKnown(0), 0, "database 0 has no history");
+
+  await etcd.call("Lease/LeaseRevoke", ["LeaseRevokeRequest", { ID: 1n }], "HeaderOnly");
+  assert.equal(String((await second).key), "job/2");
+});
+
+for (const maxmemoryPolicy of ["noeviction", "allkeys-lru", "volatile-ttl"]) {
+  test(`a full cache and etcd clients do not use each other's memory under ${maxmemoryPolicy}`, async () => {
+    const maxmemoryBytes = 4_000_000;
+    await using front = await Front.start({ etcdDatabase: 15, maxmemoryBytes, maxmemoryPolicy });
+    await using etcd = await GrpcClient.connect(front.port);
+    using redis = await RawClient.connect(front.redis.port);
+    const value = Buffer.alloc(50_000, "v");
+    const errors = await flood(redis, 120, (i) => ["SET", `k${i}`, String(value)]);
+    assert.equal(errors.length > 0, maxmemoryPolicy !== "allkeys-lru");
+    const cached = Number(await redis.call("DBSIZE"));
+
+    await grant(etcd, 7n);
+    for (let i = 0; i < 8; i++) await put(etcd, `object${i}`, { value: Buffer.alloc(1_000_000), lease: 7n });
+    assert.equal(await countAlarms(etcd), 0);
+    assert.ok((await info(redis, "mem_not_counted_for_evict")) > 8_000_000);
+    await flood(redis, 120, (i) => ["SET", `more${i}`, String(value)]);
+    assert.ok(Number(await redis.call("DBSIZE")) > cached / 2);
+    assert.equal((await list(etcd)).length, 8);
+    await redis.call("FLUSHALL");
+    assert.equal(await redis.call("SET", "k", "v"), "OK");
+  });
+}
+
+test("etcd-quota rejects puts and lease grants until keys are deleted, and does not affect Redis clients", async () => {
+  await using front = await Front.start({ etcdDatabase: 1, etcdQuotaBytes: 2_500_000 });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const value = Buffer.alloc(1_000_000);
+  for (const key of ["a", "b", "c"]) await put(etcd, key, { value });
+  await assert.rejects(put(etcd, "d"), noSpace);
+  await assert.rejects(grant(etcd, 1n), noSpace);
+  assert.equal(await countAlarms(etcd), 1);
+  assert.equal(await redis.call("SET", "cached", Buffer.alloc(5_000_000)), "OK");
+  const { dbSizeInUse } = await etcd.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
+  assert.ok(dbSizeInUse > 3_000_000 && dbSizeInUse < 4_000_000, `${dbSizeInUse} bytes are in use`);
+
+  await etcd.call("KV/DeleteRange", ["DeleteRangeRequest", { key: bytes("a") }], "DeleteRangeResponse");
+  assert.equal(await countAlarms(etcd), 0);
+  await put(etcd, "d", { value });
+  await redis.call("CONFIG", "SET", "etcd-quota", "0");
+  await put(etcd, "e", { value });
+});
+
+test("moving the keys preserves their revisions and leases, and makes watchers list them again", async () => {
+  await using front = await Front.start();
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  await grant(etcd, 7n);
+  await put(etcd, "leased", { lease: 7n });
+  await put(etcd, "object");
+  const start_revision = (await put(etcd, "object")).header!.revision + 1n;
+  const before = await list(etcd);
+  const watch = etcd.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  // A watch of a future revision is not affected by a compaction, and would stay in database 0.
+  watch.send({ create_request: { ...everything, start_revision: start_revision + 100n } });
+  assert.ok((await watch.next()).value!.created);
+
+  assert.match(String(await redis.call("CONFIG", "SET", "etcd-database", 15)), /ETCD DATABASE 15 MOVE/);
+  assert.equal(await redis.call("ETCD", "DATABASE", 15, "MOVE"), "OK");
+  await assert.rejects(watch.next(), { code: 14 });
+  await redis.call("FLUSHALL");
+  assert.deepEqual(await list(etcd), before);
+  const resumed = etcd.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  resumed.send({ create_request: { ...everything, start_revision } });
+  assert.ok((await resumed.next()).value!.created);
+  assert.ok((await resumed.next()).value!.compact_revision >= start_revision);
+  resumed.cancel();
+  await etcd.call("Lease/LeaseRevoke", ["LeaseRevokeRequest", { ID: 7n }], "HeaderOnly");
+  assert.deepEqual(await list(etcd), before.slice(1));
+});
