@@ -26,6 +26,7 @@ const originalLimits = {
   keyPatternBytesMax: 1_024,
   spareGlobSteps: 0,
   dumpElementsMax: 100_000,
+  etcdResponseBytesMax: 134_217_728,
 };
 
 /** Limits of the same versions that no longer exist. The work limits and the size of a reply replaced them. */

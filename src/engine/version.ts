@@ -36,6 +36,11 @@ export const introducedIn = {
    * Redis 8 commands. Release 0.2.0.
    */
   productionSizes: 8,
+  /**
+   * etcd requests may delete any number of keys, and revoking a lease deletes all its keys in one revision.
+   * Release 0.2.0.
+   */
+  largeEtcdRequests: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

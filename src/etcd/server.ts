@@ -245,6 +245,11 @@ export class EtcdServer implements CallHost {
       isUnauthenticated: () => client.isUnauthenticated,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
+      // Resuming executes reads, which must not happen in the middle of sending or of another command.
+      congestionChanged: (one) => {
+        if (one.isCongested) client.setCongested(true);
+        else this.clock.nextTurn(() => client.setCongested(one.isCongested));
+      },
       failed: (one) => void this.#server.clock.after(limits.shutdownMsMax, () => one.destroy()),
       closed: (one) => void this.#grpc.delete(one),
     });
@@ -276,6 +281,8 @@ export class EtcdServer implements CallHost {
     this.#gate.poll();
     this.#services.health.poll();
     this.#guard.enforce();
+    const nowMs = this.clock.monotonicMs();
+    for (const connection of this.#grpc) connection.checkProgress(nowMs);
     const { changes } = this.#server.replica.store.users;
     if (changes !== this.#reviewedAt) for (const call of this.longCalls) this.review(call);
     this.#reviewedAt = changes;

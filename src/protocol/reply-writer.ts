@@ -295,6 +295,21 @@ export class ReplyWriter {
     return true;
   }
 
+  /** Writes the concatenation of `parts` as one bulk string. They must not be modified afterwards. */
+  bulkOfParts(parts: readonly Buffer[]): void {
+    const size = parts.reduce((bytes, { length }) => bytes + length, 0);
+    const { mayLend } = this;
+    this.bulkBytes += size + bytesAroundBulk;
+    if (this.muted || !this.#reserve(mayLend ? 64 : size + 32)) return;
+    this.#header(36, size);
+    for (const bytes of parts) {
+      if (mayLend) this.#lent.push({ at: this.length, bytes });
+      else this.raw(bytes);
+    }
+    if (mayLend) this.lentBytes += size;
+    this.#crlf();
+  }
+
   /** Writes a latin1 string (one character per byte) as a bulk string. */
   bulkText(text: string): void {
     const size = text.length;

@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
 import type { Engine } from "../engine/engine.ts";
 import { applyTransaction } from "../engine/executor/apply-transaction.ts";
 import { engineVersionMax } from "../engine/version.ts";
@@ -56,7 +57,7 @@ export class MemoryReplica implements Replica {
     engine.raiseVersion(engineVersionMax);
     this.#time = new ClusterTime(clock, engine, true);
     this.pauses = new Pauses({ clock, toleranceMs: 5 * tickMs, commandMsMax: () => commandMsMaxOf(engine) });
-    this.#longReads = new LongReads(clock, () => this.#refreshTime());
+    this.#longReads = new LongReads(engine, clock, () => this.#refreshTime());
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
       id: "memory",
@@ -123,10 +124,11 @@ export class MemoryReplica implements Replica {
 
   /**
    * Handles a command while a write that spans several event loop iterations is running. Reads see the state
-   * before that write, and other commands wait for it.
+   * before that write if it is still available, and other commands wait.
    */
   #submitDuringLongWrite({ command, args, db, origin }: Request): Verdict {
-    if (command.route === "read" && !mayWait(command, args) && !this.#longWrite.isOf(origin)) {
+    const mustWait = this.#longWrite.isOf(origin) || waitsForLongWrite(this.#engine, command, db);
+    if (command.route === "read" && !mayWait(command, args) && !mustWait) {
       const { out } = origin;
       const before = out.length;
       const rest = this.#engine.executor.read(command, args, db, out, this.#time.estimate());

@@ -91,7 +91,7 @@ export class WatchHub implements Watches {
     this.#isRunScheduled = true;
     this.#parts.clock.nextTurn(() => {
       this.#isRunScheduled = false;
-      if (this.#parts.isLoading()) return;
+      if (this.#parts.isLoading() || this.#parts.reader.isIncomplete) return;
       let hasBacklog = false;
       for (const [db, feed] of this.#feeds) {
         if (feed.watches.size === 0) this.#feeds.delete(db);

@@ -4,8 +4,10 @@ import http2 from "node:http2";
 import { test } from "node:test";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 test("a client that does not read its responses gets an error and is disconnected", async () => {
+  using _ = lowerLimits({ etcdStalledMsMax: 100 });
   await using front = await Front.start();
   await using client = await GrpcClient.connect(front.port);
   const value = Buffer.alloc(1_400_000, "x");

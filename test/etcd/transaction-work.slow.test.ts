@@ -3,10 +3,12 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { ProtobufReader } from "../../src/base/protobuf.ts";
 import { uncounted } from "../../src/engine/costs.ts";
-import { holds } from "../../src/engine/etcd/compare.ts";
+import { holdsForRange } from "../../src/engine/etcd/compare.ts";
 import { evaluateRanges } from "../../src/engine/etcd/range-compares.ts";
+import { RangeReader, sliceBudget } from "../../src/engine/etcd/range-reader.ts";
 import { readTransaction } from "../../src/engine/etcd/requests.ts";
 import { etcdRefusalWhileUpgrading } from "../../src/engine/etcd/upgrade-check.ts";
+import { withoutPauses } from "../../src/engine/executor/long/budget.ts";
 import { encodeArguments } from "../../src/engine/executor/transaction.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
@@ -112,9 +114,10 @@ test("range comparisons give the same results together as one by one", () => {
     });
     const message = encoded("TxnRequest", { compare });
     const request = readTransaction(new ProtobufReader().open(message, 0, message.length));
-    const together = evaluateRanges(c.engine, request, uncounted);
+    const reader = new RangeReader(c.engine, 0, uncounted, sliceBudget(0));
+    const together = withoutPauses(evaluateRanges(reader, request));
     for (const each of request.compares) {
-      assert.equal(together.get(each), holds(c.engine, each, uncounted), JSON.stringify(each));
+      assert.equal(together.get(each), withoutPauses(holdsForRange(reader, each)), JSON.stringify(each));
       results.add(`${each.target} ${each.result} ${together.get(each)}`);
     }
   }

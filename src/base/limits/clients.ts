@@ -51,8 +51,13 @@ export const clientLimits = {
    * Redis.
    */
   outputBytesMax: 1_073_741_824, // 1 GiB
-  /** An etcd client with more unsent response bytes than this is disconnected. */
+  /**
+   * While an etcd connection has more unsent response bytes than this, its further reads wait. It is closed
+   * if the client then reads nothing for `etcdStalledMsMax`.
+   */
   etcdOutputBytesMax: 268_435_456, // 256 MiB
+  /** Long enough for a client to decode a response of the maximum size before it reads the next one. */
+  etcdStalledMsMax: 30_000,
   /**
    * Default output buffer limits for Pub/Sub clients, as in Redis. A client is disconnected immediately above
    * the hard limit, or after staying above the soft limit for `messageOutputMsMax`.

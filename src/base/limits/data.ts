@@ -49,6 +49,8 @@ export const dataLimits = {
   lcsCellsMax: 134_217_728, // 2^27
   /** Maximum number of keys that KEYS and SCAN visit per time slice (about 2 ms of work). */
   keysPerSlice: 10_000,
+  /** The number of keys added to the ordered key index per time slice, which takes about 5 ms. */
+  keysOrderedPerSlice: 3_000,
   /**
    * Maximum length of a glob pattern in PSUBSCRIBE, PUBSUB and COMMAND LIST. Matching all command names
    * against a worst-case pattern of this length takes under 10 ms.
@@ -115,8 +117,18 @@ export const dataLimits = {
    * connection's output buffer limit.
    */
   listingBytesMax: 536_870_912, // 512 MiB
-  /** Maximum size of the response to one etcd request. Clients read larger ranges in pages. */
-  etcdResponseBytesMax: 134_217_728, // 128 MiB
+  /**
+   * Maximum size of the response to one etcd request. As in etcd, it is the largest gRPC message, less room
+   * for the headers.
+   */
+  etcdResponseBytesMax: 2_147_418_112, // 2 GiB - 64 KiB
+  /** The size of the parts in which a large etcd response is built and sent. */
+  etcdPartOfResponseBytes: 1_048_576, // 1 MiB
+  /**
+   * The work of one time slice of an etcd request, in short elements. It covers 5,000 keys or 4 MB, so that
+   * a page of a Kubernetes list needs only one.
+   */
+  etcdElementsPerSlice: 10_000,
   /**
    * Maximum number of elements that SINTER, ZUNION and similar commands process without yielding (2 to 5 ms
    * of work).

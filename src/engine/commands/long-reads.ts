@@ -16,12 +16,25 @@ export function readsAllKeys({ keyspaces }: State, { id }: Command, db: number):
   return known?.isLong === true;
 }
 
+/** Whether a read must wait, because it could see some changes of a long write but not all. */
+export function waitsForLongWrite({ partlyWritten }: State, command: Command, db: number): boolean {
+  if (partlyWritten === 0) return false;
+  // Scripts and etcd requests may read a database other than the selected one.
+  return (
+    ((partlyWritten >>> db) & 1) !== 0 ||
+    command.group === "scripting" ||
+    command.fullName.startsWith("etcd|")
+  );
+}
+
 /**
  * Predicts whether a queued read will run in time slices because it visits all keys or many elements of large
  * collections. Commands without `isLong` cannot be predicted: the job runner decides when they execute.
  */
 export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
-  const isLong = commandsById[command.id]?.isLong;
+  const known = commandsById[command.id];
+  if (known?.isLongRequest !== undefined) return known.isLongRequest(state, args);
+  const isLong = known?.isLong;
   if (typeof isLong !== "function") return readsAllKeys(state, command, db);
   const keyspace = state.keyspaces[db]!;
   const { keyCount, lastKey } = command;

@@ -1,33 +1,35 @@
-import type { Spend } from "../costs.ts";
-import { forEachKey } from "../state/history/key-range.ts";
+import type { Steps } from "../executor/long/budget.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { keyRangeOf } from "./range.ts";
+import type { RangeReader } from "./range-reader.ts";
 import type { Compare } from "./requests.ts";
 
 /** One side of a comparison: a version or a revision, or the bytes of a value or a lease ID. */
 export type Operand = number | Buffer;
 
 /**
- * Whether a comparison of an etcd transaction holds. A comparison on a key range must hold for every key in
- * it. A missing key has version 0 and revisions 0, but no value, so a comparison of its value never holds.
+ * Whether the comparison of a single key holds. A missing key has version 0 and revisions 0, but no value, so
+ * a comparison of its value never holds.
  */
-export function holds(state: State, compare: Compare, spend: Spend): boolean {
-  const { key, rangeEnd } = compare;
+export function holdsForKey(state: State, compare: Compare): boolean {
+  const { key } = compare;
   const keyspace = state.etcdKeyspace;
-  if (rangeEnd === undefined) {
-    present.readRecord(keyspace, keyspace.find(key, 0, key.length));
-    return isTrue(compare, present);
-  }
+  present.readRecord(keyspace, keyspace.find(key, 0, key.length));
+  return isTrue(compare, present);
+}
+
+/** Whether a comparison holds for every key of its range. An empty range is compared like a missing key. */
+export function* holdsForRange(reader: RangeReader, compare: Compare): Steps<boolean> {
   let isAny = false;
   let areAll = true;
   const visit = (_key: unknown, version: KeyVersion): boolean => {
-    spend(compare.bytes.length);
+    reader.spend(compare.bytes.length);
     isAny = true;
     areAll = isTrue(compare, version);
     return areAll;
   };
-  forEachKey(keyspace, keyRangeOf(key, rangeEnd), false, visit, spend);
+  yield* reader.forEach(keyRangeOf(compare.key, compare.rangeEnd), false, visit);
   return isAny ? areAll : isTrue(compare, absent);
 }
 

@@ -21,7 +21,30 @@ const codes = {
   resourceExhausted: 8,
   failedPrecondition: 9,
   outOfRange: 11,
+  unavailable: 14,
 } as const;
+
+/** A response, or the data that must be sorted for it, has exceeded `bytesMax`. */
+export class ResponseTooLarge extends EtcdFault {
+  constructor(bytesMax: number) {
+    const mib = Math.round(bytesMax / 2 ** 20);
+    super(
+      "resourceExhausted",
+      `the response is larger than ${mib} MiB: set a limit and read the range in pages`,
+    );
+  }
+}
+
+/** The writes of a request were applied, but its response could not be built. */
+export class AppliedFault extends EtcdFault {
+  constructor(cause: EtcdFault) {
+    const reason = cause instanceof ResponseTooLarge ? "is too large" : "could not be completed";
+    super(
+      "resourceExhausted",
+      `the request was applied, but its response ${reason}: read the keys separately`,
+    );
+  }
+}
 
 export const compacted = (): EtcdFault =>
   new EtcdFault("outOfRange", "mvcc: required revision has been compacted");

@@ -28,3 +28,6 @@ export function writeKeyValue(
   if (lease !== undefined) writer.int64(6, viewOf(lease).getInt32(0), viewOf(lease).getInt32(4));
   writer.end(begin);
 }
+
+/** Memory overhead in bytes per key during sorting. Also an upper bound for its overhead in a response. */
+export const keyOverheadBytes = 200;

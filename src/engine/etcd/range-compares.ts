@@ -1,9 +1,9 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
-import { type Spend, stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
-import { forEachKey } from "../state/history/key-range.ts";
-import type { State } from "../state/state.ts";
+import { stepsPerCompareBound, stepsPerComparedNumber, stepsPerComparedValue } from "../costs.ts";
+import type { Steps } from "../executor/long/budget.ts";
 import { absent, actualOf, expectedOf, isTrue, type Operand, orderOf, targetOf } from "./compare.ts";
 import { keyRangeOf } from "./range.ts";
+import type { RangeReader } from "./range-reader.ts";
 import type { Compare, TransactionRequest } from "./requests.ts";
 
 /**
@@ -14,11 +14,11 @@ import type { Compare, TransactionRequest } from "./requests.ts";
  *     compare A   ├─────────┤
  *     compare B        ├──────────────┤
  */
-export function evaluateRanges(
-  state: State,
+export function* evaluateRanges(
+  reader: RangeReader,
   request: TransactionRequest,
-  spend: Spend,
-): Map<Compare, boolean> {
+): Steps<Map<Compare, boolean>> {
+  const { spend } = reader;
   const results = new Map<Compare, boolean>();
   const columns = new Map<number, Column>();
   const bounds: Bound[] = [];
@@ -46,20 +46,14 @@ export function evaluateRanges(
     }
     if (open.size === 0 || key === undefined) continue;
     const range = { from: key, to: bounds[segment + 1]!.key };
-    forEachKey(
-      state.etcdKeyspace,
-      range,
-      false,
-      (_, version) => {
-        for (const [target, column] of columns) {
-          const actual = actualOf(target, version);
-          spend(typeof actual === "number" ? stepsPerComparedNumber : stepsPerComparedValue + actual.length);
-          column.add(segment, actual);
-        }
-        return true;
-      },
-      spend,
-    );
+    yield* reader.forEach(range, false, (_, version) => {
+      for (const [target, column] of columns) {
+        const actual = actualOf(target, version);
+        spend(typeof actual === "number" ? stepsPerComparedNumber : stepsPerComparedValue + actual.length);
+        column.add(segment, actual);
+      }
+      return true;
+    });
   }
   return results;
 }

@@ -5,7 +5,8 @@ import type { State } from "../state/state.ts";
 import { RowKey } from "../state/tables/row-key.ts";
 import { Rows, tables } from "../state/tables/tables.ts";
 import { Span } from "../storage/trees/item.ts";
-import { keyOverheadBytes, keyRangeOf } from "./range.ts";
+import { keyOverheadBytes } from "./key-value.ts";
+import { keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
 
 /**

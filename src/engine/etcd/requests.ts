@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { ProtobufReader } from "../../base/protobuf.ts";
 import { viewOf } from "../../base/words.ts";
+import type { KeyVersion } from "../state/history/key-version.ts";
 import type { LeaseId } from "../state/leases.ts";
 import { EtcdFault, noKey, tooManyOperations } from "./fault.ts";
 
@@ -26,6 +27,23 @@ export interface RangeRequest {
   modifiedMax: number;
   createdMin: number;
   createdMax: number;
+}
+
+/** The `sortOrder` of a descending range. */
+export const descending = 2;
+
+/** Whether a range selects keys by their revisions. */
+export function isFiltered({ modifiedMin, modifiedMax, createdMin, createdMax }: RangeRequest): boolean {
+  return modifiedMin !== 0 || modifiedMax !== 0 || createdMin !== 0 || createdMax !== 0;
+}
+
+/** Whether a version of a key passes the revision filters of a range. */
+export function isWanted(request: RangeRequest, { created, modified }: KeyVersion): boolean {
+  const { modifiedMin, modifiedMax, createdMin, createdMax } = request;
+  if (modifiedMin !== 0 && modified < modifiedMin) return false;
+  if (modifiedMax !== 0 && modified > modifiedMax) return false;
+  if (createdMin !== 0 && created < createdMin) return false;
+  return createdMax === 0 || created <= createdMax;
 }
 
 export interface PutRequest {

@@ -1,10 +1,10 @@
-import { limits } from "../../base/limits.ts";
-import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerWalkedKey } from "../costs.ts";
+import type { Steps } from "../executor/long/budget.ts";
 import type { State } from "../state/state.ts";
 import { checkRevision, writeRange } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";
+import type { ResponseWriter } from "./response.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
 /**
@@ -19,7 +19,7 @@ export class InexactReply extends Error {}
  */
 export class TransactionRanges {
   readonly #state: State;
-  readonly #writer: ProtobufWriter;
+  readonly #writer: ResponseWriter;
   readonly #meter: WorkMeter;
   readonly #maySkip: boolean;
   #replies: Map<string, Buffer> | undefined;
@@ -31,7 +31,7 @@ export class TransactionRanges {
    * `maySkip` allows skipping range reads. Set it only if the reply is unused and no work limit applies, as
    * when a log entry of release 0.1.0 is replayed.
    */
-  constructor(state: State, writer: ProtobufWriter, meter: WorkMeter, maySkip: boolean) {
+  constructor(state: State, writer: ResponseWriter, meter: WorkMeter, maySkip: boolean) {
     this.#state = state;
     this.#writer = writer;
     this.#meter = meter;
@@ -39,11 +39,11 @@ export class TransactionRanges {
   }
 
   /** Writes the fields of a RangeResponse. `revision` includes the transaction's writes so far. */
-  answer(request: RangeRequest, revision: number): void {
+  *answer(request: RangeRequest, revision: number): Steps {
     const writer = this.#writer;
     const { spend } = this.#meter;
     if (request.rangeEnd === undefined) {
-      writeRange(this.#state, request, revision, writer, { spend });
+      yield* writeRange(this.#state, request, revision, writer, { spend });
       return;
     }
     const { key, rangeEnd, ...options } = request;
@@ -54,10 +54,10 @@ export class TransactionRanges {
       spend(known.length);
       writer.raw(known);
     } else if (!this.#skip(request, revision)) {
-      const start = writer.length;
-      writeRange(this.#state, request, revision, writer, { spend });
-      if (writer.length - start <= cachedBytesMax)
-        this.#replies.set(name, Buffer.from(writer.buffer.subarray(start, writer.length)));
+      const start = writer.size;
+      yield* writeRange(this.#state, request, revision, writer, { spend, budget: this.#meter.budget });
+      const reply = writer.size - start <= cachedBytesMax ? writer.copyFrom(start) : undefined;
+      if (reply !== undefined) this.#replies.set(name, reply);
     }
   }
 
@@ -72,7 +72,7 @@ export class TransactionRanges {
 
   /** Throws InexactReply if the skipped ranges may have made the reply too long. */
   checkSkipped(): void {
-    if (this.#skippedBytes > 0 && this.#writer.length + this.#skippedBytes > limits.etcdResponseBytesMax)
+    if (this.#skippedBytes > 0 && this.#writer.size + this.#skippedBytes > this.#writer.bytesMax)
       throw new InexactReply();
   }
 
@@ -84,12 +84,12 @@ export class TransactionRanges {
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);
     const { matching, reply } = this.#bounds.of(request);
-    if (matching > limits.etcdResponseBytesMax) return false;
+    if (matching > this.#writer.bytesMax) return false;
     checkRevision(state, request.revision, revision);
     this.#skippedBytes += reply;
     return true;
   }
 }
 
-/** Maximum bytes of a cached range reply. Few larger ones fit within `limits.etcdResponseBytesMax` anyway. */
+/** Maximum bytes of a cached range reply. Copying a larger one costs about as much as reading it again. */
 const cachedBytesMax = 1_048_576;

@@ -1,18 +1,20 @@
-import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerCommand } from "../costs.ts";
-import { countRecords } from "../state/history/key-range.ts";
+import type { Steps } from "../executor/long/budget.ts";
+import { buildOrder } from "../state/history/key-range.ts";
 import type { State } from "../state/state.ts";
-import { holds } from "./compare.ts";
-import { checkLength, checkRevision, keyRangeOf } from "./range.ts";
+import { holdsForKey, holdsForRange } from "./compare.ts";
+import { checkRevision } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";
+import { RangeReader } from "./range-reader.ts";
 import type { Compare, Operation, TransactionRequest } from "./requests.ts";
+import type { ResponseWriter } from "./response.ts";
 import { InexactReply, TransactionRanges } from "./transaction-ranges.ts";
 import type { EtcdWrites } from "./writes.ts";
 
 /** Executes a TxnRequest: evaluates all comparisons, checks the chosen operations, then applies all of them or none. */
 export class EtcdTransaction {
   readonly #state: State;
-  readonly #writer: ProtobufWriter;
+  readonly #writer: ResponseWriter;
   readonly #writes: EtcdWrites;
   readonly #root: TransactionRequest;
   /** Maps the transaction, and each nested one in a taken branch, to whether its comparisons hold. */
@@ -24,96 +26,105 @@ export class EtcdTransaction {
   #rangeResults: Map<Compare, boolean> | undefined;
   /** Steps (units of CPU cost, see ../costs.ts) spent so far on evaluating range comparisons one by one. */
   #comparedSteps = 0;
+  /** Whether a taken branch has a put or a delete. */
+  #hasWrites = false;
 
-  constructor(state: State, writer: ProtobufWriter, writes: EtcdWrites, request: TransactionRequest) {
+  constructor(state: State, writer: ResponseWriter, writes: EtcdWrites, request: TransactionRequest) {
     this.#state = state;
     this.#writer = writer;
     this.#writes = writes;
     this.#root = request;
   }
 
-  /** Writes the fields of TxnResponse, which may be incomplete if `isMuted`. Throws EtcdFault and changes nothing on failure. */
-  execute(isMuted: boolean): void {
+  /**
+   * Writes the fields of TxnResponse, which may be incomplete if `isMuted`. Throws EtcdFault and changes nothing on failure,
+   * unless it is an AppliedFault.
+   */
+  *execute(isMuted: boolean): Steps {
     const state = this.#state;
-    this.#decide(this.#root);
+    yield* this.#decide(this.#root);
     // Puts are checked before ranges, as in etcd, so that a client gets the same error.
     for (const taken of this.#branches.keys())
-      for (const { kind, request } of this.#operationsOf(taken)) {
-        if (kind !== "range") continue;
-        checkRevision(state, request.revision, state.revision);
-        // Counting the range builds the ordered key index. Do it before the first write, since a rollback
-        // would discard the index.
-        if (request.rangeEnd !== undefined)
-          countRecords(state.etcdKeyspace, keyRangeOf(request.key, request.rangeEnd));
-      }
-    const start = this.#writer.length;
+      for (const { kind, request } of this.#operationsOf(taken))
+        if (kind === "range") checkRevision(state, request.revision, state.revision);
     try {
-      this.#applyAll(isMuted && !this.#writes.meter.isLimited);
+      yield* this.#applyAll(isMuted && !this.#writes.meter.isLimited);
     } catch (error) {
       if (!(error instanceof InexactReply)) throw error;
-      this.#writer.length = start;
+      this.#writer.restart();
       this.#writes.changed = false;
-      this.#applyAll(false);
+      yield* this.#applyAll(false);
     }
   }
 
   /** Chooses the branch of a transaction and of those nested in it, and checks the writes there. */
-  #decide(request: TransactionRequest): void {
-    this.#branches.set(
-      request,
-      request.compares.every((compare) => this.#holds(compare)),
-    );
+  *#decide(request: TransactionRequest): Steps {
+    const state = this.#state;
+    let holds = true;
+    for (const compare of request.compares) {
+      this.#writes.meter.spend(stepsPerCommand);
+      holds =
+        compare.rangeEnd === undefined ? holdsForKey(state, compare) : yield* this.#holdsForRange(compare);
+      if (!holds) break;
+    }
+    this.#branches.set(request, holds);
     for (const operation of this.#operationsOf(request)) {
-      if (operation.kind === "put") this.#writes.checkPut(operation.request, true);
-      else if (operation.kind === "delete") this.#writes.checkDelete(operation.request);
-      else if (operation.kind === "transaction") this.#decide(operation.request);
+      if (operation.kind === "transaction") yield* this.#decide(operation.request);
+      else if (operation.kind === "put") this.#writes.checkPut(operation.request, true);
+      // Build the ordered key index before the first write, since a rollback would discard it.
+      else if (operation.request.rangeEnd !== undefined) yield* buildOrder(state.etcdKeyspace);
+      if (operation.kind === "delete") this.#writes.checkDelete(operation.request);
+      if (operation.kind === "put" || operation.kind === "delete") this.#hasWrites = true;
     }
   }
 
-  #holds(compare: Compare): boolean {
+  *#holdsForRange(compare: Compare): Steps<boolean> {
     const { meter } = this.#writes;
-    meter.spend(stepsPerCommand);
-    if (compare.rangeEnd === undefined) return holds(this.#state, compare, meter.spend);
+    yield* buildOrder(this.#state.etcdKeyspace);
+    const reader = new RangeReader(this.#state, 0, meter.spend, meter.budget);
     if (this.#comparedSteps > separateStepsMax) {
-      this.#rangeResults ??= evaluateRanges(this.#state, this.#root, meter.spend);
+      this.#rangeResults ??= yield* evaluateRanges(reader, this.#root);
       return this.#rangeResults.get(compare)!;
     }
     const before = meter.steps;
-    const result = holds(this.#state, compare, meter.spend);
+    const result = yield* holdsForRange(reader, compare);
     this.#comparedSteps += meter.steps - before;
     return result;
   }
 
-  #applyAll(maySkip: boolean): void {
+  #applyAll(maySkip: boolean): Steps {
     const ranges = new TransactionRanges(this.#state, this.#writer, this.#writes.meter, maySkip);
-    this.#state.atomically(() => this.#apply(this.#root, ranges));
+    const steps = this.#apply(this.#root, ranges);
+    return this.#hasWrites ? this.#writes.execute(steps) : steps;
   }
 
-  #apply(request: TransactionRequest, ranges: TransactionRanges): void {
+  *#apply(request: TransactionRequest, ranges: TransactionRanges): Steps {
     const writer = this.#writer;
+    const writes = this.#writes;
     writer.boolean(2, this.#branches.get(request)!);
     for (const operation of this.#operationsOf(request)) {
       const response = writer.begin(3);
       const inner = writer.begin(fieldOf[operation.kind]);
-      this.#applyOne(operation, ranges);
-      checkLength(writer);
-      ranges.checkSkipped();
-      // Charge for the response's bytes: closing a protobuf message moves them, once per nesting level.
-      this.#writes.meter.spend(stepsPerCommand + ((writer.length - response) >>> 1));
+      if (operation.kind === "put") ranges.changed(writes.put(operation.request));
+      else if (operation.kind === "transaction") yield* this.#apply(operation.request, ranges);
+      else if (operation.kind === "delete" && (yield* writes.delete(operation.request)) > 0) ranges.changed();
+      if (!writes.isResponding) continue;
+      try {
+        if (operation.kind === "range") yield* ranges.answer(operation.request, writes.revision);
+        writer.checkSize();
+        ranges.checkSkipped();
+        // Charge for the response's bytes: closing a protobuf message moves them, once per nesting level.
+        writes.meter.spend(stepsPerCommand + ((writer.size - response) >>> 1));
+      } catch (error) {
+        writes.responseFailed(error);
+      }
       const header = writer.begin(1);
       // etcd omits the revision from the header of a nested transaction.
-      if (operation.kind !== "transaction") writer.number(3, this.#writes.revision);
+      if (operation.kind !== "transaction") writer.number(3, writes.revision);
       writer.end(header);
       writer.end(inner);
       writer.end(response);
     }
-  }
-
-  #applyOne(operation: Operation, ranges: TransactionRanges): void {
-    if (operation.kind === "put") ranges.changed(this.#writes.put(operation.request));
-    else if (operation.kind === "range") ranges.answer(operation.request, this.#writes.revision);
-    else if (operation.kind === "transaction") this.#apply(operation.request, ranges);
-    else if (this.#writes.delete(operation.request) > 0) ranges.changed();
   }
 
   #operationsOf(request: TransactionRequest): readonly Operation[] {

@@ -1,16 +1,19 @@
 import { limits } from "../../base/limits.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../base/protobuf.ts";
+import { ProtobufError, ProtobufReader } from "../../base/protobuf.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { type Spend, stepsPerLegacyOperation } from "../costs.ts";
+import { withoutPauses } from "../executor/long/budget.ts";
 import { forEachWithin } from "../executor/within.ts";
 import type { State } from "../state/state.ts";
 import { introducedIn } from "../version.ts";
-import { holds } from "./compare.ts";
+import { holdsForKey, holdsForRange } from "./compare.ts";
 import { EtcdFault } from "./fault.ts";
 import { writeRange } from "./range.ts";
+import { RangeReader, sliceBudget } from "./range-reader.ts";
 import { checkKey, checkTransaction } from "./request-limits.ts";
-import { readPut, readTransaction, type TransactionRequest } from "./requests.ts";
+import { type Compare, readPut, readTransaction, type TransactionRequest } from "./requests.ts";
+import { ResponseWriter } from "./response.ts";
 import { WorkFault, WorkMeter } from "./work-meter.ts";
 
 /**
@@ -44,7 +47,12 @@ export function etcdRefusalWhileUpgrading(state: State, command: Command, args: 
  * whether `request` is in a branch that executes.
  */
 function measure(state: State, request: TransactionRequest, isTaken: boolean, spend: Spend): void {
-  const succeeds = isTaken && request.compares.every((compare) => holds(state, compare, spend));
+  const reader = new RangeReader(state, 0, spend, sliceBudget());
+  const holds = (compare: Compare): boolean =>
+    compare.rangeEnd === undefined
+      ? holdsForKey(state, compare)
+      : withoutPauses(holdsForRange(reader, compare));
+  const succeeds = isTaken && request.compares.every(holds);
   for (const operations of [request.success, request.failure]) {
     const runs = isTaken && succeeds === (operations === request.success);
     for (const operation of operations) {
@@ -52,7 +60,8 @@ function measure(state: State, request: TransactionRequest, isTaken: boolean, sp
       if (operation.kind === "transaction") measure(state, operation.request, runs, spend);
       if (!runs || operation.kind !== "range" || operation.request.rangeEnd === undefined) continue;
       try {
-        writeRange(state, operation.request, state.revision, new ProtobufWriter(), { spend });
+        const writer = new ResponseWriter().open(state.limits.etcdResponseBytesMax, true);
+        withoutPauses(writeRange(state, operation.request, state.revision, writer, { spend }));
       } catch (error) {
         // Ignore other etcd errors: they depend on the data at the time the entry is applied.
         if (error instanceof WorkFault || !(error instanceof EtcdFault)) throw error;

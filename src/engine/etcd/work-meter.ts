@@ -1,8 +1,10 @@
 import { limits } from "../../base/limits.ts";
 import { type Spend, stepsPerMs } from "../costs.ts";
+import type { Budget } from "../executor/long/budget.ts";
 import type { State } from "../state/state.ts";
 import { introducedIn } from "../version.ts";
 import { EtcdFault } from "./fault.ts";
+import { sliceBudget } from "./range-reader.ts";
 
 /** A request has exceeded its work limit. */
 export class WorkFault extends EtcdFault {
@@ -18,6 +20,7 @@ export class WorkFault extends EtcdFault {
 export class WorkMeter {
   steps = 0;
   readonly #stepsMax: number;
+  #budget: Budget | undefined;
 
   constructor(stepsMax: number) {
     this.#stepsMax = stepsMax;
@@ -30,6 +33,12 @@ export class WorkMeter {
   static of({ version, scriptTime }: State): WorkMeter {
     if (version < introducedIn.containment) return new WorkMeter(Number.POSITIVE_INFINITY);
     return new WorkMeter(Math.max(scriptTime.limitMs * stepsPerMs, limits.etcdWorkMin));
+  }
+
+  /** Decides when the request yields. */
+  get budget(): Budget {
+    this.#budget ??= sliceBudget();
+    return this.#budget;
   }
 
   get isLimited(): boolean {

@@ -1,34 +1,41 @@
 import { limits } from "../../base/limits.ts";
-import type { ProtobufWriter } from "../../base/protobuf.ts";
 import { stepsPerChange } from "../costs.ts";
-import { countRecords, forEachKey } from "../state/history/key-range.ts";
+import { type Steps, withoutPauses } from "../executor/long/budget.ts";
+import { countRecords, forEachKey, forEachRecord, type KeyRange } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { markEtcdKey } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
 import { introducedIn } from "../version.ts";
-import { EtcdFault, noLease } from "./fault.ts";
+import { AppliedFault, EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
-import { checkLength, keyRangeOf } from "./range.ts";
+import { partlyWriting } from "./partly-writing.ts";
+import { keyRangeOf } from "./range.ts";
 import type { DeleteRequest, PutRequest } from "./requests.ts";
+import type { ResponseWriter } from "./response.ts";
 import { WorkMeter } from "./work-meter.ts";
 
 /**
  * Executes the puts and deletes of one request, which share one revision. Validate all of them before
  * executing any.
+ *
+ * A small request executes in one step and is rolled back if it fails. A request that deletes much data
+ * (`isLarge`) executes in time slices and cannot be rolled back, so none of its writes may fail.
  */
 export class EtcdWrites {
   /** Whether the request has changed a key yet. If so, `revision` is the request's new revision. */
   changed = false;
   readonly meter: WorkMeter;
-  /** Number of keys in the ranges that `checkDelete` has validated. */
+  /** Number of keys in the ranges that `checkDelete` has validated, counted once for each range. */
   #toDelete = 0;
-  /** Number of keys that range deletes have removed so far. */
-  #deleted = 0;
+  /** Bytes of those keys and their values. They are counted only until the request is large. */
+  #bytesToDelete = 0;
+  /** Why the response of a large request is incomplete. */
+  #responseFault: EtcdFault | undefined;
   readonly #state: State;
-  readonly #writer: ProtobufWriter;
+  readonly #writer: ResponseWriter;
 
-  constructor(state: State, writer: ProtobufWriter) {
+  constructor(state: State, writer: ResponseWriter) {
     this.#state = state;
     this.#writer = writer;
     this.meter = WorkMeter.of(state);
@@ -37,6 +44,40 @@ export class EtcdWrites {
   /** The store's revision as a reader inside the request sees it. */
   get revision(): number {
     return this.#state.revision + (this.changed ? 1 : 0);
+  }
+
+  /** Whether the deletes that `checkDelete` has validated need several time slices. */
+  get isLarge(): boolean {
+    const isAllowed = this.#state.version >= introducedIn.largeEtcdRequests;
+    return isAllowed && (this.#toDelete > limits.elementsAtOnce || this.#bytesToDelete > deletedBytesAtOnce);
+  }
+
+  /** Whether the response is still needed. It is not once `responseFailed` was called. */
+  get isResponding(): boolean {
+    return this.#responseFault === undefined;
+  }
+
+  /**
+   * Executes the validated writes of a request, which `steps` performs. All of them take effect or none.
+   * Other clients never see a part of them: see `State.partlyWritten`.
+   */
+  *execute(steps: Steps<unknown>): Steps {
+    const state = this.#state;
+    if (!this.isLarge) {
+      state.atomically(() => withoutPauses(steps));
+      return;
+    }
+    yield* partlyWriting(state, 1 << state.etcdDatabase, steps);
+    if (this.#responseFault !== undefined) throw new AppliedFault(this.#responseFault);
+  }
+
+  /**
+   * Handles an error in building the response. A small request fails with it. A large one completes its
+   * writes and then reports it, as etcd does with a response that is too large to send.
+   */
+  responseFailed(error: unknown): void {
+    if (!(this.isLarge && error instanceof EtcdFault)) throw error;
+    this.#responseFault ??= error;
   }
 
   /**
@@ -73,7 +114,7 @@ export class EtcdWrites {
     before.readRecord(keyspace, handle);
     this.#spendOnChange(key, ignoresValue ? before.value.length : value.length);
     named.set(key, 0, key.length);
-    if (wantsPrevious && before.exists) writeKeyValue(this.#writer, 2, named, before);
+    if (wantsPrevious && before.exists && this.isResponding) writeKeyValue(this.#writer, 2, named, before);
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
@@ -83,61 +124,107 @@ export class EtcdWrites {
     return key.length + bytes.length;
   }
 
-  /** Throws EtcdFault if a range has more keys than a request may delete. */
+  /**
+   * Measures a delete. Under engine versions before 8, throws EtcdFault if the request deletes too many
+   * keys.
+   */
   checkDelete({ key, rangeEnd }: DeleteRequest): void {
-    if (rangeEnd === undefined) return;
-    const count = countRecords(this.#state.etcdKeyspace, keyRangeOf(key, rangeEnd));
-    // With the work limit, `delete` enforces the total. Older log entries are limited by the sum over all
-    // ranges, which counts a key once for each range that contains it.
-    this.#toDelete = this.meter.isLimited ? count : this.#toDelete + count;
-    if (this.#toDelete > deletedMax) throw tooManyDeletes(count);
+    if (rangeEnd === undefined || this.isLarge) return;
+    const keyspace = this.#state.etcdKeyspace;
+    const range = keyRangeOf(key, rangeEnd);
+    const count = countRecords(keyspace, range);
+    this.#toDelete += count;
+    if (this.#state.version < introducedIn.largeEtcdRequests) {
+      if (this.#toDelete > oldDeletedMax) throw tooManyDeletes(count);
+    } else if (!this.isLarge) {
+      forEachRecord(keyspace, range, false, true, (each, { value }) => {
+        this.#bytesToDelete += each.length + value.length;
+        return true;
+      });
+    }
   }
 
-  /** Deletes keys, and writes fields of DeleteRangeResponse. Returns the number of keys. May throw after deleting some. */
-  delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): number {
+  /** Deletes keys, and writes the fields of DeleteRangeResponse. Returns the number of keys. */
+  *delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): Steps<number> {
+    const range = rangeEnd === undefined ? undefined : keyRangeOf(key, rangeEnd);
+    if (range !== undefined && this.isLarge) return yield* this.#deleteInSlices(range, wantsPrevious);
     const keyspace = this.#state.etcdKeyspace;
-    const { spend, isLimited } = this.meter;
     const keys: Buffer[] = [];
-    if (rangeEnd === undefined) {
-      if (keyspace.find(key, 0, key.length) !== 0) keys.push(key);
-    } else {
-      forEachKey(keyspace, keyRangeOf(key, rangeEnd), false, (each) => keys.push(each.copy()) > 0, spend);
-      this.#deleted += keys.length;
-      if (isLimited && this.#deleted > deletedMax) throw tooManyDeletes(this.#deleted);
-    }
+    if (range !== undefined)
+      forEachKey(keyspace, range, false, (each) => keys.push(each.copy()) > 0, this.meter.spend);
+    else if (keyspace.find(key, 0, key.length) !== 0) keys.push(key);
     this.#writer.number(2, keys.length);
-    for (const each of keys) {
-      const handle = keyspace.find(each, 0, each.length);
-      before.readRecord(keyspace, handle);
-      this.#spendOnChange(each, 0);
-      if (wantsPrevious) {
-        writeKeyValue(this.#writer, 3, named.set(each, 0, each.length), before);
-        checkLength(this.#writer);
-      }
-      keyspace.remove(handle);
-    }
-    if (keys.length > 0) this.changed = true;
+    for (const each of keys) this.#remove(each, keyspace.find(each, 0, each.length), wantsPrevious);
     return keys.length;
+  }
+
+  /** Also removes the expired keys in the range, so that overlapping ranges do not visit them again. */
+  *#deleteInSlices(range: KeyRange, wantsPrevious: boolean): Steps<number> {
+    const keyspace = this.#state.etcdKeyspace;
+    let deleted = 0;
+    for (let isLast = false; !isLast; ) {
+      const keys: Buffer[] = [];
+      forEachRecord(keyspace, range, false, true, (each) => keys.push(each.copy()) < keysPerLookup);
+      isLast = keys.length < keysPerLookup;
+      for (const key of keys) {
+        const handle = keyspace.locate(key, 0, key.length);
+        const isLive = keyspace.isLive(handle);
+        const valueBytes = this.#remove(key, handle, wantsPrevious && isLive);
+        if (isLive) deleted++;
+        if (this.meter.budget.spend(stepsOfChange(key) + valueBytes)) yield;
+      }
+    }
+    this.#writer.number(2, deleted);
+    return deleted;
+  }
+
+  /** Removes a key. Returns the size of its value. */
+  #remove(key: Buffer, handle: number, wantsPrevious: boolean): number {
+    const keyspace = this.#state.etcdKeyspace;
+    before.readRecord(keyspace, handle);
+    this.#spendOnChange(key, 0);
+    if (wantsPrevious && this.isResponding) {
+      writeKeyValue(this.#writer, 3, named.set(key, 0, key.length), before);
+      try {
+        this.#writer.checkSize();
+      } catch (error) {
+        this.responseFailed(error);
+      }
+    }
+    const valueBytes = before.value.length;
+    keyspace.remove(handle);
+    this.changed = true;
+    return valueBytes;
   }
 
   /**
    * Charges the work of changing the key that was read into `before`: updating the hash index, the ordered
-   * index, and the history with its copy of the old value.
+   * index, and the history with its copy of the old value. The writes of a large request are exempt: it
+   * changes each key at most once, and does not block the member.
    */
   #spendOnChange(key: Buffer, valueBytes: number): void {
+    if (this.isLarge) return;
     const oldBytes = before.exists ? Math.min(before.value.length, limits.historyValueBytesMax) : 0;
-    this.meter.spend(4 * (stepsPerChange + key.length) + valueBytes + (oldBytes >>> 1));
+    this.meter.spend(stepsOfChange(key) + valueBytes + (oldBytes >>> 1));
   }
+}
+
+function stepsOfChange(key: Buffer): number {
+  return 4 * (stepsPerChange + key.length);
 }
 
 function tooManyDeletes(count: number): EtcdFault {
   return new EtcdFault(
     "resourceExhausted",
-    `the range has ${count} keys, and one request deletes ${deletedMax} at most: delete it in parts`,
+    `the range has ${count} keys, and one request deletes ${oldDeletedMax} at most until all members are upgraded: delete it in parts`,
   );
 }
 
-/** Maximum number of keys that one request may delete. That blocks every member for about 0.2 s. */
-const deletedMax = 100_000;
+/** Maximum number of keys that one request may delete under engine versions before 8. */
+const oldDeletedMax = 100_000;
+/** Maximum bytes that a request deletes in one step. Copying them to the history takes about 20 ms. */
+const deletedBytesAtOnce = 16_777_216;
+/** The number of keys that a large delete takes from the ordered index at a time. */
+const keysPerLookup = 256;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();

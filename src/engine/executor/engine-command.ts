@@ -1,4 +1,5 @@
 import type { Arguments } from "../../protocol/arguments.ts";
+import type { State } from "../state/state.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
 import type { introducedIn } from "../version.ts";
 import type { Execution, Handler } from "./execution.ts";
@@ -46,6 +47,8 @@ interface Registration {
    * See `withOrderedIndex`.
    */
   readonly needsOrder?: true;
+  /** Like `isLong`, for a read whose size depends on a request in its arguments. */
+  readonly isLongRequest?: (state: State, args: Arguments) => boolean;
 }
 
 /** Additional registration fields that a blocking command requires. */

@@ -103,6 +103,11 @@ export class State {
   adoptedBuffer: LongArgument | undefined;
   /** Whether a long-running write is paused between time slices. Records must not move until it ends. */
   isWritingInSlices = false;
+  /**
+   * A bit set of the databases in which such a write has changed some keys but not all. Reads of these
+   * databases must wait until it ends.
+   */
+  partlyWritten = 0;
   /** Local: notifies listeners of changed keys. */
   readonly changes: Changes = new Changes();
   /** Local: cached key counts of ranges that etcd clients read page by page. */
@@ -430,6 +435,7 @@ export class State {
     this.expiry.keys = 0;
     this.expiry.fields = 0;
     this.isWritingInSlices = false;
+    this.partlyWritten = 0;
     this.context.now = Number.NEGATIVE_INFINITY;
     this.context.estimate = Number.NEGATIVE_INFINITY;
     this.context.wallAheadMs = 0;

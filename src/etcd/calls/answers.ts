@@ -40,6 +40,15 @@ export class ResponseEncoder {
     return finished(out);
   }
 
+  /** Encodes the start of a frame, up to the end of the header. The other fields are in `parts`. */
+  frameStart(revision: number, parts: readonly Buffer[]): Buffer {
+    const out = this.#begin();
+    this.#header(revision);
+    const size = parts.reduce((bytes, { length }) => bytes + length, out.length - frameHead.length);
+    out.buffer.writeUInt32BE(size, 1);
+    return out.take();
+  }
+
   /** Encodes a response from a message object that has no header. */
   frameOf<Name extends MessageName>(name: Name, revision: number, message: Draft<Name>): ProtobufWriter {
     const out = this.#begin();

@@ -108,6 +108,12 @@ export class Client {
     });
   }
 
+  /** Stops or resumes the execution of reads, depending on whether the client has too much unread output. */
+  setCongested(isCongested: boolean): void {
+    this.#reads.setPaused(isCongested);
+    this.#staleReads.setPaused(isCongested);
+  }
+
   /** Called when the client has disconnected. */
   close(): void {
     for (const lane of [this.#writes, this.#keepAlives, this.#reads, this.#staleReads]) lane.close();

@@ -20,7 +20,20 @@ export interface ReplyReceiver {
    * only until this returns.
    */
   replied(revision: number, bytes: Buffer, from: number, to: number): void;
+  /** Like `replied`, for a large response, which is the concatenation of `parts`. They remain valid. */
+  repliedInParts?(revision: number, parts: Buffer[]): void;
   refused(error: EtcdError): void;
+}
+
+/** Receives the replies of a lane. It references the parts of a large reply instead of copying them. */
+class LaneWriter extends ReplyWriter {
+  protected override get mayLend(): boolean {
+    return true;
+  }
+
+  protected override get bytesMax(): number {
+    return limits.etcdResponseBytesMax + limits.etcdPartOfResponseBytes;
+  }
 }
 
 /** The parts of the node that handle requests. */
@@ -55,10 +68,13 @@ export class RequestLane implements Origin {
   #heldBytes = 0;
   #isOffering = false;
   readonly #onGateOpen = (): void => this.drain();
+  #isPaused = false;
+  /** Whether the replica has asked for the first queued request to be submitted again. */
+  #isRetrying = false;
 
   constructor(store: Store, readMode: ReadMode, pool: OutputPool) {
     this.#store = store;
-    this.out = new ReplyWriter(pool);
+    this.out = new LaneWriter(pool);
     this.#request = {
       command: undefined as unknown as Command,
       args: undefined as unknown as Arguments,
@@ -83,6 +99,12 @@ export class RequestLane implements Origin {
     }
   }
 
+  /** Stops or resumes submitting requests. Meanwhile they are queued. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (!isPaused) this.drain();
+  }
+
   get isWaiting(): boolean {
     return this.#inFlight.size > 0;
   }
@@ -99,7 +121,9 @@ export class RequestLane implements Origin {
     if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: replyReceiver } = held;
-      if (replyReceiver.isOver !== true && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
+      // The replica may have confirmed a read index for the first read, which no later read must inherit.
+      const isWanted = replyReceiver.isOver !== true || (this.#isRetrying && !command.isWrite);
+      if (isWanted && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
     }
@@ -128,6 +152,7 @@ export class RequestLane implements Origin {
    * lanes re-entrantly, so the shared `spareArgs` buffer is reserved for the duration of the call.
    */
   #offer(command: Command, bytes: Buffer, from: number, to: number, receiver: ReplyReceiver): boolean {
+    if (this.#isPaused) return false;
     const args = spareArgs ?? new Arguments();
     spareArgs = undefined;
     this.#isOffering = true;
@@ -156,6 +181,7 @@ export class RequestLane implements Origin {
     this.#request.args = args;
     this.#request.db = this.#store.replica.store.etcdDatabase;
     const verdict = this.#store.replica.submit(this.#request);
+    this.#isRetrying = verdict === FULL;
     if (verdict === FULL) return false;
     if (verdict === LATER) this.#inFlight.push(receiver);
     else this.#deliver(receiver);
@@ -166,6 +192,7 @@ export class RequestLane implements Origin {
   #deliver(receiver: ReplyReceiver): void {
     const { buffer, length, overflowed } = this.out;
     if (overflowed || length === 0) receiver.refused(stopped);
+    else if (length + this.out.lentBytes > limits.etcdPartOfResponseBytes) this.#deliverInParts(receiver);
     else if (buffer[0] === bulk) {
       const from = buffer.indexOf(lineFeed) + 1;
       const revision = buffer.readUIntLE(from, revisionBytes);
@@ -175,6 +202,26 @@ export class RequestLane implements Origin {
     this.out.overflowed = false;
     // Return the buffer to the pool when no replies are pending.
     if (!this.isWaiting) this.out.flush(isDone);
+  }
+
+  /** Passes a large reply to its receiver, which takes over its memory. */
+  #deliverInParts(receiver: ReplyReceiver): void {
+    const parts: Buffer[] = [];
+    this.out.flush((part) => {
+      parts.push(part);
+      return false;
+    });
+    // Remove the framing of the bulk string, and then the revision.
+    parts[0] = parts[0]!.subarray(parts[0]!.indexOf(lineFeed) + 1);
+    parts.push(parts.pop()!.subarray(0, -2));
+    const body = parts.filter(({ length }) => length > 0);
+    const revision = body[0]!.readUIntLE(0, revisionBytes);
+    body[0] = body[0]!.subarray(revisionBytes);
+    if (receiver.repliedInParts !== undefined) receiver.repliedInParts(revision, body);
+    else {
+      const whole = Buffer.concat(body);
+      receiver.replied(revision, whole, 0, whole.length);
+    }
   }
 }
 

@@ -1,11 +1,12 @@
 import type { ServerResponse } from "node:http";
 import { ProtobufWriter } from "../../base/protobuf.ts";
+import { yieldToEventLoop } from "../../platform/clock.ts";
 import type { Call, CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import type { CallCredentials } from "../calls/credentials.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
 import { decode, encode } from "../messages/codec.ts";
-import { fromJson, JsonError, toJson } from "../messages/json.ts";
+import { fromJson, JsonError, toJson, toJsonPieces } from "../messages/json.ts";
 import { valuesIn } from "./values.ts";
 
 /**
@@ -69,6 +70,39 @@ export class JsonCall implements Call {
   replied(revision: number, bytes: Buffer, from: number, to: number): void {
     const { buffer, length } = this.#host.answers.frame(revision, bytes, from, to);
     this.send(buffer, 0, length);
+    this.end();
+  }
+
+  repliedInParts(revision: number, parts: Buffer[]): void {
+    if (this.isOver) return;
+    parts.unshift(this.#host.answers.frameStart(revision, parts));
+    this.client.setCongested(true);
+    this.#sendLarge(parts)
+      .catch((error: unknown) => this.refused(errorOf(error)))
+      .finally(() => this.client.setCongested(false));
+  }
+
+  /** Converts a framed message to JSON in time slices, as fast as the client reads it. */
+  async #sendLarge(parts: Buffer[]): Promise<void> {
+    const { clock } = this.#host;
+    const frame = Buffer.allocUnsafeSlow(headBytes + parts[0]!.readUInt32BE(1));
+    for (let at = 0; parts.length > 0; await yieldToEventLoop(clock)) at += parts.shift()!.copy(frame, at);
+    if (this.isOver) return;
+    this.#response.setHeader("content-type", "application/json");
+    let text = "";
+    for (const piece of toJsonPieces(this.#method.response, frame, headBytes, frame.length)) {
+      text += piece;
+      if (text.length < textPerTurn) continue;
+      if (!this.#response.write(text))
+        await new Promise<void>((resolve) => {
+          this.onDrained = resolve;
+          this.onOver = resolve;
+        });
+      text = "";
+      await yieldToEventLoop(clock);
+      if (this.isOver) return;
+    }
+    this.#unaryBody = text;
     this.end();
   }
 
@@ -158,4 +192,6 @@ const tooLong = new EtcdError(
   "etcdserver: the response is too long for JSON: read the range in pages, or use gRPC",
 );
 const headBytes = 5;
+/** The number of characters of a large response that are written per event loop iteration. */
+const textPerTurn = 262_144;
 const ignore = (): void => {};

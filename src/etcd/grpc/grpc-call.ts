@@ -93,6 +93,12 @@ export class GrpcCall implements StreamHandler, Call {
     this.end();
   }
 
+  repliedInParts(revision: number, parts: Buffer[]): void {
+    for (const part of [this.#host.answers.frameStart(revision, parts), ...parts])
+      this.send(part, 0, part.length, true);
+    this.end();
+  }
+
   send(frames: Buffer, from: number, to: number, isImmutable: boolean): boolean {
     if (this.#method?.streamsResponses) this.#host.review(this);
     if (this.isOver) return true;

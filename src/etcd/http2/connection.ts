@@ -18,6 +18,8 @@ export interface Http2Host {
   accept(stream: Http2Stream): StreamHandler;
   /** Schedules a call to the connection's `flush` after the current event. */
   flushSoon(connection: Http2Connection): void;
+  /** Called when the connection's `isCongested` has changed. */
+  congestionChanged?(connection: Http2Connection): void;
   /**
    * Called after a connection error. The connection closes once the client has read the GOAWAY frame; if it
    * never does, the host must call `destroy`.
@@ -50,6 +52,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   #hasNewWindow = false;
   /** The DATA bytes received since the last connection-level WINDOW_UPDATE was sent. */
   #receivedBytes = 0;
+  /** When the client of a congested connection was last seen to read. */
+  #progress: { readonly sentBytes: number; readonly atMs: number } | undefined;
   #isClosing = false;
   /** Set after a connection error. All further input is ignored. */
   #isBroken = false;
@@ -58,12 +62,11 @@ export class Http2Connection implements SocketHandler, FrameHandler {
   constructor(socket: Stream, host: Http2Host) {
     this.#socket = socket;
     this.#host = host;
-    this.#outlet = new Outlet(
-      socket,
-      host.outputPool,
-      () => host.flushSoon(this),
-      () => this.#fail(new FrameError(errorCodes.calm, "answers are not read")),
-    );
+    this.#outlet = new Outlet(socket, host.outputPool, {
+      flushSoon: () => host.flushSoon(this),
+      congestionChanged: () => host.congestionChanged?.(this),
+      overflowed: () => this.#fail(notReading()),
+    });
     this.#sendInitialSettings();
   }
 
@@ -98,6 +101,20 @@ export class Http2Connection implements SocketHandler, FrameHandler {
     this.#isGone = true;
     this.#abortAll();
     this.#host.closed(this, error);
+  }
+
+  /** Whether so much output is queued that no further reads should be executed for the client. */
+  get isCongested(): boolean {
+    return this.#outlet.isCongested;
+  }
+
+  /** Ends a congested connection whose client has read nothing for too long. Call it periodically. */
+  checkProgress(nowMs: number): void {
+    const { isCongested, sentBytes } = this.#outlet;
+    if (!isCongested || sentBytes !== this.#progress?.sentBytes)
+      this.#progress = isCongested ? { sentBytes, atMs: nowMs } : undefined;
+    else if (!this.#isBroken && nowMs - this.#progress.atMs > limits.etcdStalledMsMax)
+      this.#fail(notReading());
   }
 
   /** Sends GOAWAY, rejects new streams, and closes once the open streams have finished. */
@@ -290,4 +307,8 @@ export class Http2Connection implements SocketHandler, FrameHandler {
 function numberIn(bytes: Buffer, from: number, to: number): number {
   if (to - from !== 4) throw new FrameError(errorCodes.frameSize, "a frame of a wrong length");
   return bytes.readUInt32BE(from);
+}
+
+function notReading(): FrameError {
+  return new FrameError(errorCodes.calm, "answers are not read");
 }

@@ -5,6 +5,15 @@ import { FrameWriter, frameTypes } from "./frames.ts";
 import { type Header, KnownFields } from "./known-fields.ts";
 import type { Http2Stream } from "./stream.ts";
 
+interface OutletEvents {
+  /** Must schedule a call to `flush`. */
+  flushSoon(): void;
+  /** Called when `isCongested` has changed. */
+  congestionChanged(): void;
+  /** Called when more than `limits.outputBytesMax` is queued apart from the largest response. */
+  overflowed(): void;
+}
+
 /**
  * Sends the frames of one HTTP/2 connection, batched into one socket write per flush. DATA is sent as far as
  * flow control and the socket allow. Streams with more data wait here and are served round-robin, one frame
@@ -13,7 +22,6 @@ import type { Http2Stream } from "./stream.ts";
 export class Outlet {
   readonly #socket: Stream;
   readonly #out: FrameWriter;
-  readonly #flushSoon: () => void;
   readonly #waiting = new Set<Http2Stream>();
   readonly #write: (bytes: Buffer) => boolean;
   readonly known: KnownFields = new KnownFields();
@@ -21,20 +29,21 @@ export class Outlet {
   streamWindow: number = initialWindow;
   /** The memory held by the queued body data of all streams. */
   #waitingBytes = 0;
-  readonly #overflowed: () => void;
+  /** The most that one stream has queued since the connection became congested. */
+  #largestStreamBytes = 0;
+  /** Whether more than `limits.etcdOutputBytesMax` is queued. */
+  isCongested = false;
+  /** The number of DATA bytes sent so far. */
+  sentBytes = 0;
+  readonly #events: OutletEvents;
   /** The connection-level flow-control window. */
   #window = initialWindow;
   #isFlushing = false;
 
-  /**
-   * `flushSoon` must schedule a call to `flush`. `overflowed` is called when too much data is queued for the
-   * client.
-   */
-  constructor(socket: Stream, pool: OutputPool, flushSoon: () => void, overflowed: () => void) {
-    this.#overflowed = overflowed;
+  constructor(socket: Stream, pool: OutputPool, events: OutletEvents) {
+    this.#events = events;
     this.#socket = socket;
     this.#out = new FrameWriter(pool);
-    this.#flushSoon = flushSoon;
     this.#write = (bytes) => socket.write(bytes);
   }
 
@@ -48,6 +57,7 @@ export class Outlet {
   body(stream: number, bytes: Buffer, from: number, to: number): void {
     this.frame(frameTypes.data, 0, stream, to - from).bytes(bytes, from, to);
     this.#window -= to - from;
+    this.sentBytes += to - from;
   }
 
   header(stream: number, { start, field }: Header, flagBits: number): void {
@@ -91,10 +101,19 @@ export class Outlet {
     this.#wantsFlush();
   }
 
-  /** Accounts for memory that a stream has queued for the client. A negative value releases it. */
-  hold(bytes: number): void {
+  /**
+   * Accounts for memory that a stream has queued for the client. A negative value releases it. `streamBytes`
+   * is the stream's new total.
+   */
+  hold(bytes: number, streamBytes: number): void {
     this.#waitingBytes += bytes;
-    if (bytes > 0 && this.#waitingBytes > limits.etcdOutputBytesMax) this.#overflowed();
+    const isCongested = this.#waitingBytes > limits.etcdOutputBytesMax;
+    this.#largestStreamBytes = isCongested ? Math.max(this.#largestStreamBytes, streamBytes) : 0;
+    if (bytes > 0 && this.#waitingBytes - this.#largestStreamBytes > limits.outputBytesMax)
+      this.#events.overflowed();
+    if (isCongested === this.isCongested) return;
+    this.isCongested = isCongested;
+    this.#events.congestionChanged();
   }
 
   forget(stream: Http2Stream): void {
@@ -118,7 +137,7 @@ export class Outlet {
   #wantsFlush(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    this.#flushSoon();
+    this.#events.flushSoon();
   }
 }
 

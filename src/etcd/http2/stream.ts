@@ -137,7 +137,7 @@ export class Http2Stream {
 
   #wait(bytes: number, parts: number): void {
     this.waitingBytes += bytes;
-    this.#outlet.hold(bytes + parts * partOverheadBytes);
+    this.#outlet.hold(bytes + parts * partOverheadBytes, this.waitingBytes);
   }
 
   #finish(header: Header): void {

@@ -66,7 +66,8 @@ const scalarDefaults: Readonly<Record<NonNullable<Field["scalar"]>, unknown>> = 
   uint64: 0n,
 };
 
-function readValue({ scalar, message }: Field, reader: ProtobufReader, depth: number): unknown {
+/** Reads the value of the field at which `reader` is positioned. */
+export function readValue({ scalar, message }: Field, reader: ProtobufReader, depth: number): unknown {
   if (message !== "") {
     reader.range();
     return read(message, reader.buffer, reader.from, reader.to, depth + 1);

@@ -1,4 +1,5 @@
-import { depthMax, isDefault } from "./codec.ts";
+import { ProtobufReader } from "../../base/protobuf.ts";
+import { depthMax, isDefault, readValue as readEncoded } from "./codec.ts";
 import { forEachToken } from "./json-tokens.ts";
 import { type Draft, type Field, fieldsOf, type Message, type MessageName } from "./schema.ts";
 
@@ -22,6 +23,30 @@ export function toJson<Name extends MessageName>(name: Name, message: Message<Na
     members += `${members === "" ? "" : ","}"${field.name}":${text}`;
   }
   return `{${members}}`;
+}
+
+/**
+ * Converts the encoded message in bytes[from, to) like `toJson`, and yields the text in pieces, so that it
+ * may be longer than a string. The items of each list must be adjacent.
+ */
+export function* toJsonPieces(name: MessageName, bytes: Buffer, from: number, to: number): Generator<string> {
+  const reader = new ProtobufReader().open(bytes, from, to);
+  let last: Field | undefined;
+  yield "{";
+  while (reader.next()) {
+    const field = fieldsOf[name].find(({ number }) => number === reader.field)!;
+    const separator = last === undefined ? "" : last.isList ? "]," : ",";
+    const start = field === last ? "," : `${separator}"${field.name}":${field.isList ? "[" : ""}`;
+    last = field;
+    if (field.message === "" || field.message === "KeyValue") {
+      yield start + textOf(field, readEncoded(field, reader, 0));
+      continue;
+    }
+    reader.range();
+    yield start;
+    yield* toJsonPieces(field.message, bytes, reader.from, reader.to);
+  }
+  yield last?.isList ? "]}" : "}";
 }
 
 function listOf(field: Field, items: readonly unknown[]): string {

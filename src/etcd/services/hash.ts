@@ -1,10 +1,13 @@
 import { createHash } from "node:crypto";
 import { limits } from "../../base/limits.ts";
+import { type Clock, yieldToEventLoop } from "../../platform/clock.ts";
 import type { Client } from "../calls/client.ts";
-import { codes, EtcdError, tooManyRequests } from "../calls/status.ts";
+import { tooManyRequests } from "../calls/status.ts";
 
-/** Maximum number of keys per page. Hashing this many takes a few ms. */
-const pageKeysMax = 1_000;
+/** Maximum number of keys per page, which bounds the memory of a page of unexpectedly large values. */
+const pageKeysMax = 200;
+/** The intended size of a page in bytes. Hashing it takes a few ms. */
+const pageBytes = 2_097_152;
 const everything: Buffer = Buffer.from([0]);
 
 /** A hash of the keys visible to etcd clients. It is the same on all members for a given revision. */
@@ -19,9 +22,11 @@ export interface Hashed {
  */
 export class Hasher {
   readonly #client: Client;
+  readonly #clock: Clock;
   #running = 0;
 
-  constructor(client: Client) {
+  constructor(client: Client, clock: Clock) {
+    this.#clock = clock;
     this.#client = client;
   }
 
@@ -40,25 +45,22 @@ export class Hasher {
 
   async #hashAt(revision: number): Promise<number> {
     const digest = createHash("sha256");
-    let limit = pageKeysMax;
+    let limit = 1;
     let key: Buffer = everything;
-    for (let more = true; more; ) {
+    for (;;) {
       const request = { key, range_end: everything, revision: BigInt(revision), limit: BigInt(limit) };
-      try {
-        const { response } = await this.#client.request("range", request, true);
-        for (const kv of response.kvs) {
-          digest.update(`${kv.key.length} ${kv.value.length} ${kv.create_revision} ${kv.mod_revision} `);
-          digest.update(`${kv.version} ${kv.lease} `).update(kv.key).update(kv.value);
-        }
-        more = response.more;
-        if (more) key = Buffer.concat([response.kvs.at(-1)!.key, everything]);
-      } catch (error) {
-        // The response would be too large: request fewer keys.
-        if (!(error instanceof EtcdError) || error.code !== codes.resourceExhausted || limit === 1)
-          throw error;
-        limit = Math.ceil(limit / 10);
+      const { kvs, more } = (await this.#client.request("range", request, true)).response;
+      let bytes = 0;
+      for (const kv of kvs) {
+        digest.update(`${kv.key.length} ${kv.value.length} ${kv.create_revision} ${kv.mod_revision} `);
+        digest.update(`${kv.version} ${kv.lease} `).update(kv.key).update(kv.value);
+        bytes += kv.key.length + kv.value.length;
       }
+      if (!more) return digest.digest().readUInt32BE(0);
+      key = Buffer.concat([kvs.at(-1)!.key, everything]);
+      limit = Math.min(pageKeysMax, 2 * limit, Math.ceil((kvs.length * pageBytes) / bytes));
+      // A serializable read is answered immediately, so awaiting it does not let other clients run.
+      await yieldToEventLoop(this.#clock);
     }
-    return digest.digest().readUInt32BE(0);
   }
 }

@@ -20,7 +20,7 @@ export function maintenanceService(
   server: ServerContext,
 ): Readonly<Record<string, Method>> {
   const { replica, clock } = server;
-  const hasher = new Hasher(host.ownClient);
+  const hasher = new Hasher(host.ownClient, clock);
   const snapshots = new BackupSender(host.answers, clock);
   return {
     Alarm: unary(host, "AlarmRequest", "AlarmResponse", async ({ action }) => {

@@ -1,21 +1,24 @@
 import { assert } from "../../base/assert.ts";
 import { limits } from "../../base/limits.ts";
 import type { Slice } from "../../engine/executor/execution.ts";
+import type { State } from "../../engine/state/state.ts";
 import { activity } from "../../platform/activity.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Origin } from "../contract.ts";
 
 /**
  * Runs time-sliced reads round-robin, for a few milliseconds per event loop iteration. A connection (origin)
- * can submit no other command while its read is running.
+ * can submit no other command while its read is running. All of them pause while a write is partly applied.
  */
 export class LongReads {
+  readonly #state: Pick<State, "partlyWritten">;
   readonly #clock: Clock;
   readonly #beforeTurn: () => void;
   readonly #running = new Map<Origin, Slice>();
   #isOpen = true;
 
-  constructor(clock: Clock, beforeTurn: () => void) {
+  constructor(state: Pick<State, "partlyWritten">, clock: Clock, beforeTurn: () => void) {
+    this.#state = state;
     this.#clock = clock;
     this.#beforeTurn = beforeTurn;
   }
@@ -41,6 +44,10 @@ export class LongReads {
   #continue(): void {
     const [first] = this.#running;
     if (!this.#isOpen || first === undefined) return;
+    if (this.#state.partlyWritten !== 0) {
+      this.#clock.after(limits.readMsPerTurn, () => this.#continueSoon());
+      return;
+    }
     const [origin, slice] = first;
     this.#beforeTurn();
     const untilMs = this.#clock.monotonicMs() + limits.readMsPerTurn;

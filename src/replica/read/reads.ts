@@ -1,4 +1,4 @@
-import { isLongRead, readsAllKeys } from "../../engine/commands/long-reads.ts";
+import { isLongRead, readsAllKeys, waitsForLongWrite } from "../../engine/commands/long-reads.ts";
 import type { Engine } from "../../engine/engine.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Clock } from "../../platform/clock.ts";
@@ -41,6 +41,8 @@ export class Reads {
    * waits for.
    */
   readonly #barriers = new WeakMap<Origin, Barrier>();
+  /** Whether `#barriers` has ever had an entry. Until then, reads skip the lookup. */
+  #usesBarriers = false;
   /**
    * The current cluster time, which is the time base of log entries and TTLs. Cached for one event loop
    * iteration, and valid while `#isTimeFresh` is true.
@@ -50,7 +52,7 @@ export class Reads {
 
   constructor(parts: ReadsParts) {
     this.#parts = parts;
-    this.#longReads = new LongReads(parts.clock, () => this.refreshTime());
+    this.#longReads = new LongReads(parts.engine, parts.clock, () => this.refreshTime());
   }
 
   /** Whether a time-sliced read of this origin is running. */
@@ -62,6 +64,13 @@ export class Reads {
     const { command, args, db, origin } = request;
     if (!this.#isTimeFresh) this.refreshTime();
     const { engine } = this.#parts;
+    if (waitsForLongWrite(engine, command, db)) {
+      this.#barriers.delete(origin);
+      return this.#enqueue(request);
+    }
+    // A read that has waited for a barrier consumes it, even if it no longer seems long. Otherwise a later
+    // read would use that barrier, which is too old for it.
+    if (this.#usesBarriers && this.#barriers.has(origin)) return this.#submitLong(request);
     const isStale = this.#modeOf(request) === "stale";
     if (origin.isWaiting || !(this.isAtOnce || isStale))
       return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#enqueue(request);
@@ -158,6 +167,7 @@ export class Reads {
     if (this.hasFailed || queue.isFull) return this.#enqueue(request);
     const barrier = new Barrier(origin);
     this.#barriers.set(origin, barrier);
+    this.#usesBarriers = true;
     this.#enqueue({ ...request, ...barrierRead, origin: barrier });
     return queue.later(origin);
   }

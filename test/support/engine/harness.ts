@@ -97,7 +97,7 @@ export function clientWithTimeLimit(ms: number): EngineClient {
   return client;
 }
 
-function argumentsOf(words: readonly Word[]): Arguments {
+export function argumentsOf(words: readonly Word[]): Arguments {
   return encodeArguments(words.map((word) => (Buffer.isBuffer(word) ? word : Buffer.from(String(word)))));
 }
 

@@ -1,17 +1,26 @@
 import { limits } from "../../../base/limits.ts";
-import { writeU48 } from "../../../base/numbers.ts";
-import { ProtobufError, ProtobufReader, ProtobufWriter } from "../../../base/protobuf.ts";
+import { ProtobufError, ProtobufReader, type ProtobufWriter } from "../../../base/protobuf.ts";
 import { viewOf } from "../../../base/words.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
 import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
-import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
-import { checkLength, countingOf, writeRange } from "../../etcd/range.ts";
+import { AppliedFault, compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
+import { partlyWriting } from "../../etcd/partly-writing.ts";
+import { countingOf, isLongRange, writeRange } from "../../etcd/range.ts";
+import { ReadOvertaken, sliceBudget } from "../../etcd/range-reader.ts";
 import { checkKey, checkTransaction } from "../../etcd/request-limits.ts";
 import { putsKeys, readDelete, readLease, readPut, readRange, readTransaction } from "../../etcd/requests.ts";
+import type { ResponseWriter } from "../../etcd/response.ts";
 import { EtcdTransaction } from "../../etcd/transaction.ts";
 import { EtcdWrites } from "../../etcd/writes.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
-import type { Execution, Slice } from "../../executor/execution.ts";
-import { withOrderedIndex } from "../shared/key-order.ts";
+import type { Execution } from "../../executor/execution.ts";
+import type { Steps } from "../../executor/long/budget.ts";
+import { buildOrder } from "../../state/history/key-range.ts";
+import type { LeaseId } from "../../state/leases.ts";
+import type { State } from "../../state/state.ts";
+import { valueLength } from "../../storage/memory/record.ts";
+import { introducedIn } from "../../version.ts";
+import { replying, replyingInSlices } from "./replying.ts";
 
 /**
  * Executes etcd API requests as clients sent them, in Protocol Buffers. The reply is one bulk string: the
@@ -20,17 +29,22 @@ import { withOrderedIndex } from "../shared/key-order.ts";
  */
 export const etcdCommands: EngineCommands = {
   "etcd|range": {
-    run: withOrderedIndex(replying(range), countedBefore),
+    run: replyingInSlices(range),
     since: 5,
     allocates: "none",
     event: "none",
-    needsOrder: true,
+    isLongRequest: isLongRangeRequest,
   },
   "etcd|put": { run: replying(put), since: 5, allocates: "value", event: ["string", "set"] },
-  "etcd|deleterange": { run: replying(deleteRange), since: 5, allocates: "none", event: ["string", "set"] },
-  "etcd|txn": { run: replying(transaction), since: 5, allocates: "value", event: ["string", "set"] },
+  "etcd|deleterange": {
+    run: replyingInSlices(deleteRange),
+    since: 5,
+    allocates: "none",
+    event: ["string", "set"],
+  },
+  "etcd|txn": { run: replyingInSlices(transaction), since: 5, allocates: "value", event: ["string", "set"] },
   "etcd|txndelete": {
-    run: replying(deletingTransaction),
+    run: replyingInSlices(deletingTransaction),
     since: 5,
     allocates: "none",
     event: ["string", "set"],
@@ -39,63 +53,44 @@ export const etcdCommands: EngineCommands = {
   "etcd|keep": { run: replying(keep), since: 5, allocates: "request", event: "none" },
   "etcd|leasegrant": { run: replying(grantLease), since: 5, allocates: "request", event: "none" },
   "etcd|leasecopy": { run: replying(copyLease), since: 5, allocates: "request", event: "none" },
-  "etcd|leaserevoke": { run: replying(revokeLease), since: 5, allocates: "none", event: "none" },
+  "etcd|leaserevoke": { run: replyingInSlices(revokeLease), since: 5, allocates: "none", event: "none" },
   "etcd|leasekeepalive": { run: replying(keepAlive), since: 5, allocates: "request", event: "none" },
   "etcd|leasetimetolive": { run: replying(timeToLive), since: 5, allocates: "none", event: "none" },
   "etcd|leases": { run: replying(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
-/** Decodes a request, executes it, and writes the fields of its response. */
-type Service = (x: Execution, request: ProtobufReader, response: ProtobufWriter) => void;
-
-const reader = new ProtobufReader();
-const writer = new ProtobufWriter();
-/** Maximum size in bytes of a response buffer that is retained for reuse. */
-const retainedBytesMax = 1 << 20;
-
-function replying(serve: Service): (x: Execution) => void {
-  return (x) => {
-    const { args, out, state } = x;
-    writer.clear();
-    writer.raw(noRevision);
+function* range(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
+  const { state } = x;
+  const wanted = readRange(request);
+  if (wanted.rangeEnd !== undefined) {
+    const isCounted = countingOf(state, wanted);
+    const isOrdered = (): boolean => state.etcdKeyspace.orderKeys().build(limits.keysOrderedPerSlice);
+    while (!isOrdered() || !isCounted()) yield;
+  }
+  // Each attempt has longer slices, so that the read finishes even if writes keep overtaking it.
+  for (let scale = 1; ; scale *= 4) {
+    response.revision = state.revision;
+    const budget = wanted.rangeEnd === undefined ? undefined : sliceBudget(scale);
     try {
-      serve(x, reader.open(args.bytes, args.start[2]!, args.end[2]!), writer);
-      writeU48(writer.buffer, 0, state.revision + (x.changed ? 1 : 0));
-      out.bulk(writer.buffer, 0, writer.length);
+      return yield* writeRange(state, wanted, state.revision, response, { isCommitted: x.maySlice, budget });
     } catch (error) {
-      if (error instanceof EtcdFault) out.error(error.reply);
-      else if (error instanceof ProtobufError)
-        out.error(`ETCD 3 kvorum: the request is damaged: ${error.message}`);
-      else throw error;
+      if (!(error instanceof ReadOvertaken)) throw error;
+      response.restart();
     }
-    if (writer.buffer.length > retainedBytesMax) writer.buffer = Buffer.allocUnsafeSlow(1024);
-  };
+  }
 }
 
-const noRevision: Buffer = Buffer.alloc(6);
-
-function range(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
-  // `maySlice` is false inside a Redis transaction. There, earlier writes may still be rolled back, so the
-  // current revision does not count as committed.
-  writeRange(x.state, readRange(request), x.state.revision, response, { isCommitted: x.maySlice });
-  x.work += response.length;
-}
-
-/**
- * Returns the work to do before a range request at a past revision: counting its keys, one time slice per
- * call.
- */
-function countedBefore({ state, args }: Execution): Slice {
+function isLongRangeRequest(state: State, { bytes, start, end }: Arguments): boolean {
   try {
-    return countingOf(state, readRange(reader.open(args.bytes, args.start[2]!, args.end[2]!)));
+    return isLongRange(state, readRange(new ProtobufReader().open(bytes, start[2]!, end[2]!)));
   } catch (error) {
     // The handler will report the error.
-    if (error instanceof EtcdFault || error instanceof ProtobufError) return () => true;
+    if (error instanceof EtcdFault || error instanceof ProtobufError) return false;
     throw error;
   }
 }
 
-function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+function put(x: Execution, request: ProtobufReader, response: ResponseWriter): void {
   const writes = new EtcdWrites(x.state, response);
   const wanted = readPut(request);
   if (writes.meter.isLimited) checkKey(wanted);
@@ -104,15 +99,15 @@ function put(x: Execution, request: ProtobufReader, response: ProtobufWriter): v
   finish(x, writes);
 }
 
-function deleteRange(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+function* deleteRange(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
   const writes = new EtcdWrites(x.state, response);
   const wanted = readDelete(request);
+  if (wanted.rangeEnd !== undefined) yield* buildOrder(x.state.etcdKeyspace);
   writes.checkDelete(wanted);
-  x.state.atomically(() => writes.delete(wanted));
-  finish(x, writes);
+  yield* finishing(x, writes, writes.execute(writes.delete(wanted)));
 }
 
-function transaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+function transaction(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
   const writes = new EtcdWrites(x.state, response);
   const { isLimited } = writes.meter;
   // The etcd API limits request sizes itself, so only a Redis client that sends ETCD TXN directly can exceed
@@ -122,16 +117,26 @@ function transaction(x: Execution, request: ProtobufReader, response: ProtobufWr
   const wanted = readTransaction(request, isLimited ? limits.etcdOperationsMax : oldDepthMax);
   if (isLimited) checkTransaction(wanted);
   refuseDuplicates(wanted, writes.meter);
-  new EtcdTransaction(x.state, response, writes, wanted).execute(x.out.muted);
-  finish(x, writes);
+  return finishing(x, writes, new EtcdTransaction(x.state, response, writes, wanted).execute(x.out.muted));
 }
 
 /** Executes a transaction that has no puts. Unlike others, it is accepted even when the store is full. */
-function deletingTransaction(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+function deletingTransaction(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
   const { bytes, start, end } = x.args;
   if (putsKeys(new ProtobufReader().open(bytes, start[2]!, end[2]!)))
     throw new EtcdFault("invalidArgument", "the txn request has a put");
-  transaction(x, request, response);
+  return transaction(x, request, response);
+}
+
+/** Executes `steps`, and reports their changes unless they were rolled back. */
+function* finishing(x: Execution, writes: EtcdWrites, steps: Steps): Steps {
+  try {
+    yield* steps;
+  } catch (error) {
+    if (error instanceof AppliedFault) finish(x, writes);
+    throw error;
+  }
+  finish(x, writes);
 }
 
 function finish(x: Execution, { changed, meter }: EtcdWrites): void {
@@ -204,12 +209,33 @@ function copyLease(x: Execution, request: ProtobufReader): void {
   x.state.leases.grant(id, Math.max(seconds, leaseSecondsMin) * 1000, Math.max(left, 0) * 1000);
 }
 
-function revokeLease(x: Execution, request: ProtobufReader): void {
+function* revokeLease(x: Execution, request: ProtobufReader): Steps {
   const id = readId(request);
-  const { leases, keyspaces } = x.state;
+  const { state } = x;
+  const { leases, keyspaces } = state;
   if (id === undefined || leases.read(id) === undefined) throw noLease();
-  if (leases.keysOf(id, 1).length > 0) x.changed = true;
+  const { length } = leases.keysOf(id, leasedKeysPerSlice);
+  if (length === leasedKeysPerSlice && state.version >= introducedIn.largeEtcdRequests)
+    yield* partlyWriting(state, allDatabases, removeLeasedKeys(state, id));
+  if (length > 0) x.changed = true;
   leases.revoke(id, keyspaces);
+}
+
+/** Removes all keys of a lease in time slices. */
+function* removeLeasedKeys({ leases, keyspaces }: State, id: LeaseId): Steps {
+  const budget = sliceBudget();
+  for (
+    let keys = leases.keysOf(id, leasedKeysPerSlice);
+    keys.length > 0;
+    keys = leases.keysOf(id, leasedKeysPerSlice)
+  )
+    for (const { db, key } of keys) {
+      const keyspace = keyspaces[db]!;
+      const handle = keyspace.locate(key, 0, key.length);
+      const bytes = key.length + valueLength(keyspace.arena, handle);
+      keyspace.remove(handle);
+      if (budget.spend(stepsPerRemovedKey + bytes)) yield;
+    }
 }
 
 /** Resets the TTL of a lease. For an unknown lease the response has a TTL of 0 and no error. */
@@ -223,7 +249,7 @@ function keepAlive(x: Execution, request: ProtobufReader, response: ProtobufWrit
   response.number(3, times.ttlMs / 1000);
 }
 
-function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWriter): void {
+function timeToLive(x: Execution, request: ProtobufReader, response: ResponseWriter): void {
   let id: Buffer | undefined;
   let wantsKeys = false;
   while (request.next()) {
@@ -244,7 +270,7 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ProtobufWri
   for (const { db, key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
     if (etcdDatabase !== 0 && db !== etcdDatabase) continue;
     response.bytes(5, key);
-    checkLength(response);
+    response.checkSize();
   }
 }
 
@@ -273,6 +299,11 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
 
 /** Maximum nesting depth of transactions in log entries from before the work limit was introduced. */
 const oldDepthMax = 16;
+/** The number of keys of a lease that a revocation looks up at a time. With fewer, it needs no time slices. */
+const leasedKeysPerSlice = 1_000;
+/** The cost of removing a key from the indexes, its lease and the history, apart from its bytes. */
+const stepsPerRemovedKey = 8_000;
+const allDatabases = -1;
 const leaseSecondsMin = 1;
 /** The maximum lease TTL in seconds, as in etcd. */
 const leaseSecondsMax = 9_000_000_000;

@@ -28,6 +28,11 @@ export class ChangeReader {
     return this.#state.revision;
   }
 
+  /** Whether the history ends with some changes of a long write, and must not be read until that ends. */
+  get isIncomplete(): boolean {
+    return this.#state.partlyWritten !== 0;
+  }
+
   /** The first revision whose changes can be read; 0 if the database has no history. */
   firstKnown(db: number): number {
     const { history } = this.#state;

@@ -28,6 +28,11 @@ function orderOf(keyspace: Keyspace): KeyOrder {
   return order;
 }
 
+/** Builds the rest of the ordered key index, and yields after each time slice of that work. */
+export function* buildOrder(keyspace: Keyspace): Generator<void, void> {
+  while (!keyspace.orderKeys().build(limits.keysOrderedPerSlice)) yield;
+}
+
 /** The number of keys in a range, including expired ones that await removal. Takes O(log n). */
 export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number {
   const order = orderOf(keyspace);

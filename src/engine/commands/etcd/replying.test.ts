@@ -1,0 +1,196 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { argumentsOf, commandOf, EngineClient } from "../../../../test/support/engine/harness.ts";
+import { startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
+import { encoded, etcdEngine, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
+import { lowerLimits } from "../../../../test/support/with-limits.ts";
+import { decode } from "../../../etcd/messages/codec.ts";
+import type { Draft, Message } from "../../../etcd/messages/schema.ts";
+import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { Engine } from "../../engine.ts";
+import { stateHash } from "../../snapshot/state-hash.ts";
+import { ChangeReader } from "../../state/history/change-reader.ts";
+import { engineVersionMax, introducedIn } from "../../version.ts";
+
+const count = 300;
+const prefix = { key: Buffer.from("k/"), range_end: Buffer.from("k0") };
+/** Limits under which `count` keys need many slices and their response has many parts. */
+const small = { etcdElementsPerSlice: 30, etcdPartOfResponseBytes: 200, elementsAtOnce: 50 };
+const keyOf = (index: number): string => `k/${String(index).padStart(3, "0")}`;
+
+function filled(c: EngineClient = etcdEngine(engineVersionMax)): EngineClient {
+  for (let i = 0; i < count; i++) c.run("SET", keyOf((i * 7) % count), `value ${i % 40}`);
+  return c;
+}
+
+/** Executes a request, and calls `between` after each slice but the last. Returns the RESP reply. */
+function execute(
+  { engine }: EngineClient,
+  name: string,
+  request: Buffer,
+  between: () => void = () => {},
+): Buffer {
+  const words = ["ETCD", name, request];
+  const out = new ReplyWriter();
+  const slice = engine.executor.execute(commandOf(words), argumentsOf(words), 0, out);
+  while (slice !== undefined && !slice()) between();
+  return out.cut(0);
+}
+
+function rangeIn(reply: Buffer): Message<"RangeResponse"> {
+  return decode("RangeResponse", reply, reply.indexOf("\n") + 7, reply.length - 2);
+}
+
+const ranges: readonly Draft<"RangeRequest">[] = [
+  {},
+  { limit: 200n },
+  { sort_order: 2 },
+  { sort_target: 3, sort_order: 2, limit: 250n },
+  { sort_target: 4, sort_order: 1, keys_only: true },
+  { min_mod_revision: 100n },
+  { revision: 200n },
+  { revision: 200n, sort_order: 2 },
+];
+
+test("a range in slices returns the keys as of its start, whatever is written meanwhile", () => {
+  for (const options of ranges) {
+    const c = filled();
+    const request = encoded("RangeRequest", { ...prefix, ...options });
+    const whole = execute(c, "RANGE", request, () => assert.fail("it needs only one slice"));
+    using _ = lowerLimits(small);
+    assert.deepEqual(execute(c, "RANGE", request), whole);
+    // A descending range of the current revision starts again instead, which the next test covers.
+    if (options.sort_order === 2 && Object.keys(options).length === 1) continue;
+    let writes = 0;
+    const sliced = execute(c, "RANGE", request, () => {
+      c.run("DEL", keyOf(count - ++writes));
+      c.run("MSET", keyOf(150 + writes), "changed", `${keyOf(200)}/${writes}`, "new");
+    });
+    assert.ok(writes > 5);
+    assert.deepEqual(sliced, whole);
+  }
+});
+
+test("a range that cannot use the history starts again until it sees a single revision", () => {
+  using _ = lowerLimits(small);
+  const withoutHistory = new EngineClient(new Engine([1, 2]));
+  withoutHistory.engine.raiseVersion(engineVersionMax);
+  for (const [c, sort_order] of [
+    [filled(withoutHistory), 0],
+    [filled(), 2],
+  ] as const) {
+    let writes = 0;
+    const reply = execute(c, "RANGE", encoded("RangeRequest", { ...prefix, sort_order }), () => {
+      c.run("MSET", keyOf(0), ++writes, keyOf(count - 1), writes);
+    });
+    const { kvs } = rangeIn(reply);
+    assert.equal(kvs.length, count);
+    assert.deepEqual([kvs[0]!.value, kvs.at(-1)!.value].map(Number), [writes, writes]);
+  }
+});
+
+test("a range fails if its revision is compacted or the data is replaced between its slices", () => {
+  using _ = lowerLimits(small);
+  const c = filled();
+  const request = encoded("RangeRequest", { ...prefix, revision: 200n });
+  const compact = (): unknown => c.run("ETCD", "COMPACT", encoded("CompactionRequest", { revision: 250n }));
+  assert.match(String(execute(c, "RANGE", request, compact)), /^-ETCD 11 .*compacted/);
+  assert.match(
+    String(execute(c, "RANGE", encoded("RangeRequest", prefix), () => c.engine.reset())),
+    /^-ETCD 14 /,
+  );
+});
+
+test("only a range with a limit ends early when the response is full", () => {
+  using _ = lowerLimits({ ...small, etcdResponseBytesMax: 3_000 });
+  const c = filled();
+  assert.match(String(execute(c, "RANGE", encoded("RangeRequest", prefix))), /^-ETCD 8 .* larger than/);
+  const page = rangeIn(execute(c, "RANGE", encoded("RangeRequest", { ...prefix, limit: 10_000n })));
+  assert.ok(page.more && page.kvs.length > 50 && page.kvs.length < count);
+  assert.equal(page.count, BigInt(count));
+});
+
+const mixed: Draft<"TxnRequest"> = {
+  compare: [{ ...prefix, target: 0, result: 0, version: 1n }],
+  success: [
+    { request_range: prefix },
+    { request_put: { key: Buffer.from("done") } },
+    { request_txn: { success: [{ request_delete_range: { ...prefix, prev_kv: true } }] } },
+    { request_range: { key: Buffer.from("a"), range_end: Buffer.from("z") } },
+  ],
+};
+
+test("a transaction with a large delete has the same effect and response as a small one", () => {
+  const [one, sliced] = [filled(), filled()];
+  const expected = etcdTxn(one, mixed);
+  assert.equal(one.turns, 1);
+  using _ = lowerLimits(small);
+  assert.deepEqual(etcdTxn(sliced, mixed), expected);
+  assert.ok(sliced.turns > 50);
+  assert.equal(stateHash(sliced.engine), stateHash(one.engine));
+});
+
+test("a large delete has one revision, and a snapshot in progress does not see it", () => {
+  using _ = lowerLimits(small);
+  const c = filled();
+  const { revision } = c.engine;
+  const advance = startSnapshot(c.engine, (copy) => assert.equal(copy.engine.keyspaces[0]!.records, count));
+  let isSaving = true;
+  execute(c, "DELETERANGE", encoded("DeleteRangeRequest", prefix), () => {
+    assert.equal(c.engine.revision, revision);
+    isSaving &&= advance(3);
+  });
+  while (isSaving) isSaving = advance(100);
+  const { changes } = new ChangeReader(c.engine).read(0, revision + 1, count, () => true);
+  assert.equal(changes.filter((change) => change.revision === revision + 1).length, count);
+  assert.equal(c.run("DBSIZE"), "0");
+});
+
+test("a large delete whose response is too large is applied, and its error says so", () => {
+  using _ = lowerLimits({ ...small, etcdResponseBytesMax: 3_000 });
+  const c = filled();
+  const { revision } = c.engine;
+  assert.throws(() => etcdTxn(c, mixed), /the request was applied, but its response is too large/);
+  assert.equal(c.run("KEYS", "*"), '["done"]');
+  assert.equal(c.engine.revision, revision + 1);
+  assert.equal(c.engine.partlyWritten, 0);
+});
+
+test("the first transaction with a range builds the ordered index in slices", () => {
+  using _ = lowerLimits({ keysOrderedPerSlice: 10 });
+  const first = { ...prefix, limit: 1n };
+  for (const request of [
+    { success: [{ request_range: first }] },
+    { success: [{ request_delete_range: { ...prefix, range_end: Buffer.from("k/001") } }] },
+    { compare: [{ ...prefix, target: 0, result: 0, version: 7n }] },
+  ]) {
+    const c = filled();
+    c.engine.keyspaces[0]!.order = undefined;
+    etcdTxn(c, request);
+    assert.ok(c.turns > 10, `${c.turns} turns`);
+  }
+});
+
+test("revoking a lease deletes all its keys in one revision, but old log entries do it in batches", () => {
+  using _ = lowerLimits({ keysPerSlice: 1_100 });
+  for (const [version, left] of [
+    [engineVersionMax, "0"],
+    [introducedIn.applications, "400"],
+  ] as const) {
+    const c = etcdEngine(version);
+    const lease = c.run("LEASE", "GRANT", 100_000);
+    for (let i = 0; i < 1_500; i++) c.run("LEASE", "SET", lease, keyOf(i), "v");
+    const { revision } = c.engine;
+    c.run("ETCD", "LEASEREVOKE", encoded("LeaseRevokeRequest", { ID: BigInt(lease) }));
+    assert.equal(String(c.engine.keyspaces[0]!.records), left);
+    assert.equal(c.engine.revision, revision + 1);
+  }
+});
+
+test("an old log entry that deletes more than 100,000 keys stays without effect", () => {
+  const c = etcdEngine(introducedIn.applications);
+  c.run("MSET", ...Array.from({ length: 1_000 }, (_, i) => [keyOf(i), "v"]).flat());
+  const success = Array.from({ length: 101 }, () => ({ request_delete_range: prefix }));
+  assert.throws(() => etcdTxn(c, { success }), /delete it in parts/);
+  assert.equal(c.run("DBSIZE"), "1000");
+});

@@ -1,0 +1,15 @@
+import type { Steps } from "../executor/long/budget.ts";
+import type { State } from "../state/state.ts";
+
+/**
+ * Executes a write that changes keys in several time slices under one revision. `databases` is the bit set of
+ * the databases that it changes, whose readers wait until it ends. `steps` must not throw.
+ */
+export function* partlyWriting(state: State, databases: number, steps: Steps<unknown>): Steps {
+  // Leave the handler's first attempt, which is abandoned at its first yield and must change nothing.
+  yield;
+  state.partlyWritten = databases;
+  yield* steps;
+  state.partlyWritten = 0;
+  state.history.wake();
+}

@@ -1,0 +1,101 @@
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { encoded } from "../support/etcd/engine-calls.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { lowerLimits } from "../support/with-limits.ts";
+
+const count = 400;
+const prefix = { key: Buffer.from("k/"), range_end: Buffer.from("k0") };
+const pairs = Array.from({ length: count }, (_, i) => [`k/${i}`, String(i).padEnd(1_000, "v")]).flat();
+/** Limits under which `count` keys need many event loop iterations and their response has many parts. */
+const small = {
+  etcdElementsPerSlice: 30,
+  etcdPartOfResponseBytes: 5_000,
+  elementsAtOnce: 50,
+  applyMsPerTurn: 0,
+  readMsPerTurn: 0,
+};
+
+async function filledFront(): Promise<Front> {
+  const front = await Front.start();
+  using redis = await RawClient.connect(front.redis.port);
+  await redis.call("MSET", ...pairs);
+  return front;
+}
+
+test("a response in parts is the same as a whole one, over gRPC and as JSON", async () => {
+  await using front = await filledFront();
+  await using client = await GrpcClient.connect(front.port);
+  const range = { key: prefix.key.toString("base64"), range_end: prefix.range_end.toString("base64") };
+  const transactionOf = <Range>(request_range: Range) => ({
+    success: [{ request_range }, { request_txn: { success: [{ request_range }] } }],
+  });
+  const post = async (method: string, request: object): Promise<unknown> => {
+    const options = { method: "POST", body: JSON.stringify(request) };
+    return (await fetch(`http://127.0.0.1:${front.port}/v3/kv/${method}`, options)).json();
+  };
+  const readAll = async (): Promise<unknown[]> => [
+    await client.call("KV/Range", ["RangeRequest", prefix], "RangeResponse"),
+    await client.call("KV/Txn", ["TxnRequest", transactionOf(prefix)], "TxnResponse"),
+    await post("range", { ...range, limit: count - 1 }),
+    await post("txn", transactionOf(range)),
+  ];
+  const whole = await readAll();
+  using _ = lowerLimits(small);
+  deepEqual(await readAll(), whole);
+});
+
+test("the reads of a client with too much unread output wait until it reads", async () => {
+  using _ = lowerLimits({ ...small, etcdOutputBytesMax: 100_000 });
+  await using front = await filledFront();
+  await using client = await GrpcClient.connect(front.port, "127.0.0.1", 0);
+  await using other = await GrpcClient.connect(front.port);
+  const reads = [1, 2].map(() => client.call("KV/Range", ["RangeRequest", prefix], "RangeResponse"));
+  // Long reads take turns, so the first one has ended after the same amount of work here, and some more.
+  for (let i = 0; i < 5; i++) await other.call("KV/Range", ["RangeRequest", prefix], "RangeResponse");
+  await other.call("KV/Put", ["PutRequest", { key: Buffer.from("k/new") }], "PutResponse");
+  client.allow(1 << 20);
+  const [first, second] = await Promise.all(reads);
+  deepEqual([first!.kvs.length, second!.kvs.length], [count, count + 1]);
+});
+
+test("reads and watches see all of a large delete or none of it", async () => {
+  using _ = lowerLimits(small);
+  await using front = await filledFront();
+  await using client = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  watch.send({ create_request: prefix });
+  await watch.next();
+  const request: Draft<"DeleteRangeRequest"> = { ...prefix, prev_kv: true };
+  const deleting = client.call("KV/DeleteRange", ["DeleteRangeRequest", request], "DeleteRangeResponse");
+  let size = await redis.call("DBSIZE");
+  while (size === count) size = await redis.call("DBSIZE");
+  equal(size, 0);
+  const { deleted, prev_kvs } = await deleting;
+  deepEqual([deleted, prev_kvs.length], [BigInt(count), count]);
+  equal((await watch.next()).value!.events.length, count);
+});
+
+test("stale reads on every member see all of a large delete or none of it", async (t) => {
+  using _ = lowerLimits(small);
+  const cluster = await ClusterRun.start(["n1", "n2", "n3"], {}, patientRaft);
+  t.after(() => cluster.close());
+  const writer = cluster.nodes.get(await cluster.leader())!.client();
+  await writer.call("MSET", ...pairs);
+  await cluster.settled();
+  const deleting = writer.call("ETCD", "DELETERANGE", encoded("DeleteRangeRequest", prefix));
+  const readers = [...cluster.nodes.values()].map(async (node) => {
+    const reader = node.client();
+    reader.readMode = "stale";
+    while (node.engine.keyspaces[0]!.records === count) await setImmediate();
+    equal(await reader.call("DBSIZE"), ":0\r\n");
+  });
+  await Promise.all(readers);
+  ok((await deleting).startsWith("$"));
+});
