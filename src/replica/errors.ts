@@ -94,6 +94,9 @@ export const tooFewAnswers =
  */
 export const notCaughtUp =
   "CLUSTERDOWN this node has not applied yet what this read has to see: nothing was read, try again";
+/** The error for a read whose batch (the commands of one log entry) failed with an unknown outcome. */
+export const readAbandoned =
+  "CLUSTERDOWN the log entry that this read waited for was not applied here: nothing was read, try again";
 /** The error for proposed writes whose commit was not confirmed within the write timeout. */
 export const unknownInTime =
   "UNKNOWN_OUTCOME not known to be committed within the write timeout: it may be applied, or not";

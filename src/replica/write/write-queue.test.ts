@@ -66,3 +66,18 @@ test("a write that joins a time-only entry does not time out early", () => {
   queue.expire(5_000, false);
   assert.match(batch.error ?? "", /^CLUSTERDOWN/);
 });
+
+test("a read is told to retry if the batch that it shares with writes times out", () => {
+  const clock = new HandClock();
+  const queue = new WriteQueue(clock, () => {});
+  const [writer, reader] = [new Caller(), new Caller()];
+  queue.addWrite(words("SET a 1"), 0, writer, 0);
+  queue.addRead(words("GET b"), 0, reader, "linearizable", 0);
+  const batch = queue.seal(0);
+  batch.index = 1;
+  clock.move(5_001);
+  queue.expire(5_000, false);
+  queue.fail(batch.error!);
+  assert.match(writer.said, /^-UNKNOWN_OUTCOME/);
+  assert.match(reader.said, /^-CLUSTERDOWN .* nothing was read/);
+});

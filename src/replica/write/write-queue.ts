@@ -6,7 +6,14 @@ import { reached } from "../../base/reached.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import { FULL, LATER, type Origin, type ReadMode, type Verdict, type WriteTracer } from "../contract.ts";
-import { noLeader, notCaughtUp, tooFewAnswers, underReplicated, unknownInTime } from "../errors.ts";
+import {
+  noLeader,
+  notCaughtUp,
+  readAbandoned,
+  tooFewAnswers,
+  underReplicated,
+  unknownInTime,
+} from "../errors.ts";
 import { Batch, deferredReply, Slab } from "./batch.ts";
 
 /**
@@ -264,7 +271,9 @@ function settleAll(batch: Batch, error: string): void {
   for (let i = batch.next; i < batch.count; i++) {
     const origin = batch.origins[i]!;
     if (origin.isGone) continue;
-    origin.out.error(batch.error ?? error);
+    const failure = batch.error ?? error;
+    // A read changes nothing, so its outcome is never unknown, even in a batch with writes.
+    origin.out.error(batch.isRead(i) && failure.startsWith("UNKNOWN_OUTCOME") ? readAbandoned : failure);
     origin.answered();
   }
 }
