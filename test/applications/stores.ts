@@ -34,7 +34,8 @@ export const threeMembers: Lender = {
   where: "on three members",
   options: { timeout },
   async lend(program) {
-    await using cluster = await Cluster.start(...ids);
+    // Applications expect what Redis does on a busy machine: it replies late, and never times out.
+    await using cluster = await Cluster.startWith(["--write-timeout", "60000"], ...ids);
     // The program starts only when the store is up, that is, when each member has connected to the leader.
     for (const id of ids) await cluster.call(id, "DEL", "absent");
     const leader = await cluster.leader("n1");
