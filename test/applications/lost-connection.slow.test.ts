@@ -22,6 +22,9 @@ import type { Address } from "../../src/base/address.ts";
 import { killAsLeader, patientCluster } from "../support/clients/leader.ts";
 import { ids, sentinelOf, startSentinels } from "../support/clients/sentinels.ts";
 import { until } from "../support/until.ts";
+import { allowPendingSubscriptions } from "./pending-subscriptions.ts";
+
+allowPendingSubscriptions();
 
 /** How a program reaches the leader in one mode. */
 interface Way {

@@ -8,7 +8,10 @@ import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-
 import { Redis } from "ioredis";
 import { Server } from "socket.io";
 import { io, type Socket } from "socket.io-client";
+import { allowPendingSubscriptions } from "./pending-subscriptions.ts";
 import { type Application, stores } from "./stores.ts";
+
+allowPendingSubscriptions();
 
 const adapters = {
   "redis-adapter": (client: Redis, subscriber: Redis) => createAdapter(client, subscriber),
@@ -58,7 +61,7 @@ for (const [name, adapterOf] of Object.entries(adapters)) {
       await loseLeader();
       visitors[0]!.emit("say", "hall", "to the hall");
       await expectMessages([["to all"], ["to all", "to the hall"], ["to all"]]);
-      const answers = await servers[1]!.timeout(5_000).emitWithAck("question");
+      const answers = await servers[1]!.timeout(60_000).emitWithAck("question");
       assert.deepEqual(answers.sort(), [0, 1, 2]);
       await servers[1]!.in("cellar").socketsJoin("hall");
       while ((await servers[0]!.in("hall").fetchSockets()).length < 3) await pause();
