@@ -12,7 +12,7 @@ import { TemporaryFolder } from "./temporary-folder.ts";
  * The time after which a node is killed. It allows for the longest tests, which replay long command sequences
  * or kill leaders repeatedly.
  */
-const runMsMax = 300_000;
+const runMsMax = 900_000;
 const clientPort = 6379;
 const peerPort = 16379;
 
