@@ -61,7 +61,9 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "the p99 disk write latency of {{ $labels.instance }} has been over 50 ms" }
       - alert: KvorumMemoryIsFull
-        expr: kvorum_memory_max_bytes > 0 and kvorum_memory_used_bytes > 0.95 * kvorum_memory_max_bytes
+        expr: >-
+          kvorum_memory_max_bytes > 0
+          and kvorum_memory_used_bytes - kvorum_memory_etcd_bytes > 0.95 * kvorum_memory_max_bytes
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} is near maxmemory" }

@@ -16,6 +16,8 @@ x-environment: &environment
   KVORUM_CLUSTER: n1=n1:16379,n2=n2:16379,n3=n3:16379
   KVORUM_REQUIREPASS: ${KVORUM_REQUIREPASS:?clients need a password}
   KVORUM_CLUSTER_SECRET: ${KVORUM_CLUSTER_SECRET:?members need a secret}
+  # A value other than 0 separates the keys of etcd clients from those of Redis clients.
+  KVORUM_ETCD_DATABASE: ${KVORUM_ETCD_DATABASE:-0}
 
 services:
   n1:

@@ -81,11 +81,12 @@ export async function call(base: string, db: number, ...words: readonly Argument
  */
 export async function follow(
   base: string,
+  db: number,
   words: readonly Argument[],
   signal: AbortSignal,
   onLine: (line: FollowLine) => void,
 ): Promise<void> {
-  const response = await ask(base, "follow", { ...post(0, [words]), signal });
+  const response = await ask(base, "follow", { ...post(db, [words]), signal });
   let rest = "";
   const text = response.body!.pipeThrough(new TextDecoderStream());
   const reader = text.getReader();

@@ -3,6 +3,7 @@ import type { Value } from "../../src/http/api.ts";
 import { Failure, follow } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { login } from "../cluster/login.ts";
+import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { clock, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
@@ -26,6 +27,7 @@ export function ChangesPage() {
   const { credentials } = useSignal(login);
   const hasLeader = useSignal(cluster).info?.leader !== undefined;
   const [prefix, setPrefix] = useState("");
+  const [db, setDb] = useState(0);
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [error, setError] = useState<unknown>();
@@ -36,12 +38,12 @@ export function ChangesPage() {
   useEffect(() => {
     revision.current = undefined;
     setChanges([]);
-  }, [prefix]);
+  }, [db, prefix]);
 
   useEffect(() => {
     if (!isOn) return undefined;
     const ending = new AbortController();
-    void watchChanges(prefix, revision, ending.signal, {
+    void watchChanges(db, prefix, revision, ending.signal, {
       begun: () => {
         setFollowing(true);
         setError(undefined);
@@ -56,7 +58,7 @@ export function ChangesPage() {
       ending.abort();
       setFollowing(false);
     };
-  }, [prefix, isOn, credentials]);
+  }, [db, prefix, isOn, credentials]);
 
   return (
     <section>
@@ -71,6 +73,7 @@ export function ChangesPage() {
           value={prefix}
           onChange={(event) => setPrefix(event.currentTarget.value)}
         />
+        <DatabaseSelect db={db} choose={setDb} />
         <button type="button" onClick={() => setOn(!isOn)}>
           {isOn ? "Pause" : "Resume"}
         </button>
@@ -80,7 +83,7 @@ export function ChangesPage() {
         {!isOn
           ? "Paused. Changes made in the meantime appear when you resume."
           : isFollowing && hasLeader
-            ? "Watching database 0."
+            ? `Watching database ${db}.`
             : "Waiting for the cluster…"}
       </p>
       <div class="wide">
@@ -118,6 +121,7 @@ interface WatchListener {
 }
 
 async function watchChanges(
+  db: number,
   prefix: string,
   revision: { current: number | undefined },
   signal: AbortSignal,
@@ -126,7 +130,7 @@ async function watchChanges(
   while (!signal.aborted) {
     const since = revision.current === undefined ? [] : ["SINCE", revision.current];
     try {
-      await follow(cluster.base, ["WATCHKEYS", "PREFIX", prefix, ...since], signal, (line) => {
+      await follow(cluster.base, db, ["WATCHKEYS", "PREFIX", prefix, ...since], signal, (line) => {
         if ("reply" in line) {
           const begun = pairs(line.reply).find(([name]) => name === "revision");
           if (begun === undefined) throw new Failure(shown(line.reply));

@@ -3,6 +3,7 @@ import type { Text, Value } from "../../src/http/api.ts";
 import { call, callAll, Failure, isError } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
 import { login } from "../cluster/login.ts";
+import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { bytes, duration } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
@@ -97,20 +98,13 @@ export function KeysPage() {
               <option key={type}>{type}</option>
             ))}
           </select>
-          <select
-            aria-label="Database"
-            value={search.db}
-            onChange={(event) => {
+          <DatabaseSelect
+            db={search.db}
+            choose={(db) => {
               setChosen(undefined);
-              change({ db: Number(event.currentTarget.value) });
+              change({ db });
             }}
-          >
-            {Array.from({ length: 16 }, (_, db) => (
-              <option key={db} value={db}>
-                db {db}
-              </option>
-            ))}
-          </select>
+          />
         </div>
         <Failed error={error} />
         <ul class="keys">

@@ -14,6 +14,7 @@ clusterSecret: ""
 existingSecret: ""
 
 # kvorum settings (docs/reference/configuration.md), such as { maxmemory: 2gb, history-age: 600 }.
+# If etcd clients and a Redis cache share the cluster, set etcd-database: 15 (docs/guides/kubernetes.md).
 settings: {}
 
 tls:

@@ -142,6 +142,11 @@ function aboutData(text: MetricsText, server: ServerContext): void {
       "Memory used by the process baseline, the data and client buffers. Client buffers do not count toward maxmemory.",
       [server.usedBytes()],
     )
+    .gauge(
+      "kvorum_memory_etcd_bytes",
+      "The part of the used memory that counts toward etcd-quota instead of maxmemory.",
+      [server.budget.etcdBytes],
+    )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])
     .counter("kvorum_keys_expired_total", "Keys removed because they expired.", [
       store.expiredKeys - stats.expiredKeysBefore,

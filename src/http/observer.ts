@@ -106,7 +106,7 @@ function nodeMetricsOf(server: ServerContext): NodeMetrics {
     keys,
     dataBytes: store.residentBytes,
     usedBytes: server.usedBytes(),
-    usedBytesMax: settings.maxmemoryBytes,
+    usedBytesMax: settings.maxmemoryBytes === 0 ? 0 : settings.maxmemoryBytes + server.budget.etcdBytes,
     clients: clients.size,
     clientsMax: settings.maxclients,
     logBytes: persistence?.logBytes ?? 0,

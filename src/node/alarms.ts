@@ -37,6 +37,8 @@ export class LocalAlarms {
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
+      etcdDatabaseAlarm(server),
+      etcdQuotaAlarm(server),
       ...certificateAlarms(server),
     ].filter((alarm) => alarm !== undefined);
   }
@@ -67,8 +69,27 @@ export class LocalAlarms {
 
 function hasEvictionCandidates({ replica }: ServerContext): boolean {
   if (replica.store.eviction.policy?.isVolatile !== true) return true;
-  for (let db = 0; db < limits.databases; db++) if (replica.store.keyspace(db).expires > 0) return true;
+  const { etcdDatabase } = replica.store;
+  for (let db = 0; db < limits.databases; db++)
+    if ((db === 0 || db !== etcdDatabase) && replica.store.keyspace(db).expires > 0) return true;
   return false;
+}
+
+function etcdDatabaseAlarm({ etcdDatabase: { conflict } }: ServerContext): Alarm | undefined {
+  if (conflict === undefined) return undefined;
+  return { severity: "warning", summary: "etcd-database is not in effect", detail: conflict };
+}
+
+function etcdQuotaAlarm({ replica, settings, budget }: ServerContext): Alarm | undefined {
+  if (replica.store.etcdDatabase === 0 || settings.etcdQuotaBytes === 0) return undefined;
+  const advice = "Raise etcd-quota, or delete keys.";
+  if (budget.isOverEtcdQuota) {
+    const detail = `Puts and lease grants of etcd clients are refused. ${advice}`;
+    return { severity: "critical", summary: "the etcd database is full", detail };
+  }
+  if (budget.etcdSize.usedBytes <= nearlyFull * settings.etcdQuotaBytes) return undefined;
+  const detail = `Less than 10 % of etcd-quota is free. ${advice}`;
+  return { severity: "warning", summary: "the etcd database is almost full", detail };
 }
 
 function stateAlarm({ replica, clock }: ServerContext): Alarm | undefined {

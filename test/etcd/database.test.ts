@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Draft } from "../../src/etcd/messages/schema.ts";
+import { LocalAlarms } from "../../src/node/alarms.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { flood, info } from "../support/server/cache-load.ts";
@@ -28,6 +29,21 @@ async function list(etcd: GrpcClient) {
 async function countAlarms(etcd: GrpcClient): Promise<number> {
   return (await etcd.call("Maintenance/Alarm", ["AlarmRequest", {}], "AlarmResponse")).alarms.length;
 }
+
+function problemsOf({ redis }: Front): string[] {
+  return new LocalAlarms(redis.server).current().map(({ summary }) => summary);
+}
+
+test("CONFIG SET changes the database while etcd clients have no keys", async () => {
+  await using front = await Front.start({ etcdDatabase: 15 });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  assert.deepEqual(problemsOf(front), []);
+  assert.equal(await redis.call("CONFIG", "SET", "etcd-database", 3), "OK");
+  await put(etcd, "object");
+  assert.match(String(await redis.call("INFO", "keyspace")), /db3:keys=1/);
+  assert.deepEqual(problemsOf(front), ["etcd-database is not in effect"]);
+});
 
 test("keys, watches, locks and hashes of etcd clients are in their own database", async () => {
   await using front = await Front.start({ etcdDatabase: 15 });
@@ -94,6 +110,7 @@ test("etcd-quota rejects puts and lease grants until keys are deleted, and does 
   await assert.rejects(put(etcd, "d"), noSpace);
   await assert.rejects(grant(etcd, 1n), noSpace);
   assert.equal(await countAlarms(etcd), 1);
+  assert.deepEqual(problemsOf(front), ["the etcd database is full"]);
   assert.equal(await redis.call("SET", "cached", Buffer.alloc(5_000_000)), "OK");
   const { dbSizeInUse } = await etcd.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
   assert.ok(dbSizeInUse > 3_000_000 && dbSizeInUse < 4_000_000, `${dbSizeInUse} bytes are in use`);

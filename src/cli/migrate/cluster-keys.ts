@@ -62,6 +62,12 @@ export class ClusterKeys {
     return Number(await this.ask(db, ["DBSIZE"]));
   }
 
+  /** Returns the setting `etcd-database`. It is 0 for a release that lacks it. */
+  async etcdDatabase(): Promise<number> {
+    const info = await this.call(0, ["INFO", "server"]);
+    return Number(/^etcd_database:(\d+)/m.exec(String(info))?.[1] ?? 0);
+  }
+
   /** Returns the key count of each non-empty database. */
   async databases(): Promise<Databases> {
     const all = Array.from({ length: limits.databases }, (_, db) => this.size(db));

@@ -1,5 +1,6 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
+import type { ClusterKeys } from "./cluster-keys.ts";
 
 /**
  * Returns the error for --delete with an empty source. That would empty the cluster, and more likely means
@@ -10,6 +11,15 @@ export function refusalToEmpty(): KvorumError {
     "ERR",
     "the source has no keys: with --delete, all keys of the cluster would be deleted",
   );
+}
+
+/**
+ * Returns the databases in which a key that a Redis source lacks is deleted by --delete and reported by --verify.
+ * Like FLUSHALL, that excludes a database that is reserved for etcd clients.
+ */
+export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
+  const reserved = await cluster.etcdDatabase();
+  return [...Array(limits.databases).keys()].filter((db) => db === 0 || db !== reserved);
 }
 
 /** Throws `KvorumError` if `db` is beyond the databases that kvorum supports. */

@@ -47,7 +47,7 @@ export class EtcdDatabase {
     if (configured === 0 || configured === etcdDatabase || !this.#isStored) return undefined;
     return (
       `etcd-database is ${configured} on this node, but the cluster serves etcd clients from database ${etcdDatabase}. ` +
-      `Correct the setting, or move all keys of that database with ETCD DATABASE ${configured} MOVE.`
+      'Correct the setting, or see docs/guides/kubernetes.md, "Change the database".'
     );
   }
 
@@ -85,8 +85,7 @@ export class EtcdDatabase {
     const { etcdDatabase } = this.#parts.replica.store;
     if (etcdDatabase === this.#notified && !(this.isPending && this.#isStored)) return;
     this.#notified = etcdDatabase;
-    if (this.#isStored) this.isPending = false;
-    this.#notify("");
+    this.#notify(this.#isStored, "");
   }
 
   get #isStored(): boolean {
@@ -97,16 +96,16 @@ export class EtcdDatabase {
     const { store, trouble } = this.#parts.replica;
     // Members of release 0.1.0 serve etcd clients from database 0, so this one must too.
     const isUpgrading = store.version >= introducedIn.history && !store.settings.isSupported;
-    if (isUpgrading && trouble === undefined) this.isPending = false;
-    this.#notify(this.isPending ? error : "");
+    this.#notify(isUpgrading && trouble === undefined, error);
   }
 
   /** Notifies in the next event loop iteration, since clients must not submit commands while an entry is applied. */
-  #notify(error: string): void {
+  #notify(endsWaiting: boolean, error: string): void {
     this.#parts.clock.nextTurn(() => {
       const held = [...this.#held];
       this.#held.clear();
-      this.error = error;
+      if (endsWaiting) this.isPending = false;
+      this.error = this.isPending ? error : "";
       for (const client of held) client.drain();
       for (const listener of this.#listeners) listener();
       this.error = "";

@@ -49,10 +49,11 @@ export class EtcdImport implements Source {
   async copy(): Promise<void> {
     const { cluster, report, isMirror } = this.#parts;
     await this.#connect();
-    const isNew = (await cluster.size(0)) === 0;
+    const { db } = this.#target;
+    const isNew = (await cluster.size(db)) === 0;
     const first = await this.#list();
     if (isMirror && first.keys.length === 0) throw refusalToEmpty();
-    const notRaised = await raiseRevision(cluster, first.revision, []);
+    const notRaised = await raiseRevision(cluster, first.revision, [db]);
     report.skip(notRaised);
     const writer = new OrderedWriter(this.#target, report, notRaised === "" ? first.revision : 0);
     await this.#copyAll("copying", stepsOf(first.keys, 0), writer, isNew);
@@ -81,12 +82,13 @@ export class EtcdImport implements Source {
       const again = await this.#source.read([...different.keys()]);
       const problems = await this.#differences(again.filter((value) => value !== undefined));
       report.same += copies.length - problems.size;
-      for (const [name, problem] of problems) report.add(problem, 0, Buffer.from(name, "latin1"));
+      for (const [name, problem] of problems)
+        report.add(problem, this.#target.db, Buffer.from(name, "latin1"));
       done += copies.length;
       bars.update(done, steps.length);
     }
     for await (const names of this.#clusterOnlyKeys(keys))
-      for (const name of names) report.add(onlyThere, 0, Buffer.from(name, "latin1"));
+      for (const name of names) report.add(onlyThere, this.#target.db, Buffer.from(name, "latin1"));
     report.skip(await checkRevision(this.#parts.cluster, revision));
     const leases = await this.#target.leases();
     for (const { id } of await this.#source.leases())
@@ -105,6 +107,7 @@ export class EtcdImport implements Source {
 
   async #connect(): Promise<void> {
     const info = String(await this.#parts.cluster.ask(0, ["INFO", "replication"]));
+    this.#target.db = await this.#parts.cluster.etcdDatabase();
     const id = await this.#source.connect();
     const own = replicationIdIn(info);
     if (own !== undefined && BigInt(`0x${own.slice(0, 16)}`) === id)

@@ -20,6 +20,8 @@ const triesMax = 5;
  * The cluster that etcd data is imported into, accessed with etcd API requests wrapped in the ETCD command.
  */
 export class EtcdTarget {
+  /** The database that the cluster's etcd API serves. Set it before the first request. */
+  db = 0;
   readonly #cluster: ClusterKeys;
 
   constructor(cluster: ClusterKeys) {
@@ -97,7 +99,7 @@ export class EtcdTarget {
   async #send(words: readonly RequestArgument[]): Promise<Reply> {
     for (let tries = 1; ; tries++) {
       try {
-        const reply = await this.#cluster.ask(0, words);
+        const reply = await this.#cluster.ask(this.db, words);
         if (tries === triesMax || !(reply instanceof ReplyError && reply.code === "UNKNOWN_OUTCOME"))
           return reply;
       } catch (error) {

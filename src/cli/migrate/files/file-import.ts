@@ -1,11 +1,10 @@
 import { KvorumError } from "../../../base/errors.ts";
-import { limits } from "../../../base/limits.ts";
 import { isCode } from "../../../log/file-helpers.ts";
 import type { FileSink } from "../../../rdb/file.ts";
 import { UsageError } from "../../failure.ts";
 import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
-import { refusalToEmpty } from "../databases.ts";
+import { mirroredDatabases, refusalToEmpty } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { pagesOf } from "../key-pages.ts";
 import { LibraryTransfer } from "../libraries.ts";
@@ -89,7 +88,7 @@ export class FileImport implements Source {
     for (let pass = 0; pass < passes; pass++) {
       const names = new FileNames(pass, passes);
       await this.#read("comparing names", names, new InFlightWrites());
-      for (let db = 0; db < limits.databases; db++)
+      for (const db of await mirroredDatabases(cluster))
         for await (const page of pagesOf((words) => cluster.ask(db, words)))
           await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
     }

@@ -1,9 +1,8 @@
-import { limits } from "../../../base/limits.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import { isRecentDump, isStreamDump } from "../../../rdb/dump.ts";
 import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
-import { checkDatabase, refusalToEmpty } from "../databases.ts";
+import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
 import { type Group, groupsOf, pagesOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
@@ -240,8 +239,8 @@ export class KeyTransfer {
     const { cluster } = this.#parts;
     // List the databases again, so that one that has just received its first keys is not treated as empty.
     const databases = await this.#databases();
-    for (const db of this.#source.isWhole ? Array(limits.databases).keys() : databases.keys()) {
-      if ((await cluster.size(db)) === 0) continue;
+    for (const db of await mirroredDatabases(cluster)) {
+      if (!(this.#source.isWhole || databases.has(db)) || (await cluster.size(db)) === 0) continue;
       const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
       for await (const keys of pagesOf(this.#askCluster(db))) {
         const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));

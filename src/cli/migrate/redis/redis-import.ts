@@ -69,7 +69,7 @@ export class RedisImport implements Source {
     // the source has probably never issued a fencing token.
     const isRequired = leased.keys.length > 0;
     if (mode === "copy") {
-      const problem = await raiseRevision(cluster, leased.revision, databases);
+      const problem = await raiseRevision(cluster, leased.revision, [...new Set([0, ...databases])]);
       if (isRequired) report.skip(problem);
       else if (problem !== "") report.notes.push(`not transferred: ${problem}`);
     } else if (isRequired) report.skip(await checkRevision(cluster, leased.revision));

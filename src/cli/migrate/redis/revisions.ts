@@ -18,7 +18,7 @@ export async function raiseRevision(
   sourceRevision: number,
   databases: readonly number[],
 ): Promise<string> {
-  for (const db of new Set([0, ...databases])) {
+  for (const db of databases) {
     const reply = await cluster.call(db, ["ETCD", "RAISE", sourceRevision + revisionMargin]);
     if (!(reply instanceof ReplyError)) continue;
     const cause = isUnsupported(reply) ? "not all members run 0.2.0 or later" : reply.message;

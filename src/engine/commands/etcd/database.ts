@@ -44,7 +44,8 @@ function selectDatabase(x: Execution): void {
     select(x, to);
   } else if (hasEtcdKeys(state)) {
     out.error(
-      `ERR etcd clients have keys in database ${from}: move all keys of that database with ETCD DATABASE ${to} MOVE`,
+      `ERR etcd clients have keys in database ${from}: ETCD DATABASE ${to} MOVE moves all of its keys, ` +
+        `including those of Redis clients, and ETCD DATABASE ${to} LEAVE moves none`,
     );
     return;
   } else select(x, to);

@@ -20,6 +20,8 @@ interface MemoryMetrics {
   readonly keys: number;
   /** The value of maxmemory; 0 means no limit. */
   readonly most: number;
+  /** The part of `used` that counts toward `etcd-quota` instead of maxmemory. */
+  readonly etcd?: number;
 }
 
 function memoryMetricsOf(server: ServerContext): MemoryMetrics {
@@ -36,6 +38,7 @@ function memoryMetricsOf(server: ServerContext): MemoryMetrics {
     dataset: replica.store.residentBytes,
     clients: clientMemory.bytes,
     most: settings.maxmemoryBytes,
+    etcd: server.budget.etcdBytes,
   };
 }
 
@@ -67,9 +70,9 @@ function stats({ out, server }: ClientContext): void {
 }
 
 /** The reply to MEMORY DOCTOR: a human-readable list of what uses more memory than it should. */
-export function diagnosis({ used, peak, empty, resident, clients, most }: MemoryMetrics): string {
+export function diagnosis({ used, peak, empty, resident, clients, most, etcd = 0 }: MemoryMetrics): string {
   const lines: string[] = [];
-  const percent = most === 0 ? 0 : Math.floor(((used - clients) * 100) / most);
+  const percent = most === 0 ? 0 : Math.floor(((used - clients - etcd) * 100) / most);
   if (percent >= 90)
     lines.push(`${percent} percent of maxmemory are in use: raise it, or let keys expire or be evicted.`);
   if (clients > used / 4)

@@ -49,6 +49,7 @@ function serverFields(server: ServerContext): Field[] {
     ["run_id", parts.runId],
     ["node_id", parts.nodeId],
     ["tcp_port", port],
+    ["etcd_database", server.replica.store.etcdDatabase],
     ["server_time_usec", clock.wallMs() * 1000],
     ["uptime_in_seconds", upSeconds],
     ["uptime_in_days", Math.floor(upSeconds / daySeconds)],

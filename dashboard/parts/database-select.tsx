@@ -1,0 +1,17 @@
+interface DatabaseSelectProps {
+  readonly db: number;
+  readonly choose: (db: number) => void;
+}
+
+/** A drop-down list of the sixteen databases. */
+export function DatabaseSelect({ db, choose }: DatabaseSelectProps) {
+  return (
+    <select aria-label="Database" value={db} onChange={(event) => choose(Number(event.currentTarget.value))}>
+      {Array.from({ length: 16 }, (_, index) => (
+        <option key={index} value={index}>
+          db {index}
+        </option>
+      ))}
+    </select>
+  );
+}

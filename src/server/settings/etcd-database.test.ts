@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { makeServer } from "../../../test/support/server/make-server.ts";
+import { TurnClock } from "../../../test/support/server/turn-clock.ts";
+import { Engine } from "../../engine/engine.ts";
+import { introducedIn } from "../../engine/version.ts";
+import type { Net } from "../../platform/net/net.ts";
+import { commandOf } from "../../protocol/commands/table.ts";
+import { encodeCall } from "../../replica/caller.ts";
+import { LATER, type Request } from "../../replica/contract.ts";
+import { MemoryReplica } from "../../replica/memory.ts";
+import { ADMIT, type Decision, HOLD } from "../admission.ts";
+
+/** A member with `--etcd-database 15`, whose proposals wait until the test ends them. */
+function startMember() {
+  const clock = new TurnClock();
+  const engine = new Engine([1, 2]);
+  const replica = new MemoryReplica(engine, clock);
+  const apply = replica.submit.bind(replica);
+  const proposals: Request[] = [];
+  replica.submit = (request) => {
+    proposals.push(request);
+    return LATER;
+  };
+  const { admission, etcdDatabase } = makeServer({ replica, clock, net: {} as Net }, { etcdDatabase: 15 });
+  /** Returns the decisions about a command: the first one, and one for each time that it is released. */
+  const send = (...words: readonly string[]): Decision[] => {
+    const args = encodeCall(words);
+    const decisions: Decision[] = [];
+    const waiter = { drain: () => void decisions.push(admission.decide(waiter, commandOf(args), args)) };
+    waiter.drain();
+    return decisions;
+  };
+  const endProposal = (error?: string): void => {
+    const proposal = proposals.shift()!;
+    if (error === undefined) apply(proposal);
+    else proposal.origin.out.error(error);
+    proposal.origin.answered();
+    clock.run(() => false);
+    etcdDatabase.tick();
+  };
+  return { engine, etcdDatabase, proposals, send, endProposal };
+}
+
+test("etcd requests wait until the cluster has selected its database, or fail with the proposal", () => {
+  const { engine, proposals, send, endProposal } = startMember();
+  assert.deepEqual(send("SET", "k", "v"), [ADMIT]);
+  const failed = send("ETCD", "PUT", "");
+  endProposal("CLUSTERDOWN no majority");
+  assert.deepEqual(failed, [HOLD, "CLUSTERDOWN no majority"]);
+  const admitted = send("ETCD", "PUT", "");
+  endProposal();
+  assert.deepEqual([admitted, engine.etcdDatabase, proposals.length], [[HOLD, ADMIT], 15, 0]);
+});
+
+test("during a rolling upgrade, etcd requests are served, and the proposal is repeated afterwards", () => {
+  const { engine, etcdDatabase, proposals, send, endProposal } = startMember();
+  engine.version = introducedIn.applications;
+  const decisions = send("ETCD", "RANGE", "");
+  endProposal("ERR 'etcd|database' needs a newer release than n2 runs");
+  assert.deepEqual([decisions, proposals.length, etcdDatabase.conflict], [[HOLD, ADMIT], 0, undefined]);
+  engine.raiseVersion(introducedIn.containment);
+  etcdDatabase.tick();
+  endProposal();
+  assert.equal(engine.etcdDatabase, 15);
+});
