@@ -40,3 +40,10 @@ export function longestFirst(files: readonly string[], nameOf: (path: string) =>
   };
   return files.toSorted((a, b) => placeOf(a) - placeOf(b));
 }
+
+/** Files that keep all CPUs busy with programs that have deadlines of their own. Each of them runs alone. */
+const exclusive: readonly string[] = ["test/etcd/kubernetes-at-size.slow"];
+
+export function isExclusive(name: string): boolean {
+  return exclusive.some((prefix) => name.startsWith(prefix));
+}

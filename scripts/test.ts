@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { run } from "node:test";
 import { parseArgs } from "node:util";
-import { longestFirst } from "./longest-tests.ts";
+import { isExclusive, longestFirst } from "./longest-tests.ts";
 import { SharedFiles } from "./shared-files.ts";
 import { type Outcome, type TestLocation, TestReport } from "./test-report.ts";
 
@@ -47,17 +47,25 @@ const report = new TestReport(
 );
 
 if (files.length === 0) console.log(`no test file matches: ${words.join(" ") || folder}`);
-else await runAll(files);
+else {
+  const exclusive = files.filter((file) => isExclusive(nameOf(file)));
+  await runAll(exclusive, 1);
+  // Run one more file than there are CPUs, since tests also wait for elections, timeouts and disks.
+  await runAll(
+    files.filter((file) => !exclusive.includes(file)),
+    availableParallelism() + 1,
+  );
+}
 shared[Symbol.dispose]();
 const exitCode = report.finish(files);
 // Exit explicitly, because a child process left by a hanging test may still hold its file's pipes open.
 process.exit(exitCode);
 
-async function runAll(list: readonly string[]): Promise<void> {
+async function runAll(list: readonly string[], concurrency: number): Promise<void> {
+  if (list.length === 0) return;
   const timeout = Number(options["timeout-ms"]);
   const entries = shared.join(longestFirst(list, nameOf));
-  // Run one more file than there are CPUs, since tests also wait for elections, timeouts and disks.
-  const stream = run({ files: entries, concurrency: availableParallelism() + 1, timeout });
+  const stream = run({ files: entries, concurrency, timeout });
   /** Wraps a listener so that it receives events as if each file had its own process. */
   const translated =
     <E extends TestLocation>(listener: (event: E) => void) =>

@@ -14,6 +14,7 @@ import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
 import { history } from "./history.ts";
 import { jobs } from "./jobs.ts";
+import { kubernetes } from "./kubernetes.ts";
 import { memoryP1 } from "./memory-p1.ts";
 import { memoryP16 } from "./memory-p16.ts";
 import { memoryP64 } from "./memory-p64.ts";
@@ -64,6 +65,7 @@ export const rows: readonly Row[] = [
   readStale,
   etcdApi,
   etcdWatch,
+  kubernetes,
   failoverKill,
   failoverCut,
   transfer,

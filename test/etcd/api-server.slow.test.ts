@@ -8,6 +8,7 @@ import { type Answer, ApiServer, apiServer, memberFlags, type WatchEvent } from 
 
 const maps = "/api/v1/namespaces/default/configmaps";
 const events = "/api/v1/namespaces/default/events";
+const shortRetention = { "etcd-compaction-interval": "1s", "event-ttl": "3s" };
 
 function map(name: string, value: string, resourceVersion?: string): object {
   return { metadata: { name, labels: { app: "shop" }, resourceVersion }, data: { value } };
@@ -82,8 +83,12 @@ test("Kubernetes' API server behaves the same on three members as on etcd", {
 }, async () => {
   await using real = await startEtcd();
   await using cluster = await startMembers(...memberFlags);
-  const ours = ApiServer.start(cluster.hostOf("p11"), endpoints(cluster, "n1"));
-  await using theirs = await ApiServer.start(cluster.hostOf("p12"), [`127.0.0.1:${real.port}`]);
+  const ours = ApiServer.start(cluster.hostOf("p11"), endpoints(cluster, "n1"), shortRetention);
+  await using theirs = await ApiServer.start(
+    cluster.hostOf("p12"),
+    [`127.0.0.1:${real.port}`],
+    shortRetention,
+  );
   await using server = await ours;
   const [said, expected] = await Promise.all([converse(server), converse(theirs)]);
   deepEqual(said, expected);

@@ -5,6 +5,7 @@ import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Running } from "../support/command-line.ts";
 import { findProgram, requireRight } from "../support/programs.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -22,12 +23,16 @@ export const memberFlags: readonly string[] = ["--etcd-database", "15"];
 
 const port = 6443;
 const token = "secret";
-const runMsMax = 300_000;
+const runMsMax = 900_000;
+
+/** Command-line flags of the API server, without their dashes. */
+type Flags = Readonly<Record<string, string>>;
 
 /** What Kubernetes answers: an object, a list, or a Status with the reason of an error. */
 export interface Answer {
   readonly code: number;
   readonly reason?: string;
+  readonly message?: string;
   readonly metadata: {
     readonly name?: string;
     readonly resourceVersion?: string;
@@ -48,12 +53,15 @@ export interface WatchEvent {
  * stop it.
  */
 export class ApiServer implements AsyncDisposable {
+  /** Whether writes, lists and watches return only the metadata of objects, which spares copying large ones. */
+  isMetadataOnly = false;
   readonly #host: string;
   readonly #folder = new TemporaryFolder();
-  readonly #running: Running;
+  readonly #args: readonly string[];
+  #running: Running;
   #agent = new Agent();
 
-  private constructor(host: string, stores: readonly string[]) {
+  private constructor(host: string, stores: readonly string[], flags: Flags) {
     this.#host = host;
     const [key, tokens] = ["accounts.pem", "tokens.csv"].map((name) => join(this.#folder.path, name));
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -61,8 +69,6 @@ export class ApiServer implements AsyncDisposable {
     writeFileSync(tokens!, `${token},admin,admin,system:masters\n`);
     const options = {
       "etcd-servers": stores.map((address) => `http://${address}`).join(","),
-      "etcd-compaction-interval": "1s",
-      "event-ttl": "3s",
       "bind-address": host,
       "advertise-address": host,
       "secure-port": port,
@@ -72,29 +78,43 @@ export class ApiServer implements AsyncDisposable {
       "service-account-signing-key-file": key,
       "token-auth-file": tokens,
       "service-cluster-ip-range": "10.0.0.0/24",
-      // Else it would first make a hundred roles.
+      // With RBAC it would first create a hundred roles.
       "authorization-mode": "AlwaysAllow",
-      // No controllers run here, which would make accounts and endpoints.
+      // Most tests run no controllers, which would create service accounts and endpoints.
       "disable-admission-plugins": "ServiceAccount",
       "endpoint-reconciler-type": "none",
+      ...flags,
     };
-    const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-    this.#running = new Running(program!, args, { runMsMax });
+    this.#args = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
+    this.#running = new Running(program!, this.#args, { runMsMax });
   }
 
-  /** Resolves when the server is ready. `stores`: where members of its store serve etcd's API. */
-  static async start(host: string, stores: readonly string[]): Promise<ApiServer> {
-    const server = new ApiServer(host, stores);
-    for (;;) {
-      if (server.#running.process.exitCode !== null) throw new Error(server.log);
-      try {
-        server.#agent = new Agent({ ca: readFileSync(join(server.#folder.path, "apiserver.crt")) });
-        if ((await server.#send("GET", "/readyz")).statusCode === 200) return server;
-      } catch {
-        // The API server makes its certificate before it listens.
-      }
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+  /** Resolves when the server is ready. `stores` are the etcd endpoints of the members of its store. */
+  static async start(host: string, stores: readonly string[], flags: Flags = {}): Promise<ApiServer> {
+    const server = new ApiServer(host, stores, flags);
+    await server.#ready();
+    return server;
+  }
+
+  /** Kills the server, starts it again with empty caches, and resolves when it is ready. */
+  async restart(): Promise<void> {
+    await this.#kill();
+    this.#running = new Running(program!, this.#args, { runMsMax });
+    await this.#ready();
+  }
+
+  /** Writes a kubeconfig file with which a program connects as an administrator, and returns its path. */
+  writeKubeconfig(): string {
+    const path = join(this.#folder.path, "kubeconfig.json");
+    const cluster = { server: `https://${this.#host}:${port}`, "certificate-authority": this.#certificate };
+    const config = {
+      clusters: [{ name: "test", cluster }],
+      users: [{ name: "admin", user: { token } }],
+      contexts: [{ name: "test", context: { cluster: "test", user: "admin" } }],
+      "current-context": "test",
+    };
+    writeFileSync(path, JSON.stringify({ apiVersion: "v1", kind: "Config", ...config }));
+    return path;
   }
 
   get log(): string {
@@ -123,15 +143,41 @@ export class ApiServer implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.#kill();
+    this.#folder[Symbol.dispose]();
+  }
+
+  get #certificate(): string {
+    return join(this.#folder.path, "apiserver.crt");
+  }
+
+  async #ready(): Promise<void> {
+    for (;;) {
+      const { exitCode, signalCode } = this.#running.process;
+      if (exitCode !== null || signalCode !== null) throw new Error(this.log);
+      try {
+        this.#agent.destroy();
+        this.#agent = new Agent({ ca: readFileSync(this.#certificate), keepAlive: true });
+        if ((await this.#send("GET", "/readyz")).resume().statusCode === 200) return;
+      } catch {
+        // The API server creates its certificate before it listens.
+      }
+      await sleep(50);
+    }
+  }
+
+  async #kill(): Promise<void> {
     this.#running.process.kill("SIGKILL");
     await this.#running.ended;
     this.#agent.destroy();
-    this.#folder[Symbol.dispose]();
   }
 
   async #send(method: string, path: string, body?: object): Promise<IncomingMessage> {
     const type = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-    const headers = { authorization: `Bearer ${token}`, "content-type": type };
+    const list = method === "GET" && !path.includes("watch=1") ? "List" : "";
+    const form = this.isMetadataOnly ? `;as=PartialObjectMetadata${list};g=meta.k8s.io;v=v1` : "";
+    const accept = `application/json${form}`;
+    const headers = { authorization: `Bearer ${token}`, "content-type": type, accept };
     const sent = request({ host: this.#host, port, method, path, headers, agent: this.#agent });
     sent.end(body === undefined ? "" : JSON.stringify(body));
     const [response] = await once(sent, "response");
