@@ -71,7 +71,7 @@ export const coordination: readonly Mutant[] = [
   {
     name: "leases-anew-after-failover",
     bug: "Each new leader restores the full TTL of all leases, as etcd does.",
-    rule: "A lease expires by cluster time, regardless of which member leads (docs/guides/etcd.md).",
+    rule: "A new leader adds only the outage and a limited grace period to a lease (docs/concepts/overview.md).",
     foundBy: ["simulator"],
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
@@ -83,6 +83,16 @@ export const coordination: readonly Mutant[] = [
                 leases.grant(id, leases.read(id)?.ttlMs ?? 0);
         this.#progress.applied = { term, index };
         if (this.#awaited`,
+  },
+  {
+    name: "outage-expires-leases",
+    bug: "The time without a leader counts toward the TTL of leases.",
+    rule: "An outage ends no lease whose holder renews it as soon as it can (docs/concepts/overview.md).",
+    foundBy: ["simulator"],
+    run: { programs: 5 },
+    file: "replica/apply/outages.js",
+    right: "hasLeases(engine) && engine.version",
+    wrong: "false && engine.version",
   },
   {
     name: "keys-survive-lease",

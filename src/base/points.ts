@@ -310,6 +310,9 @@ export const points = {
       is: "entries have a later time than its own estimate",
     },
   },
+  "replica/apply/outages.ts": {
+    "outage-compensated": { of: ["crash"], is: "a new leader extends leases by the time without a leader" },
+  },
   "replica/apply/own-entries.ts": {
     "leases-extended": { of: ["long command"], is: "a leader extends leases and sessions after a pause" },
     "engine-version-raised": { of: ["upgrade"], is: "all members know a newer engine version" },

@@ -41,6 +41,8 @@ export const introducedIn = {
    * Release 0.2.0.
    */
   largeEtcdRequests: 8,
+  /** A new leader extends leases by the time without a leader. Release 0.2.0. */
+  leasesSurviveOutages: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -1,12 +1,13 @@
 import { assert } from "../base/assert.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Wal } from "../log/wal/wal.ts";
-import type { PeerMessage } from "../peers/message.ts";
+import type { Forward, PeerMessage } from "../peers/message.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Status } from "../raft/ready.ts";
-import type { EntryId, LogIndex, ReadToken } from "../raft/types.ts";
+import type { EntryId, LogIndex, NodeId, ReadToken } from "../raft/types.ts";
 import { type ApplyListener, ApplyLoop } from "./apply/apply-loop.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
+import { Outages } from "./apply/outages.ts";
 import { OwnEntries } from "./apply/own-entries.ts";
 import { type AppliedState, ApplyProgress } from "./apply/progress.ts";
 import type { Condition } from "./condition.ts";
@@ -81,6 +82,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly #quorums: Quorums;
   readonly #kept: KeptReplies;
   readonly #proposer: Proposer;
+  readonly #outages: Outages;
+  /** The batch that each member has forwarded while this node is taking over as the leader. */
+  readonly #earlyForwards = new Map<NodeId, Forward>();
   /** Whether the apply loop has new work. */
   #wantsRun = false;
   #isRunning = false;
@@ -122,7 +126,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       kept,
       offer: (args, db, origin) => queue.addWrite(args, db, origin, quorums.wanted(0), pagesPerWait),
     });
-    const ownEntries = new OwnEntries({ engine, time, consensus, progress });
+    const outages = new Outages({ engine, time, consensus, progress, log });
+    const ownEntries = new OwnEntries({ engine, time, consensus, progress, outages });
     const numbering = new Numbering(label, nodeSessionMs, clock);
     const versionGate = new VersionGate({ engine, clock, consensus, writeTimeoutMs });
     const { skipped } = directory;
@@ -133,6 +138,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.queue = queue;
     this.#quorums = quorums;
     this.#kept = kept;
+    this.#outages = outages;
     this.waiting = waiting;
     this.ownEntries = ownEntries;
     this.#proposer = new Proposer({
@@ -323,7 +329,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
         this.#wantsRun = true;
         break;
       case "forward":
-        this.consensus.send(this.#proposer.forwarded(message));
+        this.#forwarded(message);
         break;
       case "busy":
         if (message.isLeader) this.#proposer.numbering.postponeResend();
@@ -333,6 +339,20 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
         break;
       default:
         this.#onMessage(message);
+    }
+  }
+
+  /** Appends a forwarded batch. A new leader keeps it until it can, which is sooner than the sender would retry. */
+  #forwarded(message: Forward): void {
+    if (!this.#outages.isTakingOver) this.consensus.send(this.#proposer.forwarded(message));
+    else this.#earlyForwards.set(message.from, { ...message, payload: Buffer.from(message.payload) });
+  }
+
+  #appendEarlyForwards(): void {
+    for (const [from, message] of this.#earlyForwards) {
+      if (this.#outages.isTakingOver) return;
+      this.#earlyForwards.delete(from);
+      this.#forwarded(message);
     }
   }
 
@@ -372,6 +392,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       this.#condition.serves();
       this.#onServing?.();
     }
+    if (this.#earlyForwards.size > 0) this.#appendEarlyForwards();
     this.#proposer.run();
     this.queue.drain();
     if (this.queue.isIdle) this.#onIdle?.();

@@ -128,7 +128,7 @@ function leased(): { log: ChangeLog; leases: LeaseChecker; ends: (timeMs: number
   const ends = (timeMs: number): string[] => {
     leases.passed(timeMs);
     const [change] = log.add(9, [{ key: "a", state: undefined, event: "expired" }]);
-    leases.changed(change!, timeMs);
+    leases.changed(change!, timeMs, timeMs);
     return textsOf(leases);
   };
   return { log, leases, ends };
@@ -150,6 +150,18 @@ test("a key goes when its lease ends, and not before", () => {
   const { leases } = leased();
   leases.passed(1_200);
   assert.deepEqual(textsOf(leases), ["a is still there, and its lease has ended."]);
+});
+
+test("an owner has time to renew its lease after an outage", () => {
+  const dropped = leased();
+  dropped.leases.outageEnded(9_000);
+  assert.deepEqual(dropped.ends(9_010), [
+    "a of lease 7 went at revision 9, before its owner could renew it after an outage.",
+  ]);
+  const extended = leased();
+  extended.leases.outageEnded(9_000);
+  extended.leases.extendedAfterOutage(100, 9_000, 8_500, 8_500);
+  assert.deepEqual(extended.ends(10_000), []);
 });
 
 test("an owner knows in time that its lease ends", () => {

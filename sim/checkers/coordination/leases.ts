@@ -5,6 +5,10 @@ import { type ChangeLog, type LoggedChange, ownerName } from "./change-log.ts";
 interface Lease {
   readonly ttlMs: number;
   renewedMs: number;
+  /** The time that extensions have added since the last renewal, apart from the outages themselves. */
+  gainedMs: number;
+  /** The simulated time before which the lease must not expire, because its owner needs time after an outage. */
+  safeUntilMs: number;
   /** The expiry time, in cluster time. */
   deadlineMs: number;
 }
@@ -12,7 +16,8 @@ interface Lease {
 /**
  * Checks that a lease's keys are deleted exactly when it expires: not before its TTL has passed in cluster
  * time since the last renewal, and with the first log entry at or after that time, regardless of leader and
- * membership changes. Only a logged extension after a pause postpones that time.
+ * membership changes. Only a logged extension postpones that time. After an outage, the owner of a lease
+ * must have time to renew it.
  */
 export class LeaseChecker implements Checker {
   readonly name = "leases";
@@ -38,7 +43,8 @@ export class LeaseChecker implements Checker {
   }
 
   granted(id: number, ttlMs: number, timeMs: number): void {
-    if (!this.#leases.has(id)) this.#leases.set(id, { ttlMs, renewedMs: timeMs, deadlineMs: timeMs + ttlMs });
+    if (this.#leases.has(id)) return;
+    this.#leases.set(id, { ttlMs, renewedMs: timeMs, gainedMs: 0, safeUntilMs: 0, deadlineMs: timeMs + ttlMs });
   }
 
   /** Records a renewal. Every member reports it when it applies the entry. */
@@ -46,6 +52,8 @@ export class LeaseChecker implements Checker {
     const lease = this.#leases.get(id);
     if (lease === undefined || timeMs <= lease.renewedMs || timeMs >= lease.deadlineMs) return;
     lease.renewedMs = timeMs;
+    lease.gainedMs = 0;
+    lease.safeUntilMs = 0;
     lease.deadlineMs = timeMs + lease.ttlMs;
   }
 
@@ -55,10 +63,38 @@ export class LeaseChecker implements Checker {
     if (this.#extensions.has(name)) return;
     this.#extensions.add(name);
     for (const lease of this.#leases.values()) {
-      const { deadlineMs, renewedMs, ttlMs } = lease;
+      const { deadlineMs, gainedMs, ttlMs } = lease;
       if (deadlineMs <= timeMs || deadlineMs > nowMs + limits.renewalGraceMs) continue;
-      const latestMs = Math.min(nowMs, renewedMs + totalMs) + ttlMs;
+      const latestMs = Math.min(nowMs + ttlMs, deadlineMs + totalMs - gainedMs);
       lease.deadlineMs = Math.max(deadlineMs, Math.min(deadlineMs + pauseMs, latestMs));
+      lease.gainedMs += lease.deadlineMs - deadlineMs;
+    }
+  }
+
+  /** Records KVORUM EXTEND for an outage, applied at cluster time `timeMs`. It counts once. */
+  extendedAfterOutage(timeMs: number, nowMs: number, outageMs: number, graceMs: number): void {
+    const name = `outage ${nowMs} ${outageMs}`;
+    if (this.#extensions.has(name)) return;
+    this.#extensions.add(name);
+    for (const lease of this.#leases.values()) {
+      const { deadlineMs, gainedMs, ttlMs } = lease;
+      if (deadlineMs <= timeMs || deadlineMs > nowMs + graceMs) continue;
+      const shiftedMs = Math.min(Math.max(deadlineMs + outageMs, nowMs), nowMs + ttlMs);
+      const graceEndMs = Math.min(nowMs, shiftedMs - gainedMs) + Math.min(graceMs, ttlMs);
+      lease.deadlineMs = Math.max(deadlineMs, shiftedMs, graceEndMs);
+      lease.gainedMs += Math.max(0, graceEndMs - shiftedMs);
+    }
+  }
+
+  /**
+   * Records that a new leader began to serve no earlier than the simulated time `simulatedMs`. This is observed
+   * independently of what the leader logs.
+   */
+  outageEnded(simulatedMs: number): void {
+    for (const lease of this.#leases.values()) {
+      if (lease.deadlineMs <= (this.#times.at(-1) ?? 0) || lease.gainedMs > 0) continue;
+      const graceMs = Math.min(lease.ttlMs, limits.renewalGraceMs);
+      lease.safeUntilMs ||= simulatedMs + (graceMs - 1) / (1 + limits.clusterTimeSlew);
     }
   }
 
@@ -67,8 +103,8 @@ export class LeaseChecker implements Checker {
     this.#owners.set(value, isHeld);
   }
 
-  /** Records that a key changed at cluster time `timeMs`. */
-  changed({ key, state, previous, event, revision }: LoggedChange, timeMs: number): void {
+  /** Records that a key changed at cluster time `timeMs`, and at the simulated time `simulatedMs`. */
+  changed({ key, state, previous, event, revision }: LoggedChange, timeMs: number, simulatedMs: number): void {
     if (state !== undefined || previous?.lease === undefined || event !== "expired") return;
     const id = Number(previous.lease.readBigInt64BE());
     const lease = this.#leases.get(id);
@@ -77,6 +113,8 @@ export class LeaseChecker implements Checker {
     if (this.#areClocksRight && this.#owners.get(value)?.() === true)
       this.#violations.add(`${what}, and its owner did not know.`);
     if (lease === undefined) return;
+    if (this.#areClocksRight && simulatedMs < lease.safeUntilMs)
+      this.#violations.add(`${what}, before its owner could renew it after an outage.`);
     const overMs = timeMs - lease.deadlineMs;
     if (overMs < 0) this.#violations.add(`${what}, ${-overMs} ms before the end.`);
     const due = this.#firstFrom(lease.deadlineMs);

@@ -45,7 +45,9 @@ export class ChangeFeed {
 
   #extended({ now }: ObservedEngine, args: Arguments): void {
     const [nowMs, pauseMs, totalMs] = [2, 3, 4].map((at) => Number(args.text(at)));
-    this.#parts.leases.extended(now, nowMs!, pauseMs!, totalMs!);
+    const { leases } = this.#parts;
+    if (args.count > 5) leases.extendedAfterOutage(now, nowMs!, pauseMs!, totalMs!);
+    else leases.extended(now, nowMs!, pauseMs!, totalMs!);
   }
 
   #changed(engine: ObservedEngine, changes: readonly Change[]): void {

@@ -4,6 +4,7 @@ import { LeaseChecker } from "../../checkers/coordination/leases.ts";
 import { TurnChecker } from "../../checkers/coordination/turns.ts";
 import { WatchChecker } from "../../checkers/coordination/watches.ts";
 import type { Knobs } from "../../world/knobs.ts";
+import type { Scheduler } from "../../world/scheduler.ts";
 import type { NodeProcess, SimNode } from "../node.ts";
 import { areClocksRight } from "../programs/clocks.ts";
 import type { Program, ProgramParts } from "../programs/program.ts";
@@ -13,6 +14,7 @@ import { CommandLockHolder } from "./command-lock-holder.ts";
 import { Follower } from "./follower.ts";
 import { LeaseOwner } from "./lease-owner.ts";
 import { LockHolder, queueName } from "./lock-holder.ts";
+import { OutageObserver } from "./outage-observer.ts";
 import { SimWatcher } from "./watcher.ts";
 
 /**
@@ -26,20 +28,24 @@ export class Coordination implements Team {
   readonly #turns: TurnChecker = new TurnChecker(this.#log, `${queueName}/`);
   readonly #leases: LeaseChecker;
   readonly #feed: ChangeFeed;
+  readonly #outages: OutageObserver;
 
-  constructor(knobs: Knobs, nodes: readonly SimNode[]) {
+  constructor(knobs: Knobs, scheduler: Scheduler, nodes: readonly SimNode[]) {
     this.#nodes = nodes;
     this.#leases = new LeaseChecker(this.#log, areClocksRight(knobs));
+    this.#outages = new OutageObserver(scheduler, this.#leases);
     this.#feed = new ChangeFeed({
       ...{ log: this.#log, watches: this.#watches, leases: this.#leases },
       changed: (change, timeMs) => {
-        this.#leases.changed(change, timeMs);
+        this.#outages.check();
+        this.#leases.changed(change, timeMs, scheduler.nowMs);
         this.#turns.changed(change);
       },
     });
   }
 
   follow(nodeProcess: NodeProcess): void {
+    this.#outages.follow(nodeProcess);
     this.#feed.follow(nodeProcess);
   }
 

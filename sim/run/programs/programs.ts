@@ -73,7 +73,7 @@ export class Programs {
     world.network.oldReleases = random.pick([0, 0, 0, 0.2]);
     this.#historyBytesMax = random.pick([1 << 28, 20_000, 2_000]);
     this.#teams = [
-      [new Coordination(world.knobs, nodes), counts.programs],
+      [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
       [new Applications(world.knobs), counts.applications],
     ];
   }

@@ -186,7 +186,12 @@ export const memberLimits = {
    */
   renewalGraceMs: 1_000,
   /**
-   * Maximum number of leases that one pause extends, earliest first. That takes a few seconds, and is more
+   * The longest time that lease holders get to reconnect after an outage. It is the maximum reconnection
+   * backoff of gRPC clients.
+   */
+  outageGraceMsMax: 120_000,
+  /**
+   * Maximum number of leases that one pause or outage extends, earliest first. That takes a few seconds, and is more
    * than a cluster can renew in such a time. It decides the result of log entries.
    */
   extendedLeasesMax: 250_000,

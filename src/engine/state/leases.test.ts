@@ -62,6 +62,25 @@ test("a pause extends only the leases that it would end, and each by a limited t
   assert.equal(client.run("LEASE", "RENEW", short!), "0");
 });
 
+test("an outage is added to the leases that need it, and their top-ups are limited until they are renewed", () => {
+  const client = newestClient();
+  const [short, long] = [5_000, 60_000].map((ttlMs) => client.run("LEASE", "GRANT", ttlMs));
+  const outage = (ms: number, graceMs: number): string[] => {
+    assert.equal(client.run("KVORUM", "EXTEND", client.now + ms, ms, graceMs, "OUTAGE"), "OK");
+    client.now += ms;
+    return [short!, long!].map((lease) => client.run("LEASE", "TTL", lease));
+  };
+  client.now += 4_600;
+  assert.deepEqual(outage(500, 1_000), ["1000", "54900"]);
+  client.now += 900;
+  assert.deepEqual(outage(500, 1_000), ["500", "53500"]);
+  client.now += 400;
+  assert.deepEqual(outage(500, 1_000), ["100", "52600"]);
+  client.run("LEASE", "RENEW", short!);
+  client.now += 3_000;
+  assert.deepEqual(outage(86_400_000, 120_000), ["5000", "60000"]);
+});
+
 test("a pause extends the sessions and split arguments that it would end, and revives no expired session", () => {
   const { engine, now } = newestClient();
   const { sessions, longArguments } = engine;

@@ -30,8 +30,8 @@ export interface Pause {
 
 /**
  * The etcd-style leases. When a lease expires, its attached keys are deleted, so the keys of a service
- * disappear soon after it stops renewing. Leases expire by cluster time, so a leader change neither extends
- * nor shortens them.
+ * disappear soon after it stops renewing. Leases expire by cluster time. The leader extends them after
+ * pauses and outages, in which they could not be renewed.
  *
  * A key has at most one lease. It is detached when it is overwritten or removed, but not by a command that
  * changes part of its value.
@@ -116,6 +116,28 @@ export class Leases {
 
   /** Adds a pause to the leases that would expire because of it. None gets more than its TTL from `now`. */
   extend({ now, until, pauseMs, totalMs }: Pause): void {
+    this.#forEachExpiring(until, (id, { ttlMs, deadline }, gainedMs) => {
+      const addedMs = Math.min(pauseMs, totalMs - gainedMs, now + ttlMs - deadline);
+      if (addedMs > 0) this.#write(id, ttlMs, deadline + addedMs, gainedMs + addedMs);
+    });
+  }
+
+  /**
+   * Adds an outage that ended at `now` to the leases that have less than `graceMs` left, and then tops them up
+   * to `graceMs`, so that their holders can reconnect. Between two renewals the top-ups of a lease total at most
+   * `graceMs`, so it expires however often the leader changes. None gets more than its TTL from `now`.
+   */
+  extendAfterOutage(now: number, outageMs: number, graceMs: number): void {
+    this.#forEachExpiring(now + graceMs, (id, { ttlMs, deadline }, gainedMs) => {
+      const wantedMs = Math.min(graceMs, ttlMs);
+      const leftMs = Math.min(Math.max(deadline + outageMs - now, 0), ttlMs);
+      const topUpMs = Math.max(0, Math.min(wantedMs - leftMs, wantedMs - gainedMs));
+      if (now + leftMs + topUpMs > deadline) this.#write(id, ttlMs, now + leftMs + topUpMs, gainedMs + topUpMs);
+    });
+  }
+
+  /** Calls `extend` for the leases that have not expired and whose deadline is at most `until`. */
+  #forEachExpiring(until: number, extend: (id: LeaseId, times: LeaseTimes, gainedMs: number) => void): void {
     const rows = this.#rows;
     const ids: LeaseId[] = [];
     rows.seek(tables.ends, row.clear().number(Math.max(0, this.#context.now + 1)));
@@ -126,16 +148,13 @@ export class Leases {
     for (const id of ids) {
       rows.seek(tables.leases, rowKeyOf(id));
       rows.readValue(found);
-      const ttlMs = readNumber(found, 0);
-      const deadline = readNumber(found, 6);
-      const gainedMs = found.to - found.from > 12 ? readNumber(found, 12) : 0;
-      const addedMs = Math.min(pauseMs, totalMs - gainedMs, now + ttlMs - deadline);
-      if (addedMs > 0) this.#write(id, ttlMs, deadline + addedMs, gainedMs + addedMs);
+      const times = { ttlMs: readNumber(found, 0), deadline: readNumber(found, 6) };
+      extend(id, times, found.to - found.from > 12 ? readNumber(found, 12) : 0);
     }
     this.#readEarliest();
   }
 
-  /** Stores a lease. `gainedMs`, the time that pauses have added since its last renewal, is omitted if it is 0. */
+  /** Stores a lease. `gainedMs`, the time that pauses and top-ups have added since its last renewal, is omitted if it is 0. */
   #write(id: LeaseId, ttlMs: number, deadline: number, gainedMs: number): void {
     this.#deleteDeadlineRow(id);
     value.clear().number(ttlMs).number(deadline);

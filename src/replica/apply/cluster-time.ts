@@ -127,6 +127,11 @@ export class ClusterTime {
     this.#othersAheadMs.set(from, isSame ? Math.max(aheadMs, beforeMs) : aheadMs);
   }
 
+  /** The highest cluster time that a leader has sent to this node, or that an applied entry had. */
+  get knownMs(): number {
+    return this.#knownMs;
+  }
+
   /** Sets whether this node is the leader, which defines cluster time. */
   set leads(leads: boolean) {
     if (leads === this.#leads) return;

@@ -16,6 +16,14 @@ export function needsExtension({ leases, sessions, longArguments }: Engine, time
 
 /** Returns the KVORUM EXTEND command for a pause of `pauseMs` that lasted until cluster time `timeMs`. */
 export function extensionCommand(engine: Engine, timeMs: number, pauseMs: number): Arguments {
-  const numbers = [timeMs, Math.ceil(pauseMs), commandMsMaxOf(engine)].map(String);
-  return encodeArguments(["KVORUM", "EXTEND", ...numbers].map((word) => Buffer.from(word)));
+  return encodeExtend(timeMs, Math.ceil(pauseMs), commandMsMaxOf(engine));
+}
+
+/** Returns the KVORUM EXTEND command for an outage of `outageMs` that lasted until cluster time `timeMs`. */
+export function outageCommand(timeMs: number, outageMs: number, graceMs: number): Arguments {
+  return encodeExtend(timeMs, outageMs, graceMs, "OUTAGE");
+}
+
+function encodeExtend(...args: readonly (number | string)[]): Arguments {
+  return encodeArguments(["KVORUM", "EXTEND", ...args].map((arg) => Buffer.from(String(arg))));
 }

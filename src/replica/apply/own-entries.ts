@@ -4,10 +4,11 @@ import { encodeEntry } from "../../engine/executor/batch.ts";
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import { encodeEngineVersion, engineVersionMax, introducedIn } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
-import type { EntryKind, NodeId } from "../../raft/types.ts";
+import type { EntryKind, NodeId, Refusal } from "../../raft/types.ts";
 import type { Consensus } from "../consensus/consensus.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import { extensionCommand, needsExtension } from "./extension.ts";
+import type { Outages } from "./outages.ts";
 import type { ApplyProgress } from "./progress.ts";
 import { encodeWallTimeEntry } from "./wall-time-entry.ts";
 
@@ -19,6 +20,7 @@ export interface OwnEntriesParts {
   readonly time: ClusterTime;
   readonly consensus: Consensus;
   readonly progress: ApplyProgress;
+  readonly outages: Outages;
 }
 
 /**
@@ -28,11 +30,11 @@ export interface OwnEntriesParts {
  * - Raise the engine version (the version of the rules for applying entries), if all members support a newer one.
  * - Correct the stored offset from cluster time to wall time, when most voters' clocks disagree with it.
  * - Remove the blocked clients of a member that seems to be down.
- * - Extend the leases and sessions that could not be renewed during a pause.
+ * - Extend the leases and sessions that could not be renewed during a pause, and the leases after an outage.
  *
  * At most one entry of the first two kinds is in flight. The third kind precedes all client entries of a new
  * leader, because elements could otherwise be popped for clients of the dead leader. The fourth precedes all
- * entries with a time after the pause, because those would expire the leases.
+ * entries with a time after the pause or outage, because those would expire the leases.
  */
 export class OwnEntries {
   readonly #parts: OwnEntriesParts;
@@ -53,9 +55,10 @@ export class OwnEntries {
   tick(): void {
     // Forget a version proposed in an earlier term, because that entry may never be committed.
     if (this.#term !== this.#parts.consensus.term) this.proposedVersion = 1;
-    if (this.raisesVersion()) return;
-    const { engine, time, consensus } = this.#parts;
+    const { engine, time, consensus, outages } = this.#parts;
     const timeMs = time.estimate();
+    outages.observe(timeMs);
+    if (outages.compensate(timeMs) !== undefined || this.raisesVersion()) return;
     this.#extendLeases(timeMs);
     if (engine.waiters.count > 0 && this.#leads) this.#removeAbsent(timeMs);
     const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
@@ -65,19 +68,22 @@ export class OwnEntries {
   }
 
   /**
-   * Must be called before this node appends a client's entry with the time `timeMs`. After a pause, it first
-   * extends leases. In a new term, it proposes an entry that lists the live members. Applying that entry
-   * removes the blocked clients of all other members.
+   * Must be called before this node appends a client's entry with the time `timeMs`. After a pause or an
+   * outage, it first extends leases. In a new term, it proposes an entry that lists the live members. Applying
+   * that entry removes the blocked clients of all other members. Returns a refusal if the entry has to wait.
    */
-  prepareAppend(timeMs: number): void {
-    const { engine, consensus, progress } = this.#parts;
+  prepareAppend(timeMs: number): Refusal | undefined {
+    const { engine, consensus, progress, outages } = this.#parts;
+    const refusal = outages.compensate(timeMs);
+    if (refusal !== undefined) return refusal;
     this.#extendLeases(timeMs);
-    if (this.#loggedTerm === consensus.term || !consensus.leads) return;
+    if (this.#loggedTerm === consensus.term || !consensus.leads) return undefined;
     // Unapplied entries may contain blocking commands too. One of them does not count: the no-op that began
     // this term.
     const mayWait = engine.waiters.count > 0 || consensus.status().lastIndex - progress.applied.index > 1;
     if (engine.version < introducedIn.applications || !mayWait || this.#logPresent(timeMs))
       this.#loggedTerm = consensus.term;
+    return undefined;
   }
 
   /** Proposes KVORUM EXTEND if there was a long pause before cluster time `timeMs`, and something may need it. */

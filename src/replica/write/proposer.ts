@@ -182,7 +182,7 @@ export class Proposer {
     if (!this.#consensus.leads) return false;
     const { term } = this.#consensus;
     const timeMs = this.#parts.time.estimate();
-    this.#parts.ownEntries.prepareAppend(timeMs);
+    if (this.#parts.ownEntries.prepareAppend(timeMs) !== undefined) return false;
     writeBatchTime(batch.payload, timeMs);
     const index = this.#consensus.propose(kindOf(batch), batch.payload);
     if (typeof index === "string") return false;
@@ -270,7 +270,8 @@ export class Proposer {
     const isRefused = this.#parts.quorums.isOutOfReach(voters);
     if (isRefused) reached("refused-by-number");
     const timeMs = this.#parts.time.estimate();
-    this.#parts.ownEntries.prepareAppend(timeMs);
+    const refusal = this.#parts.ownEntries.prepareAppend(timeMs);
+    if (refusal !== undefined) return refusal;
     const entryPayload = isRefused ? Buffer.from(withoutCommands(payload)) : payload;
     writeBatchTime(entryPayload, timeMs);
     return this.#consensus.propose(isRefused ? entryKinds.time : kind, entryPayload);

@@ -10,6 +10,9 @@ import { syntaxError } from "../shared/errors.ts";
  * `pause` ms to the leases, sessions and split arguments that would otherwise expire before, or just after,
  * the cluster time `now`. A lease gains at most `total` ms between two renewals.
  *
+ * With `OUTAGE`, the pause is a time without a leader, and `total` is the time that holders get to reconnect.
+ * Only leases are extended then.
+ *
  * The leader logs it before any entry with a time after the pause.
  */
 export const extendCommands: EngineCommands = {
@@ -24,9 +27,12 @@ function extend(x: Execution): void {
   const totalMs = readCount(x, 4, 0, syntaxError);
   if (totalMs === undefined) return;
   const { leases, sessions, longArguments } = x.state;
-  const until = now + limits.renewalGraceMs;
-  leases.extend({ now, until, pauseMs, totalMs });
-  sessions.extend(until, pauseMs);
-  longArguments.extend(until, pauseMs);
+  if (x.args.count > 5) leases.extendAfterOutage(now, pauseMs, totalMs);
+  else {
+    const until = now + limits.renewalGraceMs;
+    leases.extend({ now, until, pauseMs, totalMs });
+    sessions.extend(until, pauseMs);
+    longArguments.extend(until, pauseMs);
+  }
   x.out.ok();
 }

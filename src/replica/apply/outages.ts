@@ -1,0 +1,97 @@
+import { limits } from "../../base/limits.ts";
+import { reached } from "../../base/reached.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { encodeEntry } from "../../engine/executor/batch.ts";
+import { introducedIn } from "../../engine/version.ts";
+import { entryKinds } from "../../log/entry.ts";
+import type { Wal } from "../../log/wal/wal.ts";
+import type { Refusal } from "../../raft/types.ts";
+import type { Consensus } from "../consensus/consensus.ts";
+import type { ClusterTime } from "./cluster-time.ts";
+import { outageCommand } from "./extension.ts";
+import type { ApplyProgress } from "./progress.ts";
+
+export interface OutagesParts {
+  readonly engine: Engine;
+  readonly time: ClusterTime;
+  readonly consensus: Consensus;
+  readonly progress: ApplyProgress;
+  readonly log: Pick<Wal, "termOf">;
+}
+
+/**
+ * Keeps time without a leader from expiring leases. Every member tracks until when the cluster had a leader. A
+ * new leader logs the time since then, before any entry of its term advances cluster time:
+ *
+ *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► clients' entries
+ *
+ * Only the outage is added, and not a full TTL as in etcd, so frequent elections cannot keep a lease alive.
+ */
+export class Outages {
+  readonly #parts: OutagesParts;
+  /** The cluster time until which leases could be renewed; undefined if that was before this process started. */
+  #servedUntilMs: number | undefined;
+  /** The last term in which this node, as the leader, proposed the extension or found it unnecessary. */
+  #compensatedTerm = 0;
+
+  constructor(parts: OutagesParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Whether this node is a new leader that must apply the entries of earlier terms before it appends others.
+   * Until then it does not know the leases, and the outage has not ended because a quorum may be missing.
+   */
+  get isTakingOver(): boolean {
+    const { engine, consensus, progress } = this.#parts;
+    const { applied } = progress;
+    if (this.#compensatedTerm === consensus.term || applied.term === consensus.term || !consensus.leads)
+      return false;
+    // The no-op that began this term is always unapplied here.
+    return hasLeases(engine) || consensus.status().lastIndex - applied.index > 1;
+  }
+
+  /** Records that the cluster has a leader, if it does. Called at each tick. */
+  observe(timeMs: number): void {
+    const { time, consensus, progress, log } = this.#parts;
+    // A term counts only once the entry after its no-op, which is the extension, is applied. If the leader
+    // fails before it has replicated that entry, its successor must compensate for the earlier outage too.
+    if (consensus.leaderId === undefined || log.termOf(progress.applied.index - 1) !== consensus.term) return;
+    this.#servedUntilMs = consensus.leads ? timeMs : time.knownMs;
+  }
+
+  /**
+   * Proposes the extension for an outage that ended at cluster time `timeMs`, once in each term that this node
+   * leads. Returns a refusal if no entry that advances cluster time may be appended yet.
+   */
+  compensate(timeMs: number): Refusal | undefined {
+    const { engine, consensus } = this.#parts;
+    const { term, pauses } = consensus;
+    if (this.#compensatedTerm === term || !consensus.leads) return undefined;
+    if (this.isTakingOver) return "notLeader";
+    if (hasLeases(engine) && engine.version >= introducedIn.leasesSurviveOutages) {
+      const outageMs = Math.max(0, timeMs - Math.max(engine.now, this.#servedUntilMs ?? 0));
+      // Clients back off for longer the longer an outage lasts. After a restart, its real length is unknown.
+      const backoffMs = this.#servedUntilMs === undefined ? limits.outageGraceMsMax : outageMs;
+      const graceMs = Math.min(Math.max(backoffMs, limits.renewalGraceMs), limits.outageGraceMsMax);
+      // The entry must not advance cluster time, which would expire the leases before they are extended.
+      const entry = encodeEntry(engine.now, outageCommand(timeMs, outageMs, graceMs));
+      // Proposing runs pending Raft output, which may call this method again.
+      this.#compensatedTerm = term;
+      const index = consensus.propose(entryKinds.commands, entry);
+      if (typeof index === "string") {
+        this.#compensatedTerm = 0;
+        return index;
+      }
+      reached("outage-compensated");
+      // The outage includes any pause of this member.
+      pauses.compensated(pauses.uncompensatedMs());
+    }
+    this.#compensatedTerm = term;
+    return undefined;
+  }
+}
+
+function hasLeases({ leases }: Engine): boolean {
+  return leases.earliest !== Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,82 @@
+import { equal, notEqual, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { SimDisk } from "../../sim/disk/disk.ts";
+import { engineVersionMax } from "../../src/engine/version.ts";
+import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
+import { until } from "../support/until.ts";
+
+/** Time without a leader does not count toward the TTL of a lease. */
+
+const ids = ["n1", "n2", "n3"];
+const ttlMs = 3_000;
+const gone = "$-1\r\n";
+
+/** Creates the key "leased" with a lease, and the key "timed" with the same TTL. Returns the lease's ID. */
+async function grant(node: DurableRun, ms: number = ttlMs): Promise<string> {
+  await until(() => node.engine.version === engineVersionMax);
+  const client = node.client();
+  await client.call("SET", "timed", "1", "PX", String(ms));
+  const lease = (await client.call("LEASE", "GRANT", String(ms))).slice(1, -2);
+  await client.call("LEASE", "SET", lease, "leased", "1");
+  return lease;
+}
+
+async function expectRenewal(node: DurableRun, lease: string, ms: number = ttlMs): Promise<void> {
+  const client = node.client();
+  equal(await client.call("LEASE", "RENEW", lease), `:${ms}\r\n`);
+  notEqual(await client.call("GET", "leased"), gone);
+  equal(await client.call("GET", "timed"), gone);
+}
+
+test("a lease outlasts an outage, even if the first new leader fails to replicate the extension", async (t) => {
+  const cluster = await ClusterRun.start(ids);
+  t.after(() => cluster.close());
+  const lease = await grant(cluster.nodes.get(await cluster.leader())!);
+  await cluster.settled();
+  cluster.loses = () => true;
+  await until(() => [...cluster.nodes.values()].every(({ durable }) => !durable.member.leads));
+  await sleep(ttlMs);
+
+  let failing: string | undefined;
+  cluster.loses = (message) => {
+    const isAppend = message.type === "consensus" && message.message.type === "appendEntries";
+    if (isAppend && message.message.entries.some(({ payload }) => payload.includes("OUTAGE")))
+      failing ??= message.from;
+    return message.from === failing;
+  };
+  await until(() => failing !== undefined);
+  cluster.kill(failing!);
+  await expectRenewal(cluster.nodes.get(await cluster.leader())!, lease);
+});
+
+test("a lease outlasts the restart of a single node, and a key's TTL does not", async (t) => {
+  const keepsAlive = setInterval(() => {}, 1_000);
+  t.after(() => clearInterval(keepsAlive));
+  const disk = new SimDisk({ seed: 1 });
+  const before = await DurableRun.start(disk);
+  const lease = await grant(before, 60_000);
+  before.die();
+  const clock = new MortalClock();
+  clock.jump(3_600_000);
+  const after = await DurableRun.start(disk.crash("all-lost"), { clock });
+  t.after(() => after.die());
+  await expectRenewal(after, lease, 60_000);
+});
+
+test("a lease that is not renewed expires although the leader changes more often than its TTL", async (t) => {
+  const cluster = await ClusterRun.start(ids);
+  t.after(() => cluster.close());
+  const node = cluster.nodes.get(await cluster.leader())!;
+  await grant(node, 1_500);
+  const firstTerm = node.durable.member.status.term;
+  while (node.engine.leases.all().length > 0) {
+    const { member } = cluster.nodes.get(await cluster.leader())!.durable;
+    // A transfer fails if an election interferes, which changes the leader just as well.
+    await member.transferLeadership().catch(() => {});
+    await sleep(200);
+  }
+  ok(node.durable.member.status.term > firstTerm);
+  equal(await node.client().call("GET", "leased"), gone);
+});
