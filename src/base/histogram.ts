@@ -17,10 +17,14 @@ export class Histogram {
     this.sumMs += ms * times;
   }
 
-  /** Number of events that took at most 2 ** `power` µs. The highest power also includes all longer events. */
+  /**
+   * Number of events that took at most 2 ** `power` µs. A fractional power is rounded to the nearest bucket. The
+   * highest power also includes all longer events.
+   */
   countUpTo(power: number): number {
+    const last = Math.min(lastBucket, Math.round(power * bucketsPerPower));
     let count = 0;
-    for (let bucket = 0; bucket <= power * bucketsPerPower; bucket++) count += this.#counts[bucket]!;
+    for (let bucket = 0; bucket <= last; bucket++) count += this.#counts[bucket]!;
     return count;
   }
 

@@ -20,12 +20,26 @@ export class MetricsText {
   }
 
   /** Adds a histogram of durations in seconds. The buckets grow by a factor of four, from 16 µs to 17 s. */
-  histogram(name: string, help: string, ...samples: readonly (readonly [Histogram, Labels?])[]): this {
+  histogram(name: string, help: string, ...samples: readonly HistogramSample[]): this {
+    return this.histogramWith(defaultBounds, name, help, ...samples);
+  }
+
+  /** Adds a histogram of durations whose buckets have these upper bounds, in seconds. */
+  histogramWith(
+    bounds: readonly number[],
+    name: string,
+    help: string,
+    ...samples: readonly HistogramSample[]
+  ): this {
     if (samples.length === 0) return this;
     this.#head(name, "histogram", help);
     for (const [times, labels = {}] of samples) {
-      for (let power = 4; power <= 24; power += 2)
-        this.#line(`${name}_bucket`, { ...labels, le: String(2 ** power / 1e6) }, times.countUpTo(power));
+      for (const bound of bounds)
+        this.#line(
+          `${name}_bucket`,
+          { ...labels, le: String(bound) },
+          times.countUpTo(Math.log2(bound * 1e6)),
+        );
       this.#line(`${name}_bucket`, { ...labels, le: "+Inf" }, times.count);
       this.#line(`${name}_sum`, labels, times.sumMs / 1000);
       this.#line(`${name}_count`, labels, times.count);
@@ -55,6 +69,10 @@ export class MetricsText {
 
 /** A metric value, and the labels that distinguish it from other samples of the same metric. */
 export type Sample = readonly [value: number | boolean, labels?: Labels];
+
+type HistogramSample = readonly [times: Histogram, labels?: Labels];
+
+const defaultBounds = Array.from({ length: 11 }, (_, i) => 4 ** (i + 2) / 1e6);
 
 function escaped(text: string): string {
   return text.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");

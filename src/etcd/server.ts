@@ -21,6 +21,7 @@ import { Gateway } from "./gateway/gateway.ts";
 import { GrpcCall } from "./grpc/grpc-call.ts";
 import { Http2Connection } from "./http2/connection.ts";
 import { identityOf } from "./identity.ts";
+import { etcdMetricsOf, type TrafficByMember } from "./metrics.ts";
 import { pagesOf } from "./pages.ts";
 import { HttpVersionDetector } from "./protocol-detector.ts";
 import { Services } from "./services/index.ts";
@@ -39,6 +40,8 @@ export interface EtcdClusterOptions {
   readonly changes: () => MemberChanges | undefined;
   /** Whether connections between members require TLS. */
   readonly hasPeerTls?: boolean;
+  /** The traffic with the other members, for the metrics. */
+  readonly traffic?: TrafficByMember | undefined;
 }
 
 const standaloneCluster: EtcdClusterOptions = { secret: "", changes: () => undefined };
@@ -58,6 +61,7 @@ export class EtcdServer implements CallHost {
   readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
   readonly deadlines: Deadlines;
+  readonly stats: EtcdStats = new EtcdStats();
   /**
    * The address that etcd clients use to reach this node. Undefined before `listen`, or if it is a wildcard
    * address and none was announced.
@@ -72,7 +76,6 @@ export class EtcdServer implements CallHost {
   readonly #firstRanges: FirstRanges;
   readonly #guard: PortGuard;
   readonly #gate: StartupGate;
-  readonly #stats = new EtcdStats();
   readonly #gateway: Gateway;
   readonly #outputPool = new OutputPool(limits.outputSpareBytes);
   readonly #open = new Map<Stream, HttpVersionDetector>();
@@ -89,11 +92,11 @@ export class EtcdServer implements CallHost {
   constructor(
     server: ServerContext,
     random: Random,
-    { secret, changes, hasPeerTls = false }: EtcdClusterOptions = standaloneCluster,
+    { secret, changes, hasPeerTls = false, traffic = new Map() }: EtcdClusterOptions = standaloneCluster,
   ) {
     this.#server = server;
     this.clock = server.clock;
-    server.stats.etcd = this.#stats;
+    server.stats.etcd = this.stats;
     this.deadlines = new Deadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
@@ -113,7 +116,10 @@ export class EtcdServer implements CallHost {
       hasPeerTls,
     });
     this.#firstRanges = new FirstRanges(server.replica.store, watches);
-    this.#gateway = new Gateway(this, pagesOf(server), this.#gate);
+    for (const [path, { open, streamsResponses }] of this.#services.methods)
+      this.stats.register(path, open ? "bidi_stream" : streamsResponses ? "server_stream" : "unary");
+    const pages = pagesOf(server, () => etcdMetricsOf(server, this.stats, traffic));
+    this.#gateway = new Gateway(this, pages, this.#gate);
     this.#pollTimer = server.clock.every(pollIntervalMs, () => this.#poll());
     this.#poll();
   }
@@ -164,7 +170,7 @@ export class EtcdServer implements CallHost {
     const { path } = pass;
     const found = this.#services.methods.get(path);
     if (found === undefined) throw unknownMethod(path);
-    this.#stats.began(path);
+    this.stats.began(path);
     const permissions = this.#services.auth.check(client, pass);
     pass.permissions = permissions;
     pass.checkedAt = this.#server.replica.store.users.changes;
@@ -174,9 +180,9 @@ export class EtcdServer implements CallHost {
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
 
-  answered({ path }: CallCredentials, method: Method | undefined, startMs: number, isFailed: boolean): void {
+  answered({ path }: CallCredentials, method: Method | undefined, startMs: number, code: number): void {
     const isTimed = method?.answer !== undefined && !method.streamsResponses && !method.isLong;
-    this.#stats.ended(path, isFailed, isTimed ? this.clock.monotonicMs() - startMs : undefined);
+    this.stats.ended(path, code, isTimed ? this.clock.monotonicMs() - startMs : undefined);
   }
 
   review(call: Call): void {
@@ -220,7 +226,7 @@ export class EtcdServer implements CallHost {
     const client = new Client(this.#store, this.#outputPool, stream);
     const closed = (): void => {
       this.#open.delete(stream);
-      this.#stats.openConnections = this.#open.size;
+      this.stats.openConnections = this.#open.size;
       this.#guard.leave(stream);
       client.close();
     };
@@ -232,8 +238,8 @@ export class EtcdServer implements CallHost {
       closed,
     });
     this.#open.set(stream, detector);
-    this.#stats.openConnections = this.#open.size;
-    this.#stats.connections++;
+    this.stats.openConnections = this.#open.size;
+    this.stats.connections++;
     const refusal = this.#guard.enter(stream, () => this.#services.auth.isAwaited(client));
     if (refusal !== "" || this.#isClosing) stream.destroy();
     return detector;
@@ -277,7 +283,9 @@ export class EtcdServer implements CallHost {
   }
 
   #poll(): void {
-    this.answers.identify(identityOf(this.#server, topologyOf(this.#server)));
+    const topology = topologyOf(this.#server);
+    this.answers.identify(identityOf(this.#server, topology));
+    if (topology?.leader !== undefined) this.stats.sawLeader(topology.term);
     this.#gate.poll();
     this.#services.health.poll();
     this.#guard.enforce();

@@ -123,6 +123,7 @@ export async function startNode(
       secret: config.place.secret,
       changes: storage.changes,
       hasPeerTls: config.tls?.cluster === "yes",
+      traffic: storage.network?.measureTraffic(),
     });
   const http = config.httpListen && new HttpServer(server);
   const sentinel =

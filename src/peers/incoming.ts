@@ -6,6 +6,7 @@ import { PeerDecoder } from "./decoder.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
+import type { PeerTraffic } from "./traffic.ts";
 
 /**
  * An inbound connection from another member. It only receives messages; this node sends nothing but periodic
@@ -15,6 +16,7 @@ export class Incoming implements StreamHandler {
   readonly hello: Hello;
   readonly #stream: Stream;
   readonly #decoder: PeerDecoder;
+  readonly #traffic: PeerTraffic;
   readonly #onClosed: (incoming: Incoming, reason: string) => void;
   #silentTicks = 0;
   #isClosed = false;
@@ -23,11 +25,13 @@ export class Incoming implements StreamHandler {
     stream: Stream,
     hello: Hello,
     ends: Ends,
+    traffic: PeerTraffic,
     take: (message: PeerMessage) => void,
     onClosed: (incoming: Incoming, reason: string) => void,
   ) {
     this.hello = hello;
     this.#stream = stream;
+    this.#traffic = traffic;
     this.#onClosed = onClosed;
     const receive = (message: PeerMessage): void => {
       if (!this.#isClosed && message.type !== "alive") take(message);
@@ -37,6 +41,7 @@ export class Incoming implements StreamHandler {
 
   received(buffer: Buffer, length: number): boolean {
     this.#silentTicks = 0;
+    this.#traffic.receivedBytes += length;
     if (!this.#isClosed && !activity.during(() => this.#decoder.push(buffer.subarray(0, length))))
       this.close(this.#decoder.damage!);
     return !this.#isClosed;

@@ -7,10 +7,12 @@ import { type Hello, relayFormatOfHeld } from "./hello.ts";
 import { type LaneParts, PeerLane } from "./lane.ts";
 import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
+import type { PeerTraffic } from "./traffic.ts";
 
 export interface LinkParts
   extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
   readonly logger: Logger;
+  readonly traffic: PeerTraffic;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
   readonly liveness?: Pick<LivenessThread, "connect" | "disconnect"> | undefined;
   unreachable(id: NodeId): void;
@@ -52,11 +54,12 @@ export class Link {
   send(message: PeerMessage): void {
     const lane = this.#lanes.get(channelOf(message))!;
     if (!lane.isOpen) {
+      this.#parts.traffic.sendFailures++;
       // Channels connect independently, so others may be up while this one is down.
       if (this.isUp) this.#parts.unreachable(this.#id);
       return;
     }
-    if (!sendThrough(lane, message)) this.#parts.unreachable(this.#id);
+    if (!this.#sendThrough(lane, message)) this.#parts.unreachable(this.#id);
   }
 
   /**
@@ -65,7 +68,7 @@ export class Link {
    */
   relay(payload: Buffer): boolean {
     if (!this.#relay?.isOpen) return false;
-    if (sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
+    if (this.#sendThrough(this.#relay, { type: "relayed", ...this.#parts.ends, payload })) return true;
     this.#relay.reset("it reads too slowly");
     return false;
   }
@@ -76,7 +79,7 @@ export class Link {
    */
   relayHeld(held: readonly AgedPayload[]): void {
     if (!this.acceptsHeld) return;
-    for (const one of held) sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
+    for (const one of held) this.#sendThrough(this.#relay!, { type: "held", ...this.#parts.ends, ...one });
   }
 
   /** Whether the connection for urgent messages (votes and heartbeats) is open. */
@@ -118,6 +121,17 @@ export class Link {
   close(): void {
     for (const lane of this.#all) lane.close();
     this.#parts.liveness?.disconnect(this.#id);
+  }
+
+  /** Encodes and sends a message. Returns false if it was dropped because the send buffer is full. */
+  #sendThrough(lane: PeerLane, message: PeerMessage): boolean {
+    const frame = encodeFrame(message, lane.frameFormat);
+    let bytes = 0;
+    for (const part of frame) bytes += part.length;
+    const isSent = lane.send(frame, bytes);
+    if (isSent) this.#parts.traffic.sentBytes += bytes;
+    else this.#parts.traffic.sendFailures++;
+    return isSent;
   }
 
   get #all(): readonly PeerLane[] {
@@ -182,14 +196,6 @@ export class Link {
     this.#loggedFailures.add(failure);
     this.#parts.logger.info(`no connection to ${this.#id} ${failure}`);
   }
-}
-
-/** Encodes and sends a message. Returns false if it was dropped because the send buffer is full. */
-function sendThrough(lane: PeerLane, message: PeerMessage): boolean {
-  const frame = encodeFrame(message, lane.frameFormat);
-  let bytes = 0;
-  for (const part of frame) bytes += part.length;
-  return lane.send(frame, bytes);
 }
 
 /**

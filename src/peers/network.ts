@@ -20,6 +20,7 @@ import { Link } from "./link.ts";
 import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
 import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
+import { PeerTraffic, probeOf } from "./traffic.ts";
 
 /**
  * The identity that this node presents to peers. A node without a cluster can only exchange one-off requests,
@@ -84,6 +85,9 @@ export class PeerNetwork implements Peers, Relay {
    */
   #knowsMembers = false;
   readonly #held = new HeldMessages();
+  /** The traffic with each node in `#links`. */
+  readonly #traffic = new Map<NodeId, PeerTraffic>();
+  #sendsProbes = false;
   readonly #ticks: Timer;
   readonly #self: () => Self;
   #listener: PeerListener | undefined;
@@ -126,6 +130,12 @@ export class PeerNetwork implements Peers, Relay {
     for (const { id, about } of members) if (id !== this.self.id) this.#members.set(id, decodeAbout(about));
     for (const id of this.#links.keys()) this.#unlinkNonMember(id);
     for (const id of this.#members.keys()) if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
+  }
+
+  /** Starts measuring round-trip times, and returns a live view of the traffic with each member. */
+  measureTraffic(): ReadonlyMap<NodeId, PeerTraffic> {
+    this.#sendsProbes = true;
+    return this.#traffic;
   }
 
   /** Repeats the handshake with every member, which is how they learn that this node's addresses have changed. */
@@ -250,6 +260,7 @@ export class PeerNetwork implements Peers, Relay {
   #link(id: NodeId): Link {
     return new Link({
       ...this.#parts,
+      traffic: this.#trafficWith(id),
       ends: { from: this.self.id, to: id },
       hello: (channel) => this.#hello(channel),
       addresses: () => this.#addressesOf(id),
@@ -267,6 +278,12 @@ export class PeerNetwork implements Peers, Relay {
         this.#relayListener?.opened(id);
       },
     });
+  }
+
+  #trafficWith(id: NodeId): PeerTraffic {
+    const traffic = this.#traffic.get(id) ?? new PeerTraffic();
+    this.#traffic.set(id, traffic);
+    return traffic;
   }
 
   #takeHeld(id: NodeId): AgedPayload[] {
@@ -325,15 +342,18 @@ export class PeerNetwork implements Peers, Relay {
     for (const other of this.#incoming)
       if (other.hello.id === id && (other.hello.purpose === purpose || other.hello.run !== hello.run))
         other.close("it has connected again");
+    const traffic = this.#trafficWith(id);
+    const nowMs = (): number => this.#parts.clock.monotonicMs();
     const incoming = new Incoming(
       stream,
       hello,
       { from: id, to: this.self.id },
+      traffic,
       (message) => {
         if (message.type === "busy") this.#resetSilence(id);
         if (message.type === "relayed") this.#relayListener?.relayed(id, message.payload);
         else if (message.type === "held") this.#relayListener?.relayed(id, message.payload, message.ageMs);
-        else this.#listener?.received(message);
+        else if (!traffic.recordProbeReply(message, nowMs)) this.#listener?.received(message);
       },
       (closed, reason) => {
         this.#incoming.delete(closed);
@@ -374,11 +394,15 @@ export class PeerNetwork implements Peers, Relay {
     this.#links.get(id)?.close();
     this.#links.delete(id);
     this.#lastHello.delete(id);
+    this.#traffic.delete(id);
   }
 
   #tick(): void {
     this.#held.trim(this.#parts.clock.monotonicMs());
     for (const link of this.#links.values()) link.tick();
+    if (this.#sendsProbes)
+      for (const to of this.#members.keys())
+        this.send(probeOf({ from: this.self.id, to }, this.#parts.clock.monotonicMs()));
     for (const incoming of [...this.#incoming]) incoming.tick();
   }
 }

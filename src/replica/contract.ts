@@ -320,6 +320,8 @@ export interface Store {
   keyspace(db: number): KeyspaceView;
   /** Resident memory of all records and tables, in bytes. */
   readonly residentBytes: number;
+  /** The part of `residentBytes` that is free for new records. */
+  readonly gapBytes: number;
   /** The database that the etcd API serves. */
   readonly etcdDatabase: number;
   /** The memory of that database's keys and of the leases, in bytes. `gapBytes` of it are free for new keys. */

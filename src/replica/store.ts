@@ -69,6 +69,10 @@ export class EngineStore implements Store {
     return this.#engine.residentBytes;
   }
 
+  get gapBytes(): number {
+    return this.#engine.gapBytes;
+  }
+
   get etcdDatabase(): number {
     return this.#engine.etcdDatabase;
   }

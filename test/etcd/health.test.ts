@@ -4,8 +4,10 @@ import type { Unavailability } from "../../src/replica/contract.ts";
 import { loading } from "../../src/replica/errors.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
+import { scrape } from "../support/etcd/metrics.ts";
+import { until } from "../support/until.ts";
 
-/** gRPC's health service, call deadlines, and calls to a member that is loading a snapshot. */
+/** gRPC's health service, call deadlines and metrics, and calls to a member that is loading a snapshot. */
 
 const [serving, notServing, serviceUnknown] = [1, 2, 3];
 const key = Buffer.from("a");
@@ -84,4 +86,28 @@ test("a gateway call ends at its Grpc-Timeout", async () => {
     body: '{"create_request":{"key":"YQ=="}}',
   });
   ok((await response.text()).includes("context deadline exceeded"));
+});
+
+test("every call that starts is counted as handled, with its status code", async () => {
+  await using front = await Front.start();
+  await using client = await GrpcClient.connect(front.port);
+  const count = async (series: string) =>
+    (await scrape(`127.0.0.1:${front.port}`)).get(`grpc_server_${series}`);
+  const put = 'grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"';
+  const watch = 'grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"';
+  const post = (body: string) => fetch(`http://127.0.0.1:${front.port}/v3/kv/put`, { method: "POST", body });
+  equal(await count(`handled_total{grpc_code="Unavailable",${put}}`), 0);
+  await client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
+  await post('{"key":"YQ=="}');
+  await rejects(client.call("KV/Put", ["PutRequest", {}], "PutResponse"), { code: 3 });
+  equal(await count(`started_total{${put}}`), 3);
+  equal(await count(`handled_total{grpc_code="OK",${put}}`), 2);
+  equal(await count(`handled_total{grpc_code="InvalidArgument",${put}}`), 1);
+  equal(await count(`handling_seconds_bucket{${put},le="+Inf"}`), 3);
+  const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  call.send({ create_request: { key } });
+  await call.next();
+  equal(await count(`started_total{${watch}}`), 1);
+  call.cancel();
+  await until(async () => (await count(`handled_total{grpc_code="Canceled",${watch}}`)) === 1);
 });

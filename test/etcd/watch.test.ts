@@ -102,6 +102,20 @@ test("a progress notification comes after the events that precede it", async () 
   call.cancel();
 });
 
+test("a watch from a future revision gets no earlier event or progress notification", async () => {
+  const at = await put("f", "0");
+  const { call, next } = await watch({ key: bytes("f"), start_revision: at + 3n });
+  call.send({ progress_request: {} });
+  // Responses follow the order of requests, so the progress request was ignored.
+  call.send({ create_request: { key: bytes("f"), start_revision: -1n } });
+  equal((await next()).cancel_reason, "etcdserver: mvcc: required revision has been compacted");
+  for (const value of ["1", "2", "3"]) await put("f", value);
+  deepEqual(shown(await next()), [`PUT f 3@${at + 3n}`]);
+  call.send({ progress_request: {} });
+  equal((await next()).header!.revision, at + 3n);
+  call.cancel();
+});
+
 test("a watch from a compacted revision is cancelled with the reason, and others on its stream continue", async () => {
   const at = await put("c", "1");
   await put("c", "2");

@@ -44,7 +44,13 @@ export class LeaseChecker implements Checker {
 
   granted(id: number, ttlMs: number, timeMs: number): void {
     if (this.#leases.has(id)) return;
-    this.#leases.set(id, { ttlMs, renewedMs: timeMs, gainedMs: 0, safeUntilMs: 0, deadlineMs: timeMs + ttlMs });
+    this.#leases.set(id, {
+      ttlMs,
+      renewedMs: timeMs,
+      gainedMs: 0,
+      safeUntilMs: 0,
+      deadlineMs: timeMs + ttlMs,
+    });
   }
 
   /** Records a renewal. Every member reports it when it applies the entry. */
@@ -104,7 +110,11 @@ export class LeaseChecker implements Checker {
   }
 
   /** Records that a key changed at cluster time `timeMs`, and at the simulated time `simulatedMs`. */
-  changed({ key, state, previous, event, revision }: LoggedChange, timeMs: number, simulatedMs: number): void {
+  changed(
+    { key, state, previous, event, revision }: LoggedChange,
+    timeMs: number,
+    simulatedMs: number,
+  ): void {
     if (state !== undefined || previous?.lease === undefined || event !== "expired") return;
     const id = Number(previous.lease.readBigInt64BE());
     const lease = this.#leases.get(id);

@@ -132,7 +132,8 @@ export class Leases {
       const wantedMs = Math.min(graceMs, ttlMs);
       const leftMs = Math.min(Math.max(deadline + outageMs - now, 0), ttlMs);
       const topUpMs = Math.max(0, Math.min(wantedMs - leftMs, wantedMs - gainedMs));
-      if (now + leftMs + topUpMs > deadline) this.#write(id, ttlMs, now + leftMs + topUpMs, gainedMs + topUpMs);
+      if (now + leftMs + topUpMs > deadline)
+        this.#write(id, ttlMs, now + leftMs + topUpMs, gainedMs + topUpMs);
     });
   }
 

@@ -48,8 +48,9 @@ export interface CallHost {
   /** Rechecks a call's permissions, and ends the call if its user has lost any since it was admitted. */
   review(call: Call): void;
   readonly clock: Clock;
-  /** Records a finished call in the metrics. `method` is undefined if the call was not admitted. */
-  answered(pass: CallCredentials, method: Method | undefined, startMs: number, isFailed: boolean): void;
+  /** Records a finished call and its status code in the metrics. `method` is undefined if the call was not admitted. */
+  answered(pass: CallCredentials, method: Method | undefined, startMs: number, code: number): void;
+  readonly stats: { receivedBytes: number; sentBytes: number };
 }
 
 /** Receives the messages of a client-streaming call. */

@@ -6,7 +6,7 @@ import type { Stream, StreamHandler } from "../../platform/net/net.ts";
 import type { CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import { CallCredentials } from "../calls/credentials.ts";
-import { errorOf } from "../calls/status.ts";
+import { codes, errorOf } from "../calls/status.ts";
 import type { StartupGate } from "../startup.ts";
 import { JsonCall } from "./json-call.ts";
 import { methodPaths } from "./paths.ts";
@@ -86,8 +86,9 @@ export class Gateway {
     try {
       method = this.#host.admit(client, credentials, false);
     } catch (error) {
-      this.#host.answered(credentials, undefined, 0, true);
-      JsonCall.refuse(response, errorOf(error));
+      const refusal = errorOf(error);
+      this.#host.answered(credentials, undefined, 0, refusal.code);
+      JsonCall.refuse(response, refusal);
       return;
     }
     const bytesMax = client.isUnauthenticated
@@ -103,8 +104,14 @@ export class Gateway {
         sendPlainText(response, 413, "Request Entity Too Large");
       }
     });
+    const abandoned = (): void => {
+      const code = bytes > bytesMax ? codes.resourceExhausted : codes.canceled;
+      this.#host.answered(credentials, undefined, 0, code);
+    };
+    response.on("close", abandoned);
     request.on("end", () => {
-      if (response.headersSent) return;
+      if (response.headersSent || response.destroyed) return;
+      response.off("close", abandoned);
       const call = new JsonCall(client, credentials, response, method, this.#host);
       this.#host.review(call);
       if (!call.isOver) call.take(body.take().toString(), request.headers["grpc-timeout"]?.toString());

@@ -43,7 +43,7 @@ export class JsonCall implements Call {
     this.#startMs = host.clock.monotonicMs();
     if (method.streamsResponses || method.isLong) host.longCalls.add(this);
     response.on("drain", () => this.onDrained());
-    response.on("close", () => this.#close());
+    response.on("close", () => this.#close(codes.canceled));
   }
 
   /** Parses the request body and executes the call. `timeout` is the value of the Grpc-Timeout header. */
@@ -140,20 +140,19 @@ export class JsonCall implements Call {
   end(): void {
     if (this.isOver) return;
     this.#response.end(this.#unaryBody);
-    this.#host.answered(this.pass, this.#method, this.#startMs, false);
-    this.#close();
+    this.#close(codes.ok);
   }
 
   refused(error: EtcdError): void {
     if (this.isOver) return;
     JsonCall.refuse(this.#response, error);
-    this.#host.answered(this.pass, this.#method, this.#startMs, true);
-    this.#close();
+    this.#close(error.code);
   }
 
-  #close(): void {
+  #close(code: number): void {
     if (this.isOver) return;
     this.isOver = true;
+    this.#host.answered(this.pass, this.#method, this.#startMs, code);
     this.#host.longCalls.delete(this);
     this.#host.deadlines.remove(this);
     this.onOver();

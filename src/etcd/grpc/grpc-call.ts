@@ -31,6 +31,7 @@ export class GrpcCall implements StreamHandler, Call {
    * The number of bytes needed to complete the next message, or its prefix if the length is not known yet.
    */
   #wantedBytes = prefixBytes;
+  #isOpened = false;
   #hasBegun = false;
   readonly #startMs: number;
   /** The value of the grpc-timeout header. */
@@ -52,10 +53,11 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   opened(): void {
+    this.#isOpened = true;
     try {
-      if (this.#timeout !== undefined) this.#host.deadlines.add(this, this.#startMs, this.#timeout);
       this.#method = this.#host.admit(this.client, this.pass, this.needsLeader);
       if (this.#method.streamsResponses || this.#method.isLong) this.#host.longCalls.add(this);
+      if (this.#timeout !== undefined) this.#host.deadlines.add(this, this.#startMs, this.#timeout);
       this.#requestStream = this.#method.open?.(this);
     } catch (error) {
       this.refused(errorOf(error));
@@ -63,6 +65,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   received(bytes: Buffer, from: number, to: number, isLast: boolean): void {
+    this.#host.stats.receivedBytes += to - from;
     this.#host.review(this);
     if (this.isOver) return;
     const isWanted =
@@ -83,7 +86,7 @@ export class GrpcCall implements StreamHandler, Call {
   }
 
   aborted(): void {
-    if (!this.isOver) this.#close();
+    if (!this.isOver) this.#close(codes.canceled);
   }
 
   replied(revision: number, bytes: Buffer, from: number, to: number): void {
@@ -106,26 +109,28 @@ export class GrpcCall implements StreamHandler, Call {
       this.#hasBegun = true;
       this.#stream.respond(firstHeader);
     }
+    this.#host.stats.sentBytes += to - from;
     return this.#stream.write(frames, from, to, isImmutable);
   }
 
   end(): void {
-    this.#finish(okTrailer);
+    this.#finish(okTrailer, codes.ok);
   }
 
   refused({ code, message }: EtcdError): void {
-    this.#finish(errorTrailer(code, message, !this.#hasBegun));
+    this.#finish(errorTrailer(code, message, !this.#hasBegun), code);
   }
 
-  #finish(trailer: Header): void {
+  #finish(trailer: Header, code: number): void {
     if (this.isOver) return;
     this.#stream.end(trailer);
-    this.#host.answered(this.pass, this.#method, this.#startMs, trailer !== okTrailer);
-    this.#close();
+    this.#close(code);
   }
 
-  #close(): void {
+  #close(code: number): void {
     this.isOver = true;
+    // A header block that fails to decode aborts the call before it is counted as started.
+    if (this.#isOpened) this.#host.answered(this.pass, this.#method, this.#startMs, code);
     this.#parts.drop();
     this.#host.deadlines.remove(this);
     if (this.#method?.streamsResponses || this.#method?.isLong) this.#host.longCalls.delete(this);

@@ -7,6 +7,7 @@ import type { WatchStream } from "./watch-stream.ts";
 export class KeyWatch implements Watcher {
   readonly id: bigint;
   readonly eventOptions: EventOptions;
+  readonly #startRevision: number;
   /** Whether the "created" response has been sent to the client. */
   hasBegun = false;
   /** Responses to later requests, which are deferred until the "created" response has been sent. */
@@ -21,6 +22,7 @@ export class KeyWatch implements Watcher {
 
   constructor(id: bigint, request: Message<"WatchCreateRequest">, stream: WatchStream) {
     this.id = id;
+    this.#startRevision = Number(request.start_revision);
     this.#stream = stream;
     this.#wantsProgress = request.progress_notify;
     this.eventOptions = {
@@ -43,6 +45,14 @@ export class KeyWatch implements Watcher {
 
   get upTo(): number {
     return this.#isPaused ? 0 : (this.#watch?.upTo ?? 0);
+  }
+
+  /**
+   * Whether the watch starts later than the revision after `revision`. It must then get no progress notification,
+   * because its client would resume from that and receive events from before the start.
+   */
+  isInFuture(revision: number): boolean {
+    return this.#startRevision > revision + 1;
   }
 
   changed(batch: ChangeBatch): boolean {

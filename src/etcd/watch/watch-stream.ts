@@ -32,6 +32,8 @@ export class WatchStream implements RequestStream {
   /** The most recently created watch. */
   #newest: KeyWatch | undefined;
   #nextId = 0n;
+  /** The watches that were created with a future start revision, which may not have been reached yet. */
+  readonly #futureWatches = new Set<KeyWatch>();
   /**
    * The revision at which the client requested a progress notification, or undefined if none is pending. It
    * is due once all events up to that revision have been sent.
@@ -63,10 +65,7 @@ export class WatchStream implements RequestStream {
     const request = decode("WatchRequest", bytes, from, to);
     if (request.create_request !== undefined) this.#create(request.create_request);
     else if (request.cancel_request !== undefined) this.#cancel(request.cancel_request.watch_id);
-    else if (request.progress_request !== undefined) {
-      this.#progressRevision = this.#host.revision;
-      this.sendProgress();
-    }
+    else if (request.progress_request !== undefined) this.#requestProgress();
   }
 
   /** Does nothing: watches continue after the client half-closes the stream. */
@@ -103,9 +102,10 @@ export class WatchStream implements RequestStream {
     return true;
   }
 
-  /** Removes a closed watch from the paused set. */
+  /** Removes a closed watch from the sets that refer to it. */
   forget(watch: KeyWatch): void {
     this.#paused.delete(watch);
+    this.#futureWatches.delete(watch);
   }
 
   /**
@@ -130,6 +130,17 @@ export class WatchStream implements RequestStream {
     this.#call.send(buffer, 0, length, false);
   }
 
+  /** Handles a progress request. As in etcd, it is ignored while a watch waits for a future revision. */
+  #requestProgress(): void {
+    const { revision } = this.#host;
+    for (const watch of this.#futureWatches) {
+      if (watch.isInFuture(revision)) return;
+      this.#futureWatches.delete(watch);
+    }
+    this.#progressRevision = revision;
+    this.sendProgress();
+  }
+
   /** Sends the requested progress notification as soon as no watch has older events pending. */
   sendProgress(): void {
     if (this.#progressRevision === undefined || this.#isWaitingForProgress) return;
@@ -152,7 +163,8 @@ export class WatchStream implements RequestStream {
   /** Sends a periodic progress notification to each idle watch that asked for them. */
   sendIdleProgress(): void {
     for (const watch of this.#watches.values())
-      if (watch.isQuiet()) this.sendResponse(watch.upTo, { watch_id: watch.id });
+      if (watch.isQuiet() && !watch.isInFuture(this.#host.revision))
+        this.sendResponse(watch.upTo, { watch_id: watch.id });
   }
 
   #create(request: Message<"WatchCreateRequest">): void {
@@ -173,6 +185,7 @@ export class WatchStream implements RequestStream {
     const watch = new KeyWatch(request.watch_id === 0n ? this.#newId() : request.watch_id, request, this);
     this.#watches.set(watch.id, watch);
     this.#newest = watch;
+    if (watch.isInFuture(this.#host.revision)) this.#futureWatches.add(watch);
     watch.begin(this.#host.watches, range, Number(request.start_revision));
     this.#sentUpTo = Math.min(this.#sentUpTo, watch.upTo);
   }

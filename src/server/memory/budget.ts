@@ -55,11 +55,15 @@ export class MemoryBudget {
 
   /** What etcd calls the size of the database, in total and in use. While database 0 is shared, that is all data. */
   get etcdSize(): Readonly<Record<"bytes" | "usedBytes", number>> {
-    const { store, persistence } = this.#replica;
-    if (store.etcdDatabase === 0)
-      return { bytes: store.residentBytes + (persistence?.logBytes ?? 0), usedBytes: store.residentBytes };
-    const { residentBytes, gapBytes } = store.etcdMemory;
+    const { store } = this.#replica;
+    const { residentBytes, gapBytes } = store.etcdDatabase === 0 ? store : store.etcdMemory;
     return { bytes: residentBytes, usedBytes: residentBytes - gapBytes };
+  }
+
+  /** The limit on `etcdSize`: `etcd-quota`, or maxmemory while database 0 is shared. 0 means no limit. */
+  get etcdLimitBytes(): number {
+    const { maxmemoryBytes, etcdQuotaBytes } = this.#settings;
+    return this.#replica.store.etcdDatabase === 0 ? maxmemoryBytes : etcdQuotaBytes;
   }
 
   get #etcdQuotaBytes(): number {

@@ -1,0 +1,33 @@
+import { Histogram } from "../base/histogram.ts";
+import type { Ends } from "./layouts.ts";
+import type { PeerMessage } from "./message.ts";
+
+/** Counters of the traffic between this node and one other member. */
+export class PeerTraffic {
+  sentBytes = 0;
+  receivedBytes = 0;
+  /** The messages that were dropped because the member was unreachable or did not read them. */
+  sendFailures = 0;
+  /** The round-trip times of probes. They include the time that each side takes to handle a message. */
+  readonly roundTrips: Histogram = new Histogram();
+
+  /** Records the round-trip time if `message` answers a probe, and returns whether it does. */
+  recordProbeReply(message: PeerMessage, nowMs: () => number): boolean {
+    if (message.type !== "logEnd" || message.boot !== probeBoot) return false;
+    this.roundTrips.add(Math.max(0, nowMs() - message.round / ticksPerMs));
+    return true;
+  }
+}
+
+/**
+ * Returns a message that measures the round-trip time. It is a LogEndRequest, because members of every release
+ * answer that immediately and echo its `boot` and `round`. The round is the time of sending.
+ */
+export function probeOf(ends: Ends, nowMs: number): PeerMessage {
+  return { type: "logEndRequest", ...ends, boot: probeBoot, round: Math.floor(nowMs * ticksPerMs) };
+}
+
+/** A boot counter that no node reaches, which marks a probe. */
+const probeBoot = 2 ** 48 - 1;
+/** Times are sent in units of 10 µs, so that the 48 bits of a round last for 89 years. */
+const ticksPerMs = 100;
