@@ -44,7 +44,7 @@ async function measure(bench: Bench): Promise<Findings> {
       () => redisBenchmark(server, load),
       () => redisBenchmark(plain, load),
     );
-    cases.push({ label, runs, ...(db !== 0 && { throughput: { on: "ratio", limit: 0.95 } }) });
+    cases.push({ label, runs, throughput: { on: "ratio", limit: db === 0 ? 0.7 : 0.95 } });
   }
   const findings = findingsOf(cases, ["Two identical nodes differ by a few percent."]);
   return { ...findings, figures: [...findings.figures, ...memory] };

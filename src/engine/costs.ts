@@ -142,8 +142,12 @@ export const stepsPerLogLine = 5_000;
 
 // History, leases and locks
 
-/** Steps to find one changed key in the history and in its database, excluding the key's bytes. */
-export const stepsPerChangedKey = 4_000;
+/** Steps to look up one removed key in the history, excluding the key's bytes. */
+export const stepsPerRemovedKey = 2_800;
+/** Steps to find the previous version of a key in the history. */
+export const stepsPerEarlierVersion = 1_200;
+/** Steps to read one change in a scan of the history. */
+export const stepsPerScannedChange = 50;
 /**
  * Steps per row that LEASE REVOKE removes from the internal tables: two rows for the lease and two for each
  * of its keys.

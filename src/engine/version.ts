@@ -43,6 +43,11 @@ export const introducedIn = {
   largeEtcdRequests: 8,
   /** A new leader extends leases by the time without a leader. Release 0.2.0. */
   leasesSurviveOutages: 8,
+  /**
+   * Snapshots store the history as a journal, overwriting a large value no longer compacts the history, and a
+   * history can be stopped. Release 0.2.0.
+   */
+  historyJournal: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -1,3 +1,4 @@
+import type { Clock } from "../platform/clock.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { Call, type CallArgument, encodeCall } from "../replica/caller.ts";
 import { DONE, type Replica } from "../replica/contract.ts";
@@ -9,10 +10,23 @@ import type { Compaction } from "../watches/history-limit.ts";
  */
 export class HistoryMaintenance {
   readonly #replica: Replica;
+  readonly #overdue: () => readonly Compaction[];
   #inFlight = 0;
+  #isTrimScheduled = false;
 
-  constructor(replica: Replica) {
+  /** `overdue` returns the compactions that the limits of the history require. */
+  constructor(replica: Replica, clock: Clock, overdue: () => readonly Compaction[]) {
     this.#replica = replica;
+    this.#overdue = overdue;
+    // Pipelined writes can add many megabytes between two periodic checks.
+    replica.store.history.onGrowth(() => {
+      if (this.#isTrimScheduled) return;
+      this.#isTrimScheduled = true;
+      clock.nextTurn(() => {
+        this.#isTrimScheduled = false;
+        this.trim();
+      });
+    });
   }
 
   /** Enables the history of `db`. Returns the error if the command is rejected immediately, otherwise "". */
@@ -20,9 +34,10 @@ export class HistoryMaintenance {
     return this.#inFlight > 0 ? "" : this.#submit(db, ["etcd", "keep", ""]);
   }
 
-  trim(overdue: readonly Compaction[]): void {
-    if (this.#inFlight > 0) return;
-    for (const { db, revision } of overdue) this.#submit(db, ["kvorum", "forget", revision]);
+  /** Compacts the histories that exceed their limits, if this member is the leader. */
+  trim(): void {
+    if (this.#inFlight > 0 || !this.#replica.leads) return;
+    for (const { db, revision } of this.#overdue()) this.#submit(db, ["kvorum", "forget", revision]);
   }
 
   #submit(db: number, args: readonly CallArgument[]): string {

@@ -121,7 +121,7 @@ export class Server implements ServerContext {
     this.replica.store.eviction.servesEtcd = () =>
       this.stats.etcd !== undefined ||
       (topologyOf(this)?.members ?? []).some(({ etcd }) => etcd !== undefined);
-    this.#history = new HistoryMaintenance(this.replica);
+    this.#history = new HistoryMaintenance(this.replica, this.clock, () => this.budget.overdueChanges());
     this.access = new AccessControl(this);
     const hasLeader = (): boolean =>
       this.replica.trouble?.everything === undefined &&
@@ -401,7 +401,7 @@ export class Server implements ServerContext {
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();
-    if (this.replica.leads) this.#history.trim(this.budget.overdueChanges());
+    this.#history.trim();
     // After a pause, clients only seem idle: what they sent meanwhile has not been read yet.
     this.#hasSkippedTimeouts =
       !this.#hasSkippedTimeouts && this.coarseMs - lastMs > coarseTickMs + limits.longPauseMs;

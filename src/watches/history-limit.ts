@@ -20,27 +20,56 @@ export interface Compaction {
 /**
  * Determines which compactions are needed to keep the databases' change histories within their limits. The
  * caller writes each as a log entry, so that all members retain the same history. Each such entry also frees
- * a few thousand compacted changes, so that a full store, which accepts no other writes, still reclaims their
- * memory.
+ * compacted changes, so that a full store, which accepts no other writes, still reclaims their memory.
  */
 export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryLimits): Compaction[] {
-  const { bytes } = changes;
-  if (bytes === 0) return [];
+  if (changes.bytes === 0) return [];
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
-  // The history size per database is unknown, so each database drops the same fraction of its changes.
-  const share = bytes > bytesMax ? 1 - (keptShare * bytesMax) / bytes : 0;
   const overdue: Compaction[] = [];
-  for (let db = 0; db < limits.databases; db++) {
-    if (changes.countChanges(db) === 0) continue;
+  for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax)) {
     const first = changes.firstKnown(db);
-    const revision = Math.max(old, share > 0 ? changes.revisionOfShare(db, share) : 0);
+    const isTooLarge = bytes > allowedBytes;
+    const excess = isTooLarge ? changes.revisionOfShare(db, 1 - (keptShare * allowedBytes) / bytes) : 0;
+    const revision = Math.max(old, excess);
     // Compacting only a few changes is not worth a log entry.
-    if (share > 0 || revision >= first + fewChanges) overdue.push({ db, revision });
+    if (isTooLarge || revision >= first + fewChanges) overdue.push({ db, revision });
     else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
   return overdue;
 }
 
-/** Fraction of the size limit that remains in use after a compaction. */
-const keptShare = 0.75;
+/** The size of one database's history, and the size above which it is compacted. */
+interface Allowance {
+  readonly db: number;
+  readonly bytes: number;
+  allowedBytes: number;
+}
+
+/**
+ * Divides the size limit among the databases that have changes. The etcd database has a fixed allowance, so
+ * that writes elsewhere cannot shorten its history. The others get equal shares of what it leaves, and the
+ * larger ones also get what the smaller ones do not use.
+ */
+function allowancesOf(changes: ChangeReader, bytesMax: number): Allowance[] {
+  const all: Allowance[] = [];
+  for (let db = 0; db < limits.databases; db++) {
+    const bytes = changes.bytesOf(db);
+    if (bytes > 0) all.push({ db, bytes, allowedBytes: etcdShare * bytesMax });
+  }
+  const { etcdDatabase } = changes;
+  const others = all.filter(({ db }) => db !== etcdDatabase).sort((a, b) => a.bytes - b.bytes);
+  let left = totalShare * bytesMax - Math.min(changes.bytesOf(etcdDatabase), etcdShare * bytesMax);
+  for (const [i, other] of others.entries()) {
+    other.allowedBytes = left / (others.length - i);
+    left -= Math.min(other.bytes, other.allowedBytes);
+  }
+  return all;
+}
+
+/** Fraction of the size limit at which compaction starts. The rest is for writes that precede it in the log. */
+const totalShare = 0.9;
+/** Fraction of the size limit that the etcd database may use. */
+const etcdShare = 0.8;
+/** Fraction of an allowance that remains in use after a compaction. */
+const keptShare = 0.9;
 const fewChanges = 1_000;

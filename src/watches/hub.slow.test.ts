@@ -4,6 +4,7 @@ import { Chance } from "../../test/support/chance.ts";
 import { EngineClient } from "../../test/support/engine/harness.ts";
 import { anyWrite } from "../../test/support/engine/random-writes.ts";
 import { TurnClock } from "../../test/support/server/turn-clock.ts";
+import { limits } from "../base/limits.ts";
 import { prefixEnd } from "../base/prefix-end.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import { forEachKey } from "../engine/state/history/key-range.ts";
@@ -236,4 +237,27 @@ test("many overlapping ranges get many changes over several event loop iteration
     return true;
   });
   assert.deepEqual(new Set(delivered), new Set([keys + 1]));
+});
+
+test("overwriting a value that is too large for the history ends only watches that need it", () => {
+  const setting = new Setting();
+  const { client } = setting;
+  client.run("ETCD", "KEEP", "");
+  const rangeOf = (prefix: string): KeyRange => {
+    const from = Buffer.from(prefix);
+    return { db: 0, from, to: prefixEnd(from) };
+  };
+  const [other, all] = [setting.follow(rangeOf("k")), setting.follow(rangeOf(""))];
+  setting.run();
+  client.run("SET", "k1", "v");
+  client.run("SETBIT", "bitmap", 8 * limits.historyValueBytesMax, 1);
+  const next = client.engine.revision;
+  for (const bit of [1, 2]) client.run("SETBIT", "bitmap", bit, 1);
+  client.run("SET", "k2", "v");
+  setting.run();
+  assert.deepEqual([other.end, [...other.keys.keys()]], [undefined, ["k1", "k2"]]);
+  assert.deepEqual(
+    [all.end, [...all.keys.keys()]],
+    [{ reason: "compacted", next, oldest: next + 1 }, ["k1"]],
+  );
 });

@@ -1,6 +1,7 @@
 import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
 import type { ChangeReader, KeyChange } from "../engine/state/history/change-reader.ts";
+import type { Span } from "../engine/storage/trees/item.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher, Watches } from "./contract.ts";
 import { isWithin, nameOf, RangeIndex } from "./range-index.ts";
@@ -117,11 +118,24 @@ class WatchGroup {
 
   /** Delivers changes to all watches in the group. Those that apply backpressure are removed from it. */
   deliver(changes: readonly KeyChange[], next: number): void {
+    const omitted = changes.find(({ isValueOmitted }) => isValueOmitted);
+    if (omitted !== undefined) {
+      this.#endAt(omitted.revision, changes);
+      return;
+    }
     this.next = next;
     if (changes.length === 0) return;
     const batch = batchOf(changes);
     for (const activeWatch of this.watches)
       if (!activeWatch.take(batch, next)) this.watches.delete(activeWatch);
+  }
+
+  /** Delivers the changes before a revision whose values the history lacks, and then ends the watches. */
+  #endAt(next: number, changes: readonly KeyChange[]): void {
+    const earlier = changes.filter(({ revision }) => revision < next);
+    this.deliver(earlier, next);
+    for (const activeWatch of [...this.watches])
+      activeWatch.end({ reason: "compacted", next, oldest: next + 1 });
   }
 }
 
@@ -182,7 +196,8 @@ class Feed {
 
   #readLive(): void {
     const touched = new Set<WatchGroup>();
-    const isWanted = (key: Buffer): boolean => this.#live.some(key, () => true);
+    const isWanted = (key: Span): boolean =>
+      this.#live.mayContain(key) && this.#live.some(key.copy(), () => true);
     const { changes, next } = this.#parts.reader.read(this.#db, this.#next, changesPerTurn, isWanted);
     let matches = 0;
     for (const change of changes) {
@@ -227,7 +242,7 @@ class Feed {
     this.#lagging.delete(name);
     let scanned = 0;
     if (group.next < this.#next) {
-      const isWanted = (key: Buffer): boolean => isWithin(key, group.range);
+      const isWanted = (key: Span): boolean => isWithin(key.copy(), group.range);
       const { reader } = this.#parts;
       const { changes, next, passed } = reader.read(this.#db, group.next, changesPerTurn, isWanted);
       scanned = passed;
@@ -338,7 +353,7 @@ function batchOf(changes: readonly KeyChange[]): ChangeBatch {
   return { changes, bytes };
 }
 
-/** Maximum number of changes scanned per event loop iteration (about 5 ms of work). */
+/** Maximum number of changes read per event loop iteration (about 5 ms of work). */
 const changesPerTurn = 1_000;
 /**
  * Number of (change, matching group) pairs after which the busiest groups are deferred to later event loop

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { prefixEnd } from "../base/prefix-end.ts";
+import type { Span } from "../engine/storage/trees/item.ts";
 import type { KeyRange } from "./contract.ts";
 import { IntervalSet } from "./interval-set.ts";
 
@@ -13,6 +14,8 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
   readonly #keys = new Map<string, T>();
   readonly #prefixes = new Map<number, Map<string, T>>();
   readonly #others = new IntervalSet<T>();
+  /** For each byte, the number of ranges that may contain keys which start with it. */
+  readonly #byFirstByte = new Int32Array(256);
 
   get size(): number {
     return this.#all.size;
@@ -26,6 +29,7 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
   add(entry: T): void {
     const { range } = entry;
     this.#all.set(nameOf(range), entry);
+    this.#countFirstBytes(range, 1);
     const from = range.from.toString("latin1");
     if (isOneKey(range)) this.#keys.set(from, entry);
     else if (isPrefix(range)) {
@@ -39,6 +43,7 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
     const { range } = entry;
     if (this.#all.get(nameOf(range)) !== entry) return;
     this.#all.delete(nameOf(range));
+    this.#countFirstBytes(range, -1);
     const from = range.from.toString("latin1");
     if (isOneKey(range)) this.#keys.delete(from);
     else if (isPrefix(range)) {
@@ -46,6 +51,16 @@ export class RangeIndex<T extends { readonly range: KeyRange }> {
       ofLength.delete(from);
       if (ofLength.size === 0) this.#prefixes.delete(from.length);
     } else this.#others.delete(entry);
+  }
+
+  #countFirstBytes({ from, to }: KeyRange, step: 1 | -1): void {
+    const last = to === undefined ? 255 : (to[0] ?? -1);
+    for (let byte = from[0] ?? 0; byte <= last; byte++) this.#byFirstByte[byte]! += step;
+  }
+
+  /** A fast test that rejects most keys which no range contains, without copying them. */
+  mayContain({ bytes, from, to }: Span): boolean {
+    return from === to || this.#byFirstByte[bytes[from]!] !== 0;
   }
 
   all(): IterableIterator<T> {

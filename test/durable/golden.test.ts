@@ -3,10 +3,12 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
+import { limits } from "../../src/base/limits.ts";
 import { Engine } from "../../src/engine/engine.ts";
 import { loadChunk } from "../../src/engine/snapshot/chunk.ts";
+import { addHistoryRows } from "../../src/engine/snapshot/history-rows.ts";
 import { SnapshotImage } from "../../src/engine/snapshot/image.ts";
-import { Rows, tables as tableNumbers } from "../../src/engine/state/tables/tables.ts";
+import { Rows, Tables, tables as tableNumbers } from "../../src/engine/state/tables/tables.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import { readSnapshotFile } from "../../src/log/snapshots/snapshot-file.ts";
 import { dump } from "../support/engine/dump.ts";
@@ -131,8 +133,16 @@ async function stateOf(run: DurableRun): Promise<string[]> {
   return [...state, ...rowsOf(run.engine)];
 }
 
-/** The rows of the engine's tables, in hex. */
-function rowsOf({ tables }: Engine): string[] {
+/** The rows of the engine's tables in hex, with the history as the rows of snapshot format 7. */
+function rowsOf({ tables, history, pages, context }: Engine): string[] {
+  const historyRows = new Tables(pages, context);
+  for (let db = 0; db < limits.databases; db++)
+    Array.from(addHistoryRows(historyRows, db, history.of(db).journal));
+  const tableOf = (line: string): number => Number.parseInt(line.slice(4, 6), 16);
+  return [...linesOf(tables), ...linesOf(historyRows)].sort((a, b) => tableOf(a) - tableOf(b));
+}
+
+function linesOf(tables: Tables): string[] {
   const lines: string[] = [];
   const rows = new Rows(tables);
   for (let leaf = rows.firstLeaf(); leaf !== undefined; leaf = rows.nextLeaf())
@@ -219,7 +229,7 @@ test("the layout of records in a snapshot is unchanged", async () => {
     (chunk) => void chunks.push(Buffer.from(chunk)),
   );
   const engine = new Engine(meta.hashKey);
-  engine.beginLoading(meta.revision, meta.timeMs, meta.keys);
+  engine.beginLoading(meta.revision, meta.timeMs, meta.keys, meta.engineVersion);
   for (const chunk of chunks) loadChunk(engine, chunk);
   const image = new SnapshotImage(engine);
   image.next(Number.POSITIVE_INFINITY);

@@ -1,4 +1,4 @@
-import { fail, ok } from "node:assert/strict";
+import { equal, fail, ok } from "node:assert/strict";
 import { methodPaths } from "../../src/etcd/gateway/paths.ts";
 import { toJson } from "../../src/etcd/messages/json.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
@@ -22,6 +22,7 @@ export async function compareAnswers(seed: number, requests: number): Promise<vo
     (request) => ask(reference, request),
     (request) => ask(subject, request),
   );
+  equal(front.redis.server.replica.store.reloadFault(), "", "a snapshot has the same keys and history");
 }
 
 /** Sends random requests as JSON to the gateways of both servers, and compares the answers. */

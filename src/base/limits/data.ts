@@ -97,8 +97,8 @@ export const dataLimits = {
    */
   watchNoteMs: 60_000,
   /**
-   * Maximum size of an overwritten value that is retained in a database's change history. Overwriting a
-   * larger value resets the history, because copying it would cost more than the write itself.
+   * Maximum size of an overwritten value that is retained in a database's change history. A larger value is
+   * omitted, because copying it would cost far more than a write such as SETBIT.
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**

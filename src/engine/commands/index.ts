@@ -34,6 +34,7 @@ import { waitCommands } from "./internal/waits.ts";
 import { databaseCommands } from "./keys/databases.ts";
 import { evictionCommands } from "./keys/eviction.ts";
 import { expiryCommands } from "./keys/expiry.ts";
+import { historyCommands } from "./keys/history.ts";
 import { introspectCommands } from "./keys/introspect.ts";
 import { keyListingCommands } from "./keys/key-listing.ts";
 import { keyCommands } from "./keys/keys.ts";
@@ -86,6 +87,7 @@ const engineCommands: EngineCommands = {
   ...sortCommands,
   ...expiryCommands,
   ...evictionCommands,
+  ...historyCommands,
   ...keyListingCommands,
   ...scanCommands,
   ...databaseCommands,

@@ -3,10 +3,11 @@ import { viewOf } from "../../base/words.ts";
 import type { KeyVersion } from "../state/history/key-version.ts";
 import { kindNames } from "../storage/trees/head.ts";
 import type { Span } from "../storage/trees/item.ts";
+import { compacted } from "./fault.ts";
 
 /**
  * Writes a key as etcd's KeyValue message. The value of a collection is its type name, since etcd clients
- * cannot read its elements.
+ * cannot read its elements. Throws EtcdFault if the history lacks the value.
  */
 export function writeKeyValue(
   writer: ProtobufWriter,
@@ -15,6 +16,7 @@ export function writeKeyValue(
   version: KeyVersion,
   keysOnly: boolean = false,
 ): void {
+  if (version.isValueOmitted && !keysOnly) throw compacted();
   const { value, lease } = version;
   const begin = writer.begin(field);
   writer.bytes(1, key.bytes, key.from, key.to);

@@ -44,6 +44,7 @@ export class RangeReader {
     const state = this.#state;
     let rest: KeyRange | undefined = range;
     const visitUntilSpent: VisitKey = (key, version) => {
+      this.#checkValue(version);
       if (!visit(key, version)) return false;
       if (!budget.spend(stepsPerKeyRead + key.length + version.value.length)) return true;
       const last = key.copy();
@@ -69,6 +70,12 @@ export class RangeReader {
     const revision = this.#pastRevision();
     if (revision === 0) into.readRecord(keyspace, keyspace.locate(key.bytes, key.from, key.to));
     else this.#state.history.readAt(keyspace, key, revision, into);
+    this.#checkValue(into);
+  }
+
+  /** A read of the current revision must not fail as compacted, so it starts again if the history lacks a value. */
+  #checkValue({ isValueOmitted }: KeyVersion): void {
+    if (isValueOmitted && this.#revision === 0) throw new ReadOvertaken();
   }
 
   /** Returns the revision to read from the history, or 0 if the current keys are still the wanted ones. */

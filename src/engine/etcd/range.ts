@@ -140,7 +140,7 @@ export function countingOf(state: State, request: RangeRequest): Slice {
     // There is nothing to count for a compacted or future revision; the reply reports the error.
     if (!isInHistory(state, revision) || revision >= state.revision) return true;
     if (listings.find(revision, range.from, range.to) !== undefined) return true;
-    const part = countPartAt(keyspace, history, { from: from!, to: range.to }, revision, changedKeysPerSlice);
+    const part = countPartAt(keyspace, history, { from: from!, to: range.to }, revision, countedKeysPerSlice);
     count += part.count;
     from = part.next;
     if (from !== undefined) return false;
@@ -170,9 +170,9 @@ function writeSingleKey(state: State, request: RangeRequest, isPast: boolean, wr
 }
 
 /**
- * Number of keys changed since the requested revision that `countingOf` checks per time slice (about 4 ms).
+ * Number of keys that `countingOf` checks per time slice (up to 4 ms).
  */
-const changedKeysPerSlice = 1_000;
+const countedKeysPerSlice = 2_000;
 const zero: Buffer = Buffer.alloc(1);
 /** The number of keys whose sizes `isLongRange` reads. */
 const sampledKeys = 8;

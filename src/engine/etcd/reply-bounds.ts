@@ -2,9 +2,7 @@ import { firstIndexWhere } from "../../base/binary-search.ts";
 import { countRecords, forEachRecord } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
-import { RowKey } from "../state/tables/row-key.ts";
-import { Rows, tables } from "../state/tables/tables.ts";
-import { Span } from "../storage/trees/item.ts";
+import type { Span } from "../storage/trees/item.ts";
 import { keyOverheadBytes } from "./key-value.ts";
 import { keyRangeOf } from "./range.ts";
 import type { RangeRequest } from "./requests.ts";
@@ -33,10 +31,12 @@ export class ReplyBounds {
       return true;
     };
     forEachRecord(state.etcdKeyspace, { from: Buffer.alloc(0), to: undefined }, false, true, add);
-    const [rows, span, version] = [new Rows(state.tables), new Span(), new KeyVersion()];
-    for (rows.seek(tables.replaced, new RowKey()); rows.isAt(tables.replaced); rows.next()) {
-      version.readRow(rows.readValue(span));
-      if (version.exists) add(rows.readKey(span), version);
+    const { journal } = state.history.of(state.etcdDatabase);
+    const version = new KeyVersion();
+    for (let position = journal.head; position < journal.tail; position++) {
+      const { key, previous } = journal.at(position);
+      version.read(previous);
+      if (version.exists) add(key, version);
     }
     this.#byModified = new Sums(sizes, "modified");
     this.#byCreated = new Sums(sizes, "created");

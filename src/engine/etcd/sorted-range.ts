@@ -6,7 +6,7 @@ import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { Span } from "../storage/trees/item.ts";
 import { introducedIn } from "../version.ts";
-import { ResponseTooLarge } from "./fault.ts";
+import { compacted, ResponseTooLarge } from "./fault.ts";
 import { keyOverheadBytes, writeKeyValue } from "./key-value.ts";
 import { type RangeReader, stepsPerKeyRead } from "./range-reader.ts";
 import { descending, isFiltered, isWanted, type RangeRequest } from "./requests.ts";
@@ -33,6 +33,7 @@ export function* writeSorted(
   let bytes = 0;
   yield* reader.forEach(range, false, (key, version) => {
     if (!isWanted(request, version)) return true;
+    if (sortTarget === targets.value && version.isValueOmitted) throw compacted();
     const valueBytes = countsValues ? version.value.length : 0;
     spend(stepsPerCopiedKeyValue + valueBytes);
     bytes += key.length + valueBytes + keyOverheadBytes;

@@ -80,7 +80,8 @@ export class TransactionRanges {
     const state = this.#state;
     // Skipping needs `ReplyBounds`, which reads all keys. That pays off only once the transaction has done as
     // much work itself.
-    const worthwhile = (state.etcdKeyspace.records + state.tables.count) * stepsPerWalkedKey;
+    const worthwhile =
+      (state.etcdKeyspace.records + state.history.countChanges(state.etcdDatabase)) * stepsPerWalkedKey;
     if (!this.#maySkip || this.#meter.steps < worthwhile) return false;
     this.#bounds ??= new ReplyBounds(state);
     const { matching, reply } = this.#bounds.of(request);

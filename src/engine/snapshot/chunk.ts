@@ -26,15 +26,17 @@ import {
 import { isCollectionHead, isTree, kindOf, savedTreeBytes, treeBit } from "../storage/trees/head.ts";
 import type { Pack } from "../storage/trees/pack.ts";
 import { appendElements, restoreTree } from "../structures/collections/load.ts";
+import { loadHistoryRows } from "./history-rows.ts";
+import { journalKind, loadJournalChunk, readJournalChunk } from "./journal-chunk.ts";
 
 /**
  * The format of a chunk, the unit in which snapshots are stored and sent to other members. Each chunk is
- * parsed on its own. Their order matters only among the elements of one collection, and among the parts of
- * one long argument (a large value replicated in parts). The columns are byte offset, type (little endian)
+ * parsed on its own. Their order matters only among the elements of one collection, among the parts of
+ * one long argument (a large value replicated in parts), and among rows and the changes that follow them. The columns are byte offset, type (little endian)
  * and meaning:
  *
- *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument; 3 users
- *                      is reserved
+ *     chunk    0  u8   kind: 1 records, 2 sessions, 4 elements of a collection, 5 rows, 6 a part of a long argument,
+ *                      7 changes in the history (journal-chunk.ts); 3 users is reserved
  *              1  …    contents, up to the end of the chunk
  *
  *     record   0  u8   database 4 bits | raw 1 bit | deadline 1 bit | history 1 bit | collection 1 bit
@@ -158,8 +160,8 @@ export class ChunkQueue {
     this.bytes += size;
   }
 
-  /** Adds rows of the system tables, after those that were added before. */
-  addRows({ bytes, first, end }: Pack): void {
+  /** Adds the rows of a leaf from its cursor on, after those that were added before. */
+  addRows({ bytes, at: first, end }: Pack): void {
     const at = this.#reserve(rowsKind, end - first);
     bytes.copy(this.#open, at, first, end);
     this.#end = at + end - first;
@@ -307,6 +309,7 @@ export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
   if (chunk[0] === recordsKind) return yield* recordSteps(state, chunk);
   if (chunk[0] === elementsKind) return loadElements(state, chunk);
   if (chunk[0] === rowsKind) return loadRows(state, chunk);
+  if (chunk[0] === journalKind) return loadJournalChunk(state.history, chunk);
   if (chunk[0] === partKind) return loadPart(state.longArguments, chunk);
   forEachIn(
     chunk,
@@ -316,6 +319,12 @@ export function* loadSteps(state: State, chunk: Buffer): Iterable<void> {
       if (!sessions.restore(session)) refuse(at, "a second session with the same id");
     },
   );
+}
+
+/** Completes the loading of a snapshot after its last chunk. Yields often. Throws KvorumError if it is damaged. */
+export function* finishLoading(state: State): Iterable<void> {
+  yield* loadHistoryRows(state, state.historyRows);
+  state.historyRows.clear();
 }
 
 function* recordSteps({ revision, keyspaces }: State, chunk: Buffer): Iterable<void> {
@@ -348,7 +357,7 @@ function loadElements({ keyspaces }: State, chunk: Buffer): void {
 }
 
 function loadRows(state: State, chunk: Buffer): void {
-  if (!state.tables.append(chunk.subarray(1))) refuse(0, "damaged rows");
+  if (!state.tables.append(chunk.subarray(1), state.historyRows)) refuse(0, "damaged rows");
   state.reloadTables();
 }
 
@@ -412,6 +421,8 @@ function forEachIn(
     readElementsHead(chunk);
   } else if (chunk[0] === rowsKind) {
     if (!areRows(chunk.subarray(1))) refuse(0, "damaged rows");
+  } else if (chunk[0] === journalKind) {
+    readJournalChunk(chunk);
   } else if (chunk[0] === partKind) {
     readPart(chunk);
   } else {

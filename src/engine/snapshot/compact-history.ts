@@ -7,7 +7,7 @@ import { rowsKind } from "./chunk.ts";
 
 /**
  * Edits a verified snapshot chunk in place so that the history of every database starts at `revision`. Watches and reads of earlier
- * revisions then fail as compacted. The engine frees the older changes in the background, as after any compaction.
+ * revisions then fail as compacted. The engine skips the older changes when it loads the snapshot.
  */
 export function compactHistory(chunk: Buffer, revision: number): void {
   if (chunk[0] !== rowsKind) return;

@@ -3,14 +3,13 @@ import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
 import { partChunks } from "../state/long-arguments/part-chunk.ts";
 import type { Session, SessionSaver, Sessions } from "../state/sessions/session.ts";
 import type { State } from "../state/state.ts";
-import { Rows, type Tables } from "../state/tables/tables.ts";
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { Saver } from "../storage/keys/saver.ts";
 import { modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
-import type { Pack } from "../storage/trees/pack.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
 import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
+import { RowsPart } from "./rows-part.ts";
 
 /**
  * An image is a point-in-time snapshot of the state, produced in chunks while writes continue. A cursor
@@ -71,7 +70,7 @@ export class SnapshotImage {
     this.now = Math.max(0, state.now);
     this.#parts = state.keyspaces.map((keyspace, db) => new Part(keyspace, db, this.revision, this.#chunks));
     this.#sessions = new SessionPart(state.sessions, this.#chunks);
-    this.#rows = new RowsPart(state.tables, this.#chunks);
+    this.#rows = new RowsPart(state, this.#chunks);
     this.#longArguments = state.longArguments.all();
     this.#longParts = partsOf(this.#longArguments);
     state.image = this;
@@ -303,38 +302,6 @@ class SessionPart implements SessionSaver {
   end(): void {
     this.#left.clear();
     if (this.#sessions.saver === this) this.#sessions.saver = undefined;
-  }
-}
-
-/** The part of an image that comes from the system tables. */
-class RowsPart {
-  readonly #tables: Tables;
-  readonly #chunks: ChunkQueue;
-  readonly #rows: Rows;
-  #leaf: Pack | undefined;
-
-  constructor(tables: Tables, chunks: ChunkQueue) {
-    this.#tables = tables;
-    this.#chunks = chunks;
-    this.#rows = new Rows(tables);
-    this.#leaf = this.#rows.firstLeaf();
-    tables.beginImage();
-  }
-
-  /** Saves up to `costMax` leaves of rows, about 1 KiB each. Returns false if some are left. */
-  advance(costMax: number): boolean {
-    for (let cost = 0; this.#leaf !== undefined; cost++) {
-      if (cost >= costMax) return false;
-      this.#chunks.addRows(this.#leaf);
-      this.#leaf = this.#rows.nextLeaf();
-    }
-    this.end();
-    return true;
-  }
-
-  end(): void {
-    this.#leaf = undefined;
-    this.#tables.endImage();
   }
 }
 

@@ -1,5 +1,5 @@
 import { State } from "../state/state.ts";
-import { loadChunk } from "./chunk.ts";
+import { finishLoading, loadChunk } from "./chunk.ts";
 import { SnapshotImage } from "./image.ts";
 import { stateHash } from "./state-hash.ts";
 
@@ -18,6 +18,7 @@ export function reloadFault(state: State): string {
       loadChunk(copy, Buffer.concat(chunk));
   }
   image.close();
+  for (const _ of finishLoading(copy));
   return stateHash(copy) === stateHash(state) ? "" : "what was read differs from what was written";
 }
 

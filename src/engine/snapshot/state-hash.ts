@@ -1,5 +1,6 @@
 import { halfSipHash } from "../../base/hash/half-sip-hash.ts";
 import { viewOf } from "../../base/words.ts";
+import type { History } from "../state/history/history.ts";
 import type { LongArgument } from "../state/long-arguments/long-arguments.ts";
 import type { Session } from "../state/sessions/session.ts";
 import type { State } from "../state/state.ts";
@@ -24,7 +25,7 @@ import { TreeWalk } from "../structures/collections/load.ts";
 /**
  * Returns a 64-bit hex hash of everything that must be equal on all members after the same log entry: keys
  * with their databases, values, expiry times, revisions and versions; sessions with their replies; system
- * tables; partly received large values; and the engine's revision, times and version. Record hashes are
+ * tables; the history; partly received large values; and the engine's revision, times and version. Record hashes are
  * summed, so their order and addresses do not matter.
  *
  * The hash detects accidental divergence. It is not secure against an attacker, since its keys are in the
@@ -42,6 +43,7 @@ export function stateHash(state: State): string {
   addFields(sums);
   for (const session of state.sessions.all()) addSession(sums, session);
   addRows(sums, state.tables);
+  for (const db of state.keyspaces.keys()) if (state.history.isKept(db)) addChanges(sums, db, state.history);
   for (const argument of state.longArguments.all()) addLongArgument(sums, argument);
   return [...sums].map((sum) => sum.toString(16).padStart(8, "0")).join("");
 }
@@ -79,6 +81,22 @@ function addRows(sums: Uint32Array, tables: Tables): void {
   let rank = 0;
   for (let leaf = rows.firstLeaf(); leaf !== undefined; leaf = rows.nextLeaf())
     rank = addItems(sums, leaf, rank);
+}
+
+/** Adds each change in the history of a database with its rank. Compacted changes are not part of the state. */
+function addChanges(sums: Uint32Array, db: number, history: History): void {
+  const { journal } = history.of(db);
+  const first = journal.seek(history.firstKnown(db));
+  for (let position = first; position < journal.tail; position++) {
+    const { revision, isRemoval, key, previous } = journal.at(position);
+    fields.fill(0);
+    fields.set([-4, db, position - first, revision, isRemoval ? 1 : 0]);
+    for (const [i, hashKey] of hashKeys.entries()) {
+      const ofKey = halfSipHash(hashKey, ~hashKey, key.view, key.from, key.to);
+      fields[8 + i] = halfSipHash(hashKey, ofKey, previous.view, previous.from, previous.to);
+    }
+    addFields(sums);
+  }
 }
 
 function addRecord(sums: Uint32Array, db: number, arena: Arena, handle: number): void {

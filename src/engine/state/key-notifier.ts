@@ -61,7 +61,7 @@ export class KeyNotifier implements KeyObserver {
 
   removing(handle: number): void {
     if (this.#changes.isHeard) this.#changes.removed(this.#keyspace, handle);
-    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle);
+    if (this.#hasHistory) this.#history.removes(this.#keyspace, handle);
     this.#detachFromLease(handle);
     this.droppingCollection(handle);
   }

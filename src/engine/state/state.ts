@@ -77,8 +77,10 @@ export class State {
   readonly keyspaces: readonly Keyspace[];
   readonly expiry: Expiry;
   readonly sessions: Sessions;
-  /** The system tables, which store the history, leases, waiters, scripts and users. */
+  /** The system tables, which store leases, waiters, scripts and users. */
   readonly tables: Tables;
+  /** Local: the history in a snapshot of format 5 to 7 that is being loaded, until `finishLoading` converts it. */
+  readonly historyRows: Tables;
   /** Earlier versions of keys, for the databases that keep them. */
   readonly history: History;
   readonly leases: Leases;
@@ -132,7 +134,8 @@ export class State {
     const { context } = this;
     this.pages = pages;
     this.tables = new Tables(pages, context);
-    this.history = new History(this.tables, context);
+    this.historyRows = new Tables(pages, context);
+    this.history = new History(this);
     this.leases = new Leases(this.tables, context);
     this.waiters = new Waiters(this.tables, context);
     this.scripts = new Scripts(this.tables);
@@ -152,7 +155,7 @@ export class State {
   get residentBytes(): number {
     let bytes = this.pages.spareBytes + this.segments.spareBytes;
     bytes += this.sessions.residentBytes + this.accesses.residentBytes + this.tables.residentBytes;
-    bytes += this.longArguments.residentBytes;
+    bytes += this.longArguments.residentBytes + this.history.residentBytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.residentBytes;
     return bytes + (this.image?.residentBytes ?? 0);
   }
@@ -161,12 +164,13 @@ export class State {
   get recordBytes(): number {
     let bytes = this.sessions.residentBytes + this.tables.usedBytes + this.longArguments.residentBytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.usedBytes;
-    return bytes;
+    return bytes + this.history.bytes;
   }
 
   /** Bytes of `residentBytes` that are free for new records: the gaps left by deleted ones. */
   get gapBytes(): number {
     let bytes = this.pages.spareBytes + this.tables.residentBytes - this.tables.usedBytes;
+    bytes += this.history.residentBytes - this.history.bytes;
     for (const keyspace of this.keyspaces) bytes += keyspace.gapBytes;
     return bytes;
   }
@@ -274,7 +278,6 @@ export class State {
     this.#scriptsRun = 0;
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
-    if (this.tables.count > 0) this.history.removeCompacted(historyRowsRemovedPerEntry);
     if (this.changes.isHeard) this.changes.flush(this.revision);
     this.writeTimes.record(this.revision, context.now);
     this.maintain();
@@ -291,6 +294,7 @@ export class State {
   maintain(): void {
     if (this.isWritingInSlices) return;
     this.tables.collectGarbage();
+    this.history.maintain();
     this.databases.maintain();
   }
 
@@ -298,11 +302,13 @@ export class State {
   commit(): void {
     this.databases.commit();
     this.tables.commit();
+    this.history.commit();
   }
 
   /** Reverts the changes of the running transaction. */
   undo(): void {
     this.databases.undo();
+    this.history.undo();
     if (this.tables.undo()) this.reloadTables();
     if (this.waiters.hasReady) this.waiters.takeReady();
     this.changes.drop();
@@ -428,6 +434,8 @@ export class State {
     this.databases.reset();
     this.sessions.clear();
     this.tables.clear();
+    this.historyRows.clear();
+    this.history.clear();
     this.reloadTables();
     this.longArguments.clear();
     this.revision = 0;
@@ -441,8 +449,3 @@ export class State {
     this.context.wallAheadMs = 0;
   }
 }
-
-/**
- * Maximum number of compacted changes that one `advance` deletes from the history, which takes about 0.1 ms.
- */
-const historyRowsRemovedPerEntry = 32;

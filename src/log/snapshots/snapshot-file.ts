@@ -58,7 +58,7 @@ export interface SnapshotMeta {
  *     5   the engine's tables (history and leases)
  *     6   values over 8 MiB, and parts of such values
  *     7   streams, scripts and blocked commands
- *     8   a flag on keys that were written through the etcd API
+ *     8   a flag on keys that were written through the etcd API, and the history as a journal
  */
 export const snapshotFormat = 8;
 

@@ -2,7 +2,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { loadSteps } from "../../engine/snapshot/chunk.ts";
+import { finishLoading, loadSteps } from "../../engine/snapshot/chunk.ts";
 import { entryKinds } from "../../log/entry.ts";
 import { isNewer, newerKvorumWrote } from "../../log/fault.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
@@ -79,6 +79,7 @@ async function load(
     },
     onProgress,
   );
+  for (const _ of finishLoading(engine)) if (slices.isOver) await slices.next();
   checkCounts(engine, meta);
 }
 

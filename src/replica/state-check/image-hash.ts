@@ -62,7 +62,7 @@ export class SnapshotImageHash {
     else if (kind === rowsKind) this.#rowsCrc = yield* crcSteps([first.subarray(1)], this.#rowsCrc);
     else if (kind === sessionsKind) this.#addSessions(first);
     else if (kind === recordsKind && others.length === 0) this.#addRecords(first);
-    // The chunk holds one large record, or one part of a command argument that is split across log entries.
+    // The chunk holds one large record, changes in the history, or one part of a command argument that is split across log entries.
     else this.#add(yield* crcSteps([first.subarray(1), ...others], 0));
     yield;
   }

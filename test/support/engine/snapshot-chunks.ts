@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { limits } from "../../../src/base/limits.ts";
 import { Engine } from "../../../src/engine/engine.ts";
-import { loadChunk } from "../../../src/engine/snapshot/chunk.ts";
+import { finishLoading, loadChunk } from "../../../src/engine/snapshot/chunk.ts";
 import { SnapshotImage } from "../../../src/engine/snapshot/image.ts";
 import { stateHash } from "../../../src/engine/snapshot/state-hash.ts";
 import { EngineClient } from "./harness.ts";
@@ -58,6 +58,7 @@ function load(engine: Engine, image: SnapshotImage, chunks: readonly Buffer[]): 
   const copy = new Engine(engine.keyspaces[0]!.hashKey);
   copy.beginLoading(image.revision, image.now, [], engine.version, engine.wallAheadMs);
   for (const chunk of chunks) loadChunk(copy, chunk);
+  for (const _ of finishLoading(copy));
   return copy;
 }
 

@@ -75,14 +75,23 @@ function range(x: Execution): void {
   scratch.protocol = out.protocol;
   let count = 0;
   let hasMore = false;
+  let lacksValue = false;
   visit(x, options, isPast, (key, version) => {
     hasMore = count === options.limit;
     if (hasMore || scratch.bulkBytes > x.state.limits.listingBytesMax) return false;
+    lacksValue = version.isValueOmitted && answer !== "keys";
+    if (lacksValue) return false;
     writeKey(x, answer, key, version);
     count++;
     return true;
   });
   x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
+  if (lacksValue) {
+    out.error(
+      `COMPACTED a value at revision ${revision} was too large for the history: read the current revision, or use KEYSONLY`,
+    );
+    return;
+  }
   if (scratch.bulkBytes > x.state.limits.listingBytesMax) {
     out.error(`TOO_LARGE RANGE would answer more than ${x.state.limits.listingBytesMax} bytes, use LIMIT`);
     return;

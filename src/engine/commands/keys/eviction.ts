@@ -13,7 +13,6 @@ export const evictionCommands: EngineCommands = {
     removalEvent: ["evicted", "evicted"],
   },
   "kvorum|used": { run: used, since: 4, allocates: "none", event: "none" },
-  "kvorum|forget": { run: forget, since: 5, allocates: "none", event: "none" },
 };
 
 /**
@@ -48,14 +47,3 @@ function used({ args, state, out, now }: Execution): void {
   state.accesses.heard(state.keyspaces, args.bytes.subarray(args.start[2], args.end[2]), now);
   out.ok();
 }
-
-/** KVORUM FORGET revision: compacts the history of the selected database, and frees the discarded changes. */
-function forget({ args, state: { history, revision }, db, out }: Execution): void {
-  const upTo = Math.min(Number(args.text(2)), revision);
-  if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
-  history.removeCompacted(changesFreedAtOnce);
-  out.ok();
-}
-
-/** Maximum number of history entries that one KVORUM FORGET frees, which takes about 3 ms. */
-const changesFreedAtOnce = 1_500;

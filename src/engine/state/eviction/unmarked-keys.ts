@@ -12,15 +12,15 @@ import { Rows, tables } from "../tables/tables.ts";
  * show which API wrote them.
  */
 export function recordEtcdFlagStart(state: State): void {
-  if (state.keyspaces[0]!.records === 0) return;
+  // Earlier releases start the history with the first etcd request, so a database without one has no etcd keys.
+  if (state.keyspaces[0]!.records === 0 || !state.history.isKept(0)) return;
   state.tables.set(tables.etcdMarks, new RowKey(), new RowKey().number(state.revision));
 }
 
 /** Returns the last revision at which an etcd put may have written a key of database 0 without the etcd flag; 0 if none. */
 export function lastUnmarkedRevision(state: State): number {
-  // The first etcd request enables the database's MVCC history, so a database without one has no etcd keys.
-  if (!state.history.isKept(0) || state.etcdDatabase !== 0) return 0;
-  if (state.version < introducedIn.containment) return Number.POSITIVE_INFINITY;
+  if (state.etcdDatabase !== 0) return 0;
+  if (state.version < introducedIn.containment) return state.history.isKept(0) ? Number.POSITIVE_INFINITY : 0;
   const rows = new Rows(state.tables);
   return rows.seek(tables.etcdMarks, noKey) ? readNumber(rows.readValue(new Span()), 0) : 0;
 }

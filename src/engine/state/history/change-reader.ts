@@ -13,6 +13,11 @@ export interface KeyChange {
   readonly state: KeyState | undefined;
   /** The key before the change; undefined if it did not exist. */
   readonly previous: KeyState | undefined;
+  /**
+   * Whether the value in `state` is missing, because it was too large for the history and has been overwritten.
+   * Such a change must not be delivered.
+   */
+  readonly isValueOmitted: boolean;
 }
 
 /** Reads key changes from the MVCC history, for etcd-style watches. */
@@ -33,6 +38,11 @@ export class ChangeReader {
     return this.#state.partlyWritten !== 0;
   }
 
+  /** The database that holds the keys of etcd clients. */
+  get etcdDatabase(): number {
+    return this.#state.etcdDatabase;
+  }
+
   /** The first revision whose changes can be read; 0 if the database has no history. */
   firstKnown(db: number): number {
     const { history } = this.#state;
@@ -41,7 +51,12 @@ export class ChangeReader {
 
   /** Bytes of memory that the histories of all databases take. */
   get bytes(): number {
-    return this.#state.tables.historyBytes;
+    return this.#state.history.bytes;
+  }
+
+  /** Bytes of memory that the history of one database takes. */
+  bytesOf(db: number): number {
+    return this.#state.history.bytesOf(db);
   }
 
   /** The revision that was the latest `ageMs` ago in cluster time; 0 if it is not known. */
@@ -49,12 +64,7 @@ export class ChangeReader {
     return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
   }
 
-  /** The number of changes in the history of a database. */
-  countChanges(db: number): number {
-    return this.#state.history.countChanges(db);
-  }
-
-  /** The revision at the quantile `share` (0 to 1) of the changes in a database's history. */
+  /** The revision at the quantile `share` (0 to 1) of the bytes in a database's history. */
   revisionOfShare(db: number, share: number): number {
     return this.#state.history.revisionOfShare(db, share);
   }
@@ -67,45 +77,57 @@ export class ChangeReader {
     this.#state.history.wake = wake;
   }
 
+  /** Sets a callback that is called, during a write, whenever the histories have grown by some kilobytes. */
+  onGrowth(callback: () => void): void {
+    this.#state.history.onGrowth = callback;
+  }
+
   /**
    * Reads the changes of the keys that `isWanted` accepts, starting at revision `from`. Stops between
-   * revisions, once `most` changes were scanned or the values exceed `bytesPerRead`. `next` is the revision
-   * to continue from, and `passed` the number of changes scanned.
+   * revisions, after the work of `maxChanges` changes or once the values exceed `bytesPerRead`. `next` is the
+   * revision to continue from, and `passed` the work done, in changes.
    */
   read(
     db: number,
     from: number,
     maxChanges: number,
-    isWanted: (key: Buffer) => boolean,
+    isWanted: (key: Span) => boolean,
   ): { readonly changes: KeyChange[]; readonly next: number; readonly passed: number } {
     const changes: KeyChange[] = [];
     let passed = 0;
     let last = from;
     let bytes = 0;
-    for (const { revision, key } of this.#state.history.changesFrom(db, from)) {
+    const { journal } = this.#state.history.of(db);
+    for (let position = journal.seek(from); position < journal.tail; position++) {
+      const entry = journal.at(position);
+      const { revision } = entry;
       if (revision !== last && (passed >= maxChanges || bytes > bytesPerRead))
         return { changes, next: revision, passed };
       last = revision;
-      passed++;
-      if (!isWanted(key)) continue;
-      const change = this.#changeOf(db, revision, key);
+      const isMatch = isWanted(entry.key);
+      passed += isMatch ? 1 : unwantedShare;
+      if (!isMatch) continue;
+      const change = this.#changeOf(db, position, entry.key.copy());
       bytes += (change.state?.value.length ?? 0) + (change.previous?.value.length ?? 0);
       changes.push(change);
     }
     return { changes, next: this.revision + 1, passed };
   }
 
-  #changeOf(db: number, revision: number, key: Buffer): KeyChange {
-    const { history, keyspaces } = this.#state;
-    keySpan.set(key, 0, key.length);
-    history.readAt(keyspaces[db]!, keySpan, revision, version);
+  #changeOf(db: number, position: number, key: Buffer): KeyChange {
+    const changes = this.#state.history.of(db);
+    const { revision, previous: replaced } = changes.journal.at(position);
+    version.read(replaced);
+    const previous = stateOf(version);
+    changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
     const state = stateOf(version);
-    history.readReplaced(db, keySpan, revision, version);
-    return { revision, key, state, previous: stateOf(version) };
+    return { revision, key, state, previous, isValueOmitted: state !== undefined && version.isValueOmitted };
   }
 }
 
 /** Soft limit on the value bytes that one `read` returns, since clients receive them in one reply. */
 const bytesPerRead = 4_194_304;
+/** The work of skipping a change, relative to reading it. */
+const unwantedShare = 1 / 16;
 const keySpan: Span = new Span();
 const version: KeyVersion = new KeyVersion();

@@ -11,6 +11,7 @@ import type { Engine } from "../../engine.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
 import { stateHash } from "../../snapshot/state-hash.ts";
 import { engineVersionMax } from "../../version.ts";
+import { ChangeReader } from "./change-reader.ts";
 import { countKeysAt, forEachKey, forEachKeyAt, type KeyRange, type VisitKey } from "./key-range.ts";
 
 type Keys = Map<string, string>;
@@ -140,8 +141,8 @@ test("the changes of each revision are listed in order", () => {
   client.transaction(["DEL", "a"], ["SET", "a", 3], ["SET", "c", 1]);
   client.run("DEL", "nothing");
   client.run("DEL", "b");
-  const changes = [...engine.history.changesFrom(0, from)].map(
-    ({ revision, key }) => `${revision - from} ${key}`,
-  );
+  const changes = new ChangeReader(engine)
+    .read(0, from, 100, () => true)
+    .changes.map(({ revision, key }) => `${revision - from} ${key}`);
   assert.deepEqual(changes, ["0 b", "0 a", "1 a", "2 a", "2 c", "3 b"]);
 });

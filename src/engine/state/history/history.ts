@@ -1,59 +1,89 @@
 import { limits } from "../../../base/limits.ts";
-import { u48Max } from "../../../base/numbers.ts";
-import { type Spend, stepsPerChangedKey } from "../../costs.ts";
+import { type Spend, uncounted } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
-import {
-  bytesOf,
-  isCollection,
-  keyLength,
-  keyStart,
-  modifiedOf,
-  valueLength,
-} from "../../storage/memory/record.ts";
+import type { PagePool } from "../../storage/memory/pages.ts";
+import { isCollection, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
+import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
-import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
+import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
-import type { KeyRange } from "./key-range.ts";
+import { DatabaseHistory } from "./database-history.ts";
 import { KeyVersion } from "./key-version.ts";
-import { skipped } from "./skipped-rows.ts";
+
+/** The parts of the state that the history uses. */
+interface Parts {
+  readonly tables: Tables;
+  readonly pages: PagePool;
+  readonly context: ApplyContext;
+  readonly version: number;
+}
 
 /**
  * The MVCC history: stores earlier versions of keys, for reads at a past revision and for resuming watches.
- * Each database has its own history; `keep` enables it and `forget` compacts it. Example, where key a changes
- * from "x" to "y" at revision 7:
+ * Each database has its own history; `keep` enables it, `forget` compacts it and `stop` disables it.
  *
- *     revision          5      6      7      now
- *     value of a        "x"    "x"    "y"    "y"     the current value is in the key's record
- *     table replaced                  "x"            a read at 5 or 6 uses what the next change replaced
- *     table changes                   a              lists the keys that each revision changed
- *
- * Each value is therefore stored once. A change costs two rows, or nothing if the database has no history.
+ * The replicated state is the revision at which each history starts, and the changes from there on. Each member
+ * frees compacted changes at its own pace, so no result may depend on them.
  */
 export class History {
   /** A bit set of the databases that have a history. It is checked before each change of a key. */
   kept = 0;
   /** Called when a key changes in a database that has a history. */
   wake: () => void = () => {};
+  /** Called whenever the histories have grown by `growthBytes`. */
+  onGrowth: () => void = () => {};
 
-  readonly #tables: Tables;
+  readonly #parts: Parts;
   readonly #context: ApplyContext;
-  readonly #rows: Rows;
+  /** The recorded changes by database. Each element is created when it is first needed. */
+  readonly #databases: (DatabaseHistory | undefined)[] = Array.from({ length: limits.databases });
+  /** The elements of `#databases` that exist. */
+  readonly #used: DatabaseHistory[] = [];
   /** The oldest readable revision of each database; 0 if it has no history. */
   readonly #oldest: number[] = Array.from({ length: limits.databases }, () => 0);
   /** The first revision whose changes are stored, by database. */
   readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
-  /** A bit set of the databases that may still have rows of compacted changes, for `removeCompacted`. */
-  #hasCompactedRows = 0;
-  /** The revision of the last recorded change. `#changes` counts the changes in that revision so far. */
-  #revision = 0;
-  #changes = 0;
+  /** A bit set of the databases that may still have compacted changes, for `removeCompacted`. */
+  #hasCompacted = 0;
+  /** The number of recorded changes for which `maintain` has not yet freed compacted ones. */
+  #backlog = 0;
+  #bytesUntilGrowth = growthBytes;
 
-  constructor(store: Tables, context: ApplyContext) {
-    this.#tables = store;
-    this.#context = context;
-    this.#rows = new Rows(store);
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#context = parts.context;
+  }
+
+  /** The memory that the histories of all databases use, in bytes. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const each of this.#used) bytes += each.bytes;
+    return bytes;
+  }
+
+  get residentBytes(): number {
+    let bytes = 0;
+    for (const each of this.#used) bytes += each.residentBytes;
+    return bytes;
+  }
+
+  /** The recorded changes of a database, including compacted ones that are not freed yet. */
+  of(db: number): DatabaseHistory {
+    return this.#databases[db] ?? this.#create(db);
+  }
+
+  #create(db: number): DatabaseHistory {
+    const created = new DatabaseHistory(this.#parts.pages, this.#context);
+    this.#databases[db] = created;
+    this.#used.push(created);
+    return created;
+  }
+
+  /** The memory that the history of one database uses, in bytes. */
+  bytesOf(db: number): number {
+    return this.#databases[db]?.bytes ?? 0;
   }
 
   isKept(db: number): boolean {
@@ -76,6 +106,13 @@ export class History {
     this.wake();
   }
 
+  /** Discards the history of a database, and stops recording its changes. */
+  stop(db: number): void {
+    this.#parts.tables.delete(tables.kept, rowKey.clear().byte(db));
+    this.reload();
+    this.wake();
+  }
+
   /** Compacts the history before a revision. */
   forget(db: number, revision: number): void {
     this.#begin(db, revision, revision);
@@ -91,10 +128,10 @@ export class History {
     this.forgetUpTo(db, this.#context.revision);
   }
 
-  /** Sets the start of a history. `removeCompacted` removes the older rows incrementally. */
+  /** Sets the start of a history. `removeCompacted` frees the older changes incrementally. */
   #begin(db: number, oldest: number, firstKnown: number): void {
     const row = rowValue.clear().number(oldest).number(firstKnown);
-    this.#tables.set(tables.kept, rowKey.clear().byte(db), row);
+    this.#parts.tables.set(tables.kept, rowKey.clear().byte(db), row);
     this.#setStart(db, oldest, firstKnown);
   }
 
@@ -102,7 +139,7 @@ export class History {
     this.#oldest[db] = oldest;
     this.#firstKnown[db] = firstKnown;
     this.kept |= 1 << db;
-    this.#hasCompactedRows |= 1 << db;
+    this.#hasCompacted |= 1 << db;
   }
 
   /**
@@ -112,9 +149,9 @@ export class History {
   reload(): void {
     this.kept = 0;
     this.#oldest.fill(0);
-    this.#revision = 0;
-    this.#hasCompactedRows = allDatabases;
-    const rows = this.#rows;
+    this.#firstKnown.fill(0);
+    this.#hasCompacted = allDatabases;
+    const rows = new Rows(this.#parts.tables);
     for (rows.seek(tables.kept, rowKey.clear()); rows.isAt(tables.kept); rows.next()) {
       const db = rows.readKey(found).bytes[found.from]!;
       rows.readValue(found);
@@ -122,20 +159,24 @@ export class History {
     }
   }
 
-  /**
-   * Saves the version of a record that is about to change or be removed. A value longer than
-   * `limits.historyValueBytesMax` is not saved, and the history before this revision is compacted.
-   */
+  /** Records the creation of a key. */
+  creates({ arena, db }: Keyspace, handle: number): void {
+    this.of(db).create(this.#context.revision, readKeyOf(arena, handle, key));
+    this.#recorded(key.length);
+  }
+
+  /** Saves the version of a record that is about to change. */
   replaces(keyspace: Keyspace, handle: number): void {
-    const { arena, db } = keyspace;
     // Readers never see intermediate states of a revision, so skip versions written by this revision.
-    if (modifiedOf(arena, handle) === this.#context.revision) return;
-    const start = keyStart(arena, handle);
-    before.readRecord(keyspace, handle);
-    const isTooLong = before.value.length > limits.historyValueBytesMax;
-    if (isTooLong) before.value.to = before.value.from;
-    this.#add(db, bytesOf(arena, handle), start, start + keyLength(arena, handle), before);
-    if (isTooLong) this.forget(db, this.#context.revision);
+    if (modifiedOf(keyspace.arena, handle) !== this.#context.revision) this.#save(keyspace, handle, false);
+  }
+
+  /** Saves the version of a record that is about to be removed. */
+  removes(keyspace: Keyspace, handle: number): void {
+    const { arena, db } = keyspace;
+    const { revision } = this.#context;
+    if (modifiedOf(arena, handle) !== revision) this.#save(keyspace, handle, true);
+    else this.of(db).removeChanged(keyspace, revision, readKeyOf(arena, handle, key));
   }
 
   /**
@@ -146,177 +187,85 @@ export class History {
     const isTooLarge =
       keyspace.records > limits.keysPerSlice || clearedBytes(keyspace, version) > clearedBytesMax;
     if (isTooLarge) this.restart(keyspace.db);
-    else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.replaces(keyspace, handle));
+    else keyspace.walk(0, Number.POSITIVE_INFINITY, (handle) => this.removes(keyspace, handle));
   }
 
-  /** Records the creation of a key. */
-  creates({ arena, db }: Keyspace, handle: number): void {
-    const start = keyStart(arena, handle);
-    before.exists = false;
-    this.#add(db, bytesOf(arena, handle), start, start + keyLength(arena, handle), before);
-  }
-
-  #add(db: number, bytes: Buffer, from: number, to: number, version: KeyVersion): void {
+  /**
+   * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is omitted.
+   * Earlier engine versions cannot mark it as omitted, and compact the history before this revision instead.
+   */
+  #save(keyspace: Keyspace, handle: number, isRemoval: boolean): void {
+    const { arena, db } = keyspace;
     const { revision } = this.#context;
-    rowKey.clear().byte(db).text(bytes, from, to).number(revision);
-    // If the row exists, the key has already changed in this revision (removed and set again), which counts
-    // as one change.
-    if (!this.#tables.add(tables.replaced, rowKey, version.writeRow(rowValue))) return;
-    if (revision !== this.#revision) this.#changes = 0;
-    this.#revision = revision;
-    rowKey
-      .clear()
-      .byte(db)
-      .number(revision)
-      .number(this.#changes++);
-    this.#tables.add(tables.changes, rowKey, rowValue.clear().rest(bytes, from, to));
-    this.removeCompacted(2);
+    before.readRecord(keyspace, handle);
+    if (before.value.length > limits.historyValueBytesMax) {
+      before.value.to = before.value.from;
+      if (this.#parts.version >= introducedIn.historyJournal) before.isValueOmitted = true;
+      else this.forget(db, revision);
+    }
+    const { length } = before;
+    before.write(this.of(db).append(revision, isRemoval, readKeyOf(arena, handle, key), length));
+    this.#recorded(key.length + length);
+  }
+
+  #recorded(bytes: number): void {
+    this.#backlog++;
     this.wake();
+    this.#bytesUntilGrowth -= bytes;
+    if (this.#bytesUntilGrowth > 0) return;
+    this.#bytesUntilGrowth = growthBytes;
+    this.onGrowth();
   }
 
   /** Reads a key as it was after all changes of `revision`, which must not be older than `oldest`. */
-  readAt(keyspace: Keyspace, key: Span, revision: number, into: KeyVersion): void {
-    const { bytes, from, to } = key;
-    const rows = this.#rows;
-    rowKey.clear().byte(keyspace.db).text(bytes, from, to);
-    const prefixBytes = rowKey.length;
-    rows.seek(tables.replaced, rowKey.number(revision + 1));
-    if (rows.isAt(tables.replaced) && rows.readKey(found).beginsWith(rowKey, prefixBytes))
-      into.readRow(rows.readValue(found));
-    else into.readRecord(keyspace, keyspace.locate(bytes, from, to));
+  readAt(keyspace: Keyspace, name: Span, revision: number, into: KeyVersion, spend: Spend = uncounted): void {
+    into.readRecord(keyspace, keyspace.locate(name.bytes, name.from, name.to));
+    this.of(keyspace.db).rewind(keyspace, name, revision, into, spend);
   }
 
-  /** Reads the version of a key that its change at `revision` replaced. */
-  readReplaced(db: number, { bytes, from, to }: Span, revision: number, into: KeyVersion): void {
-    const rows = this.#rows;
-    into.exists = false;
-    if (rows.seek(tables.replaced, rowKey.clear().byte(db).text(bytes, from, to).number(revision)))
-      into.readRow(rows.readValue(found));
-  }
-
-  /** Iterates over the changes of a database in order, from a revision on. */
-  *changesFrom(db: number, revision: number): Iterable<{ readonly revision: number; readonly key: Buffer }> {
-    const rows = new Rows(this.#tables);
-    const from = new RowKey().byte(db);
-    rows.seek(tables.changes, from.number(revision));
-    for (; rows.isAt(tables.changes); rows.next()) {
-      rows.readKey(found);
-      if (found.bytes[found.from] !== db) return;
-      yield { revision: readNumber(found, 1), key: rows.readValue(found).copy() };
-    }
-  }
-
-  /** Iterates in key order over the keys of a range that have changed after a revision. */
-  changedAfter(db: number, revision: number, range: KeyRange, spend: Spend): ChangedKeys {
-    return new ChangedKeys(new Rows(this.#tables), db, revision, range, spend);
-  }
-
-  /**
-   * The revision at the quantile `share` (0 to 1) of the changes in a database's history; 0 if there are
-   * none.
-   */
-  revisionOfShare(db: number, share: number): number {
-    const rows = this.#rows;
-    const count = this.countChanges(db);
-    if (count === 0) return 0;
-    rows.seekRank(rows.rank + Math.min(count - 1, Math.floor(count * share)));
-    return readNumber(rows.readKey(found), 1);
-  }
-
-  /** The number of changes in the history of a database. */
+  /** The number of changes that a database's journal holds, including compacted ones that are not freed yet. */
   countChanges(db: number): number {
-    const rows = this.#rows;
-    rows.seek(tables.changes, rowKey.clear().byte(db + 1));
-    const end = rows.rank;
-    rows.seek(tables.changes, rowKey.clear().byte(db));
-    return end - rows.rank;
+    const journal = this.#databases[db]?.journal;
+    return journal === undefined ? 0 : journal.tail - journal.head;
   }
 
-  /**
-   * Deletes the rows of up to `limit` compacted changes. It runs for two changes with each new change, and
-   * for a few more with each log entry. All members therefore have the same rows, and old rows are deleted
-   * faster than new ones arrive.
-   */
+  /** The revision at the quantile `share` (0 to 1) of the bytes in a database's journal; 0 if it is empty. */
+  revisionOfShare(db: number, share: number): number {
+    if (this.countChanges(db) === 0) return 0;
+    const { journal } = this.of(db);
+    return journal.at(journal.positionOfShare(share)).revision;
+  }
+
+  /** Frees a few compacted changes, and two more for each recent change, so that they go faster than new ones arrive. */
+  maintain(): void {
+    const backlog = Math.min(this.#backlog, backlogPerStep);
+    this.#backlog = this.#hasCompacted === 0 ? 0 : this.#backlog - backlog;
+    this.removeCompacted(freedPerStep + 2 * backlog);
+  }
+
+  /** Frees compacted changes, including up to `limit` removals per database. Other changes cost far less. */
   removeCompacted(limit: number): void {
-    for (let removed = 0; this.#hasCompactedRows !== 0; ) {
-      const db = 31 - Math.clz32(this.#hasCompactedRows & -this.#hasCompactedRows);
-      while (removed < limit && this.#removeOldest(db)) removed++;
-      if (removed === limit) return;
-      this.#hasCompactedRows &= ~(1 << db);
+    if (this.#context.isUndoable) return;
+    for (let db = 0; this.#hasCompacted >>> db !== 0; db++) {
+      if (((this.#hasCompacted >>> db) & 1) === 0) continue;
+      const first = this.isKept(db) ? this.#firstKnown[db]! : Number.POSITIVE_INFINITY;
+      if (this.#databases[db]?.dropBefore(first, limit) !== false) this.#hasCompacted &= ~(1 << db);
     }
   }
 
-  /** Deletes the oldest change of a database if it is compacted. Returns whether it did. */
-  #removeOldest(db: number): boolean {
-    const rows = this.#rows;
-    rows.seek(tables.changes, rowKey.clear().byte(db));
-    if (!rows.isAt(tables.changes) || rows.readKey(found).bytes[found.from] !== db) return false;
-    const revision = readNumber(found, 1);
-    if (this.isKept(db) && revision >= this.#firstKnown[db]!) return false;
-    change.clear().rest(found.bytes, found.from, found.to);
-    const { bytes, from, to } = rows.readValue(found);
-    rowKey.clear().byte(db).text(bytes, from, to).number(revision);
-    this.#tables.delete(tables.replaced, rowKey);
-    this.#tables.delete(tables.changes, change);
-    return true;
-  }
-}
-
-/**
- * Iterates in key order over the keys that changed after a revision, with their versions at that revision.
- */
-export class ChangedKeys {
-  /** The current key; undefined after the last one. */
-  key: Buffer | undefined;
-  readonly version: KeyVersion = new KeyVersion();
-  readonly #rows: Rows;
-  readonly #db: number;
-  readonly #revision: number;
-  readonly #seek: RowKey = new RowKey();
-  /** The exclusive upper bound of the row keys to scan. */
-  readonly #end: RowKey;
-  readonly #spend: Spend;
-
-  constructor(rows: Rows, db: number, revision: number, { from, to }: KeyRange, spend: Spend) {
-    this.#end = to === undefined ? new RowKey().byte(db + 1) : new RowKey().byte(db).text(to, 0, to.length);
-    this.#spend = spend;
-    this.#rows = rows;
-    this.#db = db;
-    this.#revision = revision;
-    this.#rows.seek(tables.replaced, this.#seek.byte(db).text(from, 0, from.length));
-    this.#find();
+  /** Commits the running transaction. */
+  commit(): void {
+    for (const each of this.#used) each.commit();
   }
 
-  next(): void {
-    const key = this.key!;
-    this.#rows.seek(
-      tables.replaced,
-      this.#seek.clear().byte(this.#db).text(key, 0, key.length).number(u48Max),
-    );
-    this.#find();
+  /** Removes the changes of the running transaction. */
+  undo(): void {
+    for (const each of this.#used) each.undo();
   }
 
-  /**
-   * Finds the next key with a change after the revision. Its first such change holds the version that the key
-   * had then.
-   */
-  #find(): void {
-    this.key = undefined;
-    const rows = this.#rows;
-    while (rows.isAt(tables.replaced)) {
-      skipped.rows++;
-      rows.readKey(found);
-      if (found.bytes.compare(this.#end.bytes, 0, this.#end.to, found.from, found.to) >= 0) return;
-      this.#spend(stepsPerChangedKey + 8 * found.length);
-      const end = textEnd(found, 1);
-      if (readNumber(found, end) > this.#revision) {
-        this.key = readText(found, 1);
-        this.version.readRow(rows.readValue(found));
-        return;
-      }
-      this.#seek.clear().rest(found.bytes, found.from, found.from + end);
-      rows.seek(tables.replaced, this.#seek.number(this.#revision + 1));
-    }
+  /** Removes all recorded changes. */
+  clear(): void {
+    for (const each of this.#used) each.clear();
   }
 }
 
@@ -336,9 +285,15 @@ function clearedBytes(keyspace: Keyspace, version: number): number {
 
 /** Maximum bytes of keys and values that FLUSHDB copies to the history, which takes about 20 ms. */
 const clearedBytesMax = 16_777_216;
+/** The number of compacted removals that `maintain` frees without a backlog, which takes about 50 µs. */
+const freedPerStep = 32;
+/** Limits the work of one `maintain` after a large write to about 5 ms. */
+const backlogPerStep = 2_000;
+/** The growth in bytes after which the size limit is checked again. */
+const growthBytes = 65_536;
 const allDatabases: number = (1 << limits.databases) - 1;
 const rowKey: RowKey = new RowKey();
 const rowValue: RowKey = new RowKey();
-const change: RowKey = new RowKey();
 const found: Span = new Span();
+const key: Span = new Span();
 const before: KeyVersion = new KeyVersion();

@@ -1,10 +1,17 @@
 import { limits } from "../../../base/limits.ts";
-import { type Spend, stepsPerHashedByte, stepsPerLookup, uncounted } from "../../costs.ts";
+import {
+  type Spend,
+  stepsPerHashedByte,
+  stepsPerLookup,
+  stepsPerRemovedKey,
+  uncounted,
+} from "../../costs.ts";
 import type { KeyOrder } from "../../storage/keys/key-order.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { keyLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { scannedPerVersion } from "./database-history.ts";
 import type { History } from "./history.ts";
 import { KeyVersion } from "./key-version.ts";
 import { skipped } from "./skipped-rows.ts";
@@ -59,7 +66,8 @@ export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = un
 }
 
 /**
- * The number of keys that a range had at a revision: the current number, corrected by the changes since then.
+ * The number of keys that a range had at a revision. It scans the changes since then or the keys of the range,
+ * whichever is faster.
  */
 export function countKeysAt(
   keyspace: Keyspace,
@@ -78,30 +86,33 @@ export interface PartCount {
 }
 
 /**
- * Like `countKeysAt`, but stops after `changedKeysMax` changed keys. The next part may be counted later,
+ * Like `countKeysAt`, but stops after the work for `keysMax` keys. The next part may be counted later,
  * after more changes, since the contents of a range at a revision never change.
  */
 export function countPartAt(
   keyspace: Keyspace,
   history: History,
-  { from, to }: KeyRange,
+  range: KeyRange,
   revision: number,
-  changedKeysMax: number,
+  keysMax: number,
   spend: Spend = uncounted,
 ): PartCount {
-  let difference = 0;
+  const changes = history.of(keyspace.db);
+  const { journal } = changes;
+  const records = countRecords(keyspace, range);
+  if (journal.tail - journal.seek(revision + 1) <= scannedPerVersion * Math.min(records, keysMax))
+    return { count: records - changes.growthAfter(revision, range.from, range.to, spend), next: undefined };
+  let count = 0;
   let checked = 0;
   let next: Buffer | undefined;
-  const changed = history.changedAfter(keyspace.db, revision, { from, to }, spend);
-  for (; changed.key !== undefined; changed.next()) {
-    const { key, version } = changed;
-    if (checked++ === changedKeysMax) {
-      next = key;
-      break;
-    }
-    difference += (version.exists ? 1 : 0) - (keyspace.locate(key, 0, key.length) === 0 ? 0 : 1);
-  }
-  return { count: countRecords(keyspace, { from, to: next ?? to }) + difference, next };
+  const visit: VisitKey = (key, version) => {
+    if (checked++ === keysMax) next = key.copy();
+    else if (version.exists) count++;
+    return next === undefined;
+  };
+  forEachVersionAt(keyspace, history, range, revision, visit, spend);
+  skipped.rows += count;
+  return { count, next };
 }
 
 /** Visits the current keys of a range in order, descending if `isReversed`. */
@@ -150,33 +161,55 @@ export function forEachKeyAt(
   visit: VisitKey,
   spend: Spend = uncounted,
 ): void {
-  const changed = history.changedAfter(keyspace.db, revision, range, spend);
+  const visitExisting: VisitKey = (key, version) => !version.exists || visit(key, version);
+  forEachVersionAt(keyspace, history, range, revision, visitExisting, spend);
+}
+
+/**
+ * Merges the current keys of a range with its removed ones, and visits each with its version at a revision,
+ * even if it did not exist then.
+ */
+function forEachVersionAt(
+  keyspace: Keyspace,
+  history: History,
+  range: KeyRange,
+  revision: number,
+  visit: VisitKey,
+  spend: Spend,
+): void {
+  const changes = history.of(keyspace.db);
+  const { removals } = changes;
+  let removed = removals.nextKey(past.set(range.from, 0, range.from.length), false);
   let continues = true;
   // Include expired keys, since they still existed at that revision.
   forEachRecord(keyspace, range, false, true, visitCurrent, spend);
-  if (continues) visitChangedBefore(undefined);
+  while (continues && removed !== undefined && (range.to === undefined || removed.compare(range.to) < 0))
+    visitRemoved(removed);
 
   function visitCurrent(key: Span, version: KeyVersion): boolean {
-    if (!visitChangedBefore(key)) return false;
-    if (changed.key === undefined || !isEqual(key, changed.key)) continues = visit(key, version);
-    else continues = visitChanged(changed.key);
-    return continues;
-  }
-
-  /** Visits the changed keys that sort before the current key `next`. */
-  function visitChangedBefore(next: Span | undefined): boolean {
-    while (continues && changed.key !== undefined) {
-      const { key } = changed;
-      if (next !== undefined && key.compare(next.bytes, next.from, next.to) >= 0) return true;
-      continues = visitChanged(key);
+    while (continues && removed !== undefined) {
+      const order = removed.compare(key.bytes, key.from, key.to);
+      if (order > 0) break;
+      if (order < 0) visitRemoved(removed);
+      else removed = removals.nextKey(key, true);
     }
+    if (!continues) return false;
+    changes.rewind(keyspace, key, revision, version, spend);
+    continues = visit(key, version);
     return continues;
   }
 
-  function visitChanged(key: Buffer): boolean {
-    const wantsMore = !changed.version.exists || visit(past.set(key, 0, key.length), changed.version);
-    changed.next();
-    return wantsMore;
+  function visitRemoved(key: Buffer): void {
+    past.set(key, 0, key.length);
+    removed = removals.nextKey(past, true);
+    removedVersion.exists = false;
+    changes.rewind(keyspace, past, revision, removedVersion, spend);
+    // Compacted removals cost no steps, because each member frees them at its own pace.
+    if (removedVersion.exists || removals.firstAfter(past, history.firstKnown(keyspace.db) - 1) >= 0) {
+      spend(stepsPerRemovedKey + 8 * key.length);
+      skipped.rows += stepsPerRemovedKey / stepsPerLookup;
+    }
+    continues = visit(past, removedVersion);
   }
 }
 
@@ -189,10 +222,7 @@ function isWithin({ bytes, from, to }: Span, first: Buffer, end: Buffer | undefi
   return end === undefined || end.compare(bytes, from, to) > 0;
 }
 
-function isEqual({ bytes, from, to }: Span, key: Buffer): boolean {
-  return key.length === to - from && key.compare(bytes, from, to) === 0;
-}
-
 const present: KeyVersion = new KeyVersion();
+const removedVersion: KeyVersion = new KeyVersion();
 const keySpan: Span = new Span();
 const past: Span = new Span();

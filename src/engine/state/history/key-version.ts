@@ -1,3 +1,4 @@
+import { copyRange } from "../../../base/words.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import {
@@ -13,10 +14,10 @@ import {
 import { kindNames, kindOf } from "../../storage/trees/head.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { LeaseId } from "../leases.ts";
-import { type RowKey, readNumber } from "../tables/row-key.ts";
+import { readNumber, writeNumberAt } from "../tables/row-key.ts";
 
 /**
- * A version of a key, read from its record or from a history row. The object is reused: `value` points into
+ * A version of a key, read from its record or from the history. The object is reused: `value` points into
  * the engine's memory, and is valid until the next read into this object or the next change of any key.
  */
 export class KeyVersion {
@@ -32,10 +33,13 @@ export class KeyVersion {
   /** The lease that the key is attached to. */
   lease: LeaseId | undefined;
   readonly value: Span = new Span();
+  /** Whether the history has not saved the value, because it exceeds `limits.historyValueBytesMax`. `value` is then empty. */
+  isValueOmitted = false;
 
   /** Reads the version in a record. Handle 0 means that the key does not exist. */
   readRecord({ arena, db, leases }: Keyspace, handle: number): void {
     this.exists = handle !== 0;
+    this.isValueOmitted = false;
     if (handle === 0) return;
     this.kind = kindOf(arena, handle);
     this.created = createdOf(arena, handle);
@@ -48,31 +52,38 @@ export class KeyVersion {
     this.lease = leases.ownerOf(db, bytes, keyStart(arena, handle), start);
   }
 
+  /** The number of bytes that `write` needs. */
+  get length(): number {
+    return metadataBytes + (this.lease === undefined ? 0 : leaseBytes) + this.value.length;
+  }
+
   /**
-   * Serializes this version as the value of a history row. The value is empty if the key did not exist;
-   * otherwise its layout is:
+   * Serializes this version, which must exist, for the history. A key that does not exist has no bytes there.
    *
-   *      0  u8   kind 3 bits | has a lease 1 bit
+   *      0  u8   kind 3 bits | has a lease 1 bit | value omitted 1 bit
    *      1  u48  created revision
    *      7  u48  modified revision
    *     13  u48  version
    *     19  …    lease ID (8 bytes, if any), then the value
    */
-  writeRow(row: RowKey): RowKey {
-    row.clear();
-    if (!this.exists) return row;
-    const { bytes, from, to } = this.value;
-    row.byte(this.kind | (this.lease === undefined ? 0 : leaseBit));
-    row.number(this.created).number(this.modified).number(this.version);
-    if (this.lease !== undefined) row.rest(this.lease, 0, leaseBytes);
-    return row.rest(bytes, from, to);
+  write({ bytes, view, from }: Span): void {
+    const { value, lease } = this;
+    bytes[from] = this.kind | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
+    writeNumberAt(view, from + 1, this.created);
+    writeNumberAt(view, from + 7, this.modified);
+    writeNumberAt(view, from + 13, this.version);
+    const at = from + metadataBytes + (lease?.copy(bytes, from + metadataBytes) ?? 0);
+    copyRange(value.bytes, value.view, value.from, value.to, bytes, view, at);
   }
 
-  readRow(row: Span): void {
+  /** Reads a version that `write` has serialized. */
+  read(row: Span): void {
+    this.isValueOmitted = false;
     this.exists = row.length > 0;
     if (!this.exists) return;
     const form = row.bytes[row.from]!;
     this.kind = form & (leaseBit - 1);
+    this.isValueOmitted = (form & omittedBit) !== 0;
     this.created = readNumber(row, 1);
     this.modified = readNumber(row, 7);
     this.version = readNumber(row, 13);
@@ -84,8 +95,14 @@ export class KeyVersion {
 }
 
 const leaseBit = 8;
+const omittedBit = 16;
 const leaseBytes = 8;
 const metadataBytes = 19;
+
+/** Whether bytes from a snapshot are long enough for `KeyVersion.read`. */
+export function isVersion({ bytes, from, length }: Span): boolean {
+  return length === 0 || length >= metadataBytes + ((bytes[from]! & leaseBit) === 0 ? 0 : leaseBytes);
+}
 
 /**
  * Returns a copy of a key version that stays valid after later writes; undefined if the key does not exist.

@@ -30,8 +30,7 @@ export class RowKey extends Span {
 
   number(value: number): this {
     this.#grow(6);
-    this.view.setUint16(this.to, Math.floor(value / 2 ** 32));
-    this.view.setUint32(this.to + 2, value);
+    writeNumberAt(this.view, this.to, value);
     this.to += 6;
     return this;
   }
@@ -66,7 +65,18 @@ export class RowKey extends Span {
 
 /** Reads the integer at offset `at` of a key. */
 export function readNumber({ view, from }: Span, at: number): number {
-  return view.getUint16(from + at) * 2 ** 32 + view.getUint32(from + at + 2);
+  return readNumberAt(view, from + at);
+}
+
+/** Reads a 6-byte big-endian integer. */
+export function readNumberAt(view: DataView, at: number): number {
+  return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
+}
+
+/** Writes a 6-byte big-endian integer. */
+export function writeNumberAt(view: DataView, at: number, value: number): void {
+  view.setUint16(at, value < 2 ** 32 ? 0 : Math.floor(value / 2 ** 32));
+  view.setUint32(at + 2, value);
 }
 
 /** Reads the text at offset `at` of a key. The following parts start at `textEnd`. */

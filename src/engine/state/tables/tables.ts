@@ -10,9 +10,8 @@ import { Tree } from "../../storage/trees/tree.ts";
 export const tables = {
   /** Which databases have a history, and from which revision on: ../history/history.ts. */
   kept: 1,
-  /** The keys that each revision changed: ../history/history.ts. */
+  /** The history in snapshot formats 5 to 7: ../../snapshot/history-rows.ts. The state has no such rows. */
   changes: 2,
-  /** The key version that each change replaced: ../history/history.ts. */
   replaced: 3,
   /** The TTL and deadline of each lease: ../leases.ts. */
   leases: 4,
@@ -51,7 +50,7 @@ export const tables = {
 export type Table = (typeof tables)[keyof typeof tables];
 
 /**
- * The system tables: what the engine stores apart from keys, such as history, leases and blocked commands.
+ * The system tables: what the engine stores apart from keys, such as users, leases and blocked commands.
  * Like keys, they are the same on all members, are part of snapshots and of the state hash, and are undone
  * with a transaction.
  *
@@ -62,9 +61,6 @@ export class Tables {
   readonly #side: SideTree;
   readonly #context: ApplyContext;
   readonly #item: Item = new Item();
-  /** Bytes of the history's rows, now and before the running transaction. */
-  #historyBytes = 0;
-  #historyBytesBefore = 0;
 
   constructor(pages: PagePool, context: ApplyContext) {
     this.#side = new SideTree(pages, rowShape);
@@ -82,11 +78,6 @@ export class Tables {
 
   get usedBytes(): number {
     return this.#side.usedBytes;
-  }
-
-  /** The approximate memory of the history in bytes: its rows and the free space in their nodes. */
-  get historyBytes(): number {
-    return Math.min(this.#side.usedBytes, Math.ceil(this.#historyBytes * memoryPerByte));
   }
 
   /** Opens the current rows in `reader`, which is valid until the next change. */
@@ -107,31 +98,19 @@ export class Tables {
     if (this.#seek(table, key)) return false;
     this.#item.value.assign(value);
     this.#side.tree.insert(this.#item);
-    this.#count(table, 1);
     return true;
   }
 
   /** Removes a row. Returns false if there is none. */
   delete(table: Table, key: Span): boolean {
     if (!this.#seek(table, key)) return false;
-    this.#count(table, -1);
     this.#side.tree.remove();
     return true;
   }
 
-  /**
-   * Updates `#historyBytes` for the row at the cursor, which was just added (`sign` 1) or is about to be
-   * deleted (-1). `set` need not call this, since history rows are never replaced.
-   */
-  #count(table: number, sign: 1 | -1): void {
-    if (table !== tables.changes && table !== tables.replaced) return;
-    const { leaf } = this.#side.tree;
-    this.#historyBytes += sign * (leaf.after(leaf.at) - leaf.at);
-  }
-
   /** Seeks a row that is about to change, or the position where it belongs. */
   #seek(table: Table, key: Span): boolean {
-    if (this.#context.isUndoable && this.#side.beforeChange()) this.#historyBytesBefore = this.#historyBytes;
+    if (this.#context.isUndoable) this.#side.beforeChange();
     this.#item.high = table;
     this.#item.key.assign(key);
     return this.#side.tree.seek(this.#item);
@@ -144,9 +123,7 @@ export class Tables {
 
   /** Undoes the running transaction. Returns false if it has changed no row. */
   undo(): boolean {
-    if (!this.#side.undo()) return false;
-    this.#historyBytes = this.#historyBytesBefore;
-    return true;
+    return this.#side.undo();
   }
 
   /** Frees a few tree nodes that are no longer needed. */
@@ -156,7 +133,6 @@ export class Tables {
 
   clear(): void {
     this.#side.clear();
-    this.#historyBytes = 0;
   }
 
   /** Starts a snapshot: preserves all current rows for an already open cursor, until `endImage`. */
@@ -168,15 +144,19 @@ export class Tables {
     this.#side.endImage();
   }
 
-  /** Appends rows from a snapshot after all existing ones. Returns false if the bytes are damaged. */
-  append(bytes: Buffer): boolean {
+  /**
+   * Appends rows from a snapshot after all existing ones. Rows of the tables `changes` and `replaced` go to
+   * `historyRows` instead. Returns false if the bytes are damaged.
+   */
+  append(bytes: Buffer, historyRows: Tables): boolean {
     if (!areRows(bytes)) return false;
-    const { tree } = this.#side;
-    tree.seekRank(tree.count);
+    const item = this.#item;
+    for (const { tree } of [this.#side, historyRows.#side]) tree.seekRank(tree.count);
     for (; loaded.slot < loaded.count; loaded.forward()) {
-      loaded.readItem(loaded.at, this.#item);
-      tree.insert(this.#item);
-      this.#count(this.#item.high, 1);
+      loaded.readItem(loaded.at, item);
+      const isHistory = item.high === tables.changes || item.high === tables.replaced;
+      const { tree } = isHistory ? historyRows.#side : this.#side;
+      tree.insert(item);
       tree.leaf.forward();
     }
     return true;
@@ -194,8 +174,6 @@ export function areRows(bytes: Buffer): boolean {
 }
 
 const loaded: Pack = new Pack();
-/** The estimated ratio of allocated memory to row bytes. */
-const memoryPerByte = 1.2;
 
 /**
  * A cursor over the rows of the system tables. Call order:
@@ -230,11 +208,6 @@ export class Rows {
     return this.#tree.count === 0 ? 0 : this.#tree.rank;
   }
 
-  /** Moves to the row with this rank. `seek` must have been called before. */
-  seekRank(rank: number): void {
-    this.#tree.seekRank(rank);
-  }
-
   /** Whether the cursor is on a row of this table. */
   isAt(table: Table): boolean {
     if (!this.#tree.settle()) return false;
@@ -265,10 +238,15 @@ export class Rows {
     return this.#tree.count === 0 ? undefined : this.#tree.leaf;
   }
 
+  /** The leaf of the cursor's row, with its own cursor on that row. Returns undefined after the last row. */
+  currentLeaf(): Pack | undefined {
+    return this.#tree.settle() ? this.#tree.leaf : undefined;
+  }
+
   nextLeaf(): Pack | undefined {
     const { leaf } = this.#tree;
     leaf.toSlot(leaf.count);
-    return this.#tree.settle() ? this.#tree.leaf : undefined;
+    return this.currentLeaf();
   }
 }
 

@@ -51,6 +51,15 @@ export const etcdDefinitions: readonly CommandDefinition[] = family("cluster", [
       // Exempt from CLIENT PAUSE, because recording of the key history must start before any paused write is
       // applied.
       { ...maintenance("keep", "Starts recording the history of keys", "O(1)"), ignoresPause: true },
+      {
+        ...maintenance(
+          "stophistory",
+          "Discards the history of the selected database, and records none until a request needs it",
+          "O(1)",
+        ),
+        arity: 2,
+        syntax: "",
+      },
       write("leasegrant", "Executes a LeaseGrantRequest", "O(log(N)) where N is the number of leases"),
       write(
         "leasecopy",

@@ -1,0 +1,28 @@
+import type { EngineCommands } from "../../executor/engine-command.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { introducedIn } from "../../version.ts";
+
+/** Commands that compact and stop the history of the selected database. */
+export const historyCommands: EngineCommands = {
+  "kvorum|forget": { run: forget, since: 5, allocates: "none", event: "none" },
+  "etcd|stophistory": { run: stop, since: introducedIn.historyJournal, allocates: "none", event: "none" },
+};
+
+/** KVORUM FORGET revision: compacts the history, and frees the discarded changes. */
+function forget({ args, state: { history, revision }, db, out }: Execution): void {
+  const upTo = Math.min(Number(args.text(2)), revision);
+  if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
+  history.removeCompacted(removalsFreedAtOnce);
+  out.ok();
+}
+
+/** ETCD STOPHISTORY: discards the history and stops recording it. Replies with 1, or 0 if there was none. */
+function stop({ state: { history }, db, out }: Execution): void {
+  const isKept = history.isKept(db);
+  if (isKept) history.stop(db);
+  history.removeCompacted(removalsFreedAtOnce);
+  out.integer(isKept ? 1 : 0);
+}
+
+/** Maximum number of removals in the history that one command frees, which takes about 3 ms. */
+const removalsFreedAtOnce = 3_000;

@@ -1,0 +1,217 @@
+import { compareRanges } from "../../../base/words.ts";
+import { type Spend, stepsPerEarlierVersion, stepsPerLookup, stepsPerScannedChange } from "../../costs.ts";
+import type { ApplyContext } from "../../storage/keys/apply-context.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { PagePool } from "../../storage/memory/pages.ts";
+import { Span } from "../../storage/trees/item.ts";
+import { Journal } from "./journal.ts";
+import type { KeyVersion } from "./key-version.ts";
+import { Removals } from "./removals.ts";
+import { areEqual, RevisionIndex } from "./revision-index.ts";
+import { skipped } from "./skipped-rows.ts";
+
+/**
+ * The recorded changes of one database. Each change appends the version that it replaced to a journal. That
+ * version's modified revision leads to the change before it, so the versions of a key form a chain:
+ *
+ *     journal    5: a created      7: a was "x", modified at 5      9: a was "y", modified at 7
+ *                     ▲──────────────────────────────────────┘ ▲──────────────────────────────┘ ▲
+ *     record                                                              a is "z", modified at 9
+ *
+ * A read of the past follows the chain from the key's record, or from its removal. Overwriting a key therefore
+ * updates no index. A key has at most one entry per revision.
+ */
+export class DatabaseHistory {
+  readonly journal: Journal;
+  readonly removals: Removals;
+  readonly #index: RevisionIndex;
+  readonly #context: ApplyContext;
+  /** The revision of the latest removal. */
+  #removalRevision = 0;
+  /** The journal's tail at the start of the running transaction; Infinity while that has recorded nothing. */
+  #tailBefore = Number.POSITIVE_INFINITY;
+  /** The positions of earlier entries whose removal flag the running transaction has toggled. */
+  readonly #toggled: number[] = [];
+
+  constructor(pages: PagePool, context: ApplyContext) {
+    this.journal = new Journal(pages);
+    this.removals = new Removals(pages, context);
+    this.#index = new RevisionIndex(this.journal);
+    this.#context = context;
+  }
+
+  /** The memory in use, in bytes. */
+  get bytes(): number {
+    return this.journal.bytes + this.removals.usedBytes + this.#index.bytes;
+  }
+
+  get residentBytes(): number {
+    return this.journal.residentBytes + this.removals.residentBytes + this.#index.bytes;
+  }
+
+  /** Appends a change. Returns the `previousBytes` bytes to which the caller must write the replaced version. */
+  append(revision: number, isRemoval: boolean, key: Span, previousBytes: number): Span {
+    this.#beforeChange();
+    if (isRemoval) this.#addRemoval(key, revision, this.journal.tail);
+    return this.journal.append(revision, isRemoval, key, previousBytes);
+  }
+
+  /** Records the creation of a key. If the same revision has removed the key, the two count as one change. */
+  create(revision: number, key: Span): void {
+    const removal = this.#removalRevision === revision ? this.removals.firstAfter(key, revision - 1) : -1;
+    if (removal < 0) {
+      this.append(revision, false, key, 0);
+      return;
+    }
+    this.#setRemoval(removal, false);
+    this.removals.delete(key, revision);
+  }
+
+  /** Turns the change that the running revision has made to a key into a removal. */
+  removeChanged(keyspace: Keyspace, revision: number, key: Span): void {
+    const position = this.#index.find(keyspace, revision, key);
+    if (position < 0 || this.journal.at(position).isRemoval) return;
+    this.#setRemoval(position, true);
+    this.#addRemoval(key, revision, position);
+  }
+
+  /** Replaces `version`, the current state of a key, with its state after all changes of `revision`. */
+  rewind(keyspace: Keyspace, key: Span, revision: number, version: KeyVersion, spend: Spend): void {
+    if (version.exists && version.modified <= revision) return;
+    const { journal } = this;
+    const removal = this.removals.firstAfter(key, revision);
+    if (removal >= 0) version.read(journal.at(removal).previous);
+    // A frequently written key has a long chain, but is soon found by scanning forward from the revision. The
+    // two searches take turns.
+    let scanned = -1;
+    while (version.exists && version.modified > revision) {
+      spend(stepsPerEarlierVersion);
+      skipped.rows += stepsPerEarlierVersion / stepsPerLookup;
+      const position = this.#index.find(keyspace, version.modified, key);
+      if (position < 0) return;
+      version.read(journal.at(position).previous);
+      if (!version.exists || version.modified <= revision) return;
+      if (scanned < 0) scanned = journal.seek(revision + 1);
+      for (const end = Math.min(position, scanned + scannedPerVersion); scanned < end; scanned++) {
+        const entry = journal.at(scanned);
+        if (!areEqual(entry.key, key)) continue;
+        version.read(entry.previous);
+        return;
+      }
+    }
+  }
+
+  /**
+   * Reads the version that the change at `position` gave its key. It links the entries that it passes, so a
+   * watch that catches up on a frequently written key follows the chain only once.
+   */
+  readResult(keyspace: Keyspace, position: number, key: Span, into: KeyVersion): void {
+    const { journal } = this;
+    const { revision, isRemoval } = journal.at(position);
+    into.exists = false;
+    if (isRemoval) return;
+    let next = journal.nextOf(position);
+    if (next < 0) {
+      into.readRecord(keyspace, keyspace.locate(key.bytes, key.from, key.to));
+      if (into.exists && into.modified <= revision) return;
+      next = this.removals.firstAfter(key, revision);
+    }
+    if (next >= 0) into.read(journal.at(next).previous);
+    while (into.exists && into.modified > revision) {
+      const earlier = this.#index.find(keyspace, into.modified, key);
+      if (earlier < 0) return;
+      if (next >= 0 && next < this.#tailBefore) journal.link(earlier, next);
+      next = earlier;
+      into.read(journal.at(next).previous);
+    }
+    if (next >= 0 && next < this.#tailBefore) journal.link(position, next);
+  }
+
+  /** By how many keys the range [from, to) has grown since a revision. Scans all later changes. */
+  growthAfter(revision: number, from: Buffer, to: Buffer | undefined, spend: Spend): number {
+    const { journal } = this;
+    const start = journal.seek(revision + 1);
+    spend((journal.tail - start) * stepsPerScannedChange);
+    skipped.rows += Math.floor((journal.tail - start) / scannedPerVersion);
+    const first = new Span().set(from, 0, from.length);
+    const end = to === undefined ? undefined : new Span().set(to, 0, to.length);
+    let growth = 0;
+    for (let position = start; position < journal.tail; position++) {
+      const { key, previous, isRemoval } = journal.at(position);
+      const difference = (isRemoval ? 0 : 1) - (previous.length > 0 ? 1 : 0);
+      if (difference !== 0 && !isBefore(key, first) && (end === undefined || isBefore(key, end)))
+        growth += difference;
+    }
+    return growth;
+  }
+
+  /**
+   * Frees the changes before a revision. `limit` bounds the work, in removals. Returns whether it freed them
+   * all. Must not be called in a transaction.
+   */
+  dropBefore(revision: number, limit: number): boolean {
+    const { journal, removals } = this;
+    const end = journal.seek(revision);
+    if (end === journal.tail) this.clear();
+    for (let left = limit; journal.head < end && left > 0; left -= 1 / scannedPerVersion) {
+      if (journal.dropPlainPage(end)) continue;
+      const entry = journal.at(journal.head);
+      if (entry.isRemoval) {
+        removals.delete(entry.key, entry.revision);
+        left--;
+      }
+      journal.dropFirst();
+    }
+    if (journal.head < end) return false;
+    this.#index.prune();
+    return true;
+  }
+
+  clear(): void {
+    this.journal.clear();
+    this.removals.clear();
+    this.#index.prune();
+  }
+
+  commit(): void {
+    this.removals.commit();
+    this.#endTransaction();
+  }
+
+  undo(): void {
+    const { journal } = this;
+    if (this.#tailBefore === Number.POSITIVE_INFINITY) return;
+    while (journal.tail > this.#tailBefore) journal.dropLast();
+    for (const position of this.#toggled) journal.setRemoval(position, !journal.at(position).isRemoval);
+    this.removals.undo();
+    this.#index.prune();
+    this.#endTransaction();
+  }
+
+  #endTransaction(): void {
+    this.#tailBefore = Number.POSITIVE_INFINITY;
+    if (this.#toggled.length > 0) this.#toggled.length = 0;
+  }
+
+  #beforeChange(): void {
+    if (this.#context.isUndoable) this.#tailBefore = Math.min(this.#tailBefore, this.journal.tail);
+  }
+
+  #addRemoval(key: Span, revision: number, position: number): void {
+    this.removals.add(key, revision, position);
+    this.#removalRevision = revision;
+  }
+
+  #setRemoval(position: number, isRemoval: boolean): void {
+    this.#beforeChange();
+    if (this.#context.isUndoable && position < this.#tailBefore) this.#toggled.push(position);
+    this.journal.setRemoval(position, isRemoval);
+  }
+}
+
+function isBefore(a: Span, b: Span): boolean {
+  return compareRanges(a.view, a.from, a.to, b.view, b.from, b.to) < 0;
+}
+
+/** The number of consecutive entries that can be read in the time that one lookup in the history takes. */
+export const scannedPerVersion = 8;
