@@ -152,16 +152,21 @@ test("the overview reports each event once, with its reason", async () => {
   const clients = [];
   for (let i = 0; i < 5; i++) clients.push(await RawClient.connect(served.node.port));
   let overview: Overview;
-  do [, overview] = await served.ask<Overview>("/api/overview?since=0&event=0");
-  while (overview.events.every(({ kind }) => kind !== "refusal") || overview.samples.length < 2);
-  assert.equal(await served.call([["GET", "key"]]), "max number of clients reached");
-  for (const one of clients) one.socket.destroy();
-  const refused = overview.events.filter(({ kind }) => kind === "refusal").map(({ text }) => text);
-  assert.deepEqual(refused, ["3 connections were refused: maxclients was reached"]);
+  let refused: number;
+  do {
+    [, overview] = await served.ask<Overview>("/api/overview?since=0&event=0");
+    // A sample that is taken between two refusals divides them into two events.
+    refused = 0;
+    for (const { text } of overview.events.filter(({ kind }) => kind === "refusal"))
+      refused += Number(/^(\d+) connections were refused: maxclients was reached$/.exec(text)?.[1]);
+  } while (refused < 3 || overview.samples.length < 2);
+  assert.equal(refused, 3);
   assert.equal(overview.figures.keys, 50);
   assert.ok(overview.samples.reduce((sum, { commands }) => sum + commands, 0) >= 50);
   const last = overview.samples.at(-1)!.atMs;
   const [, next] = await served.ask<Overview>(`/api/overview?since=${last}&event=${overview.lastEvent}`);
   assert.deepEqual(next.events, []);
   assert.ok(next.samples.every(({ atMs }) => atMs > last));
+  assert.equal(await served.call([["GET", "key"]]), "max number of clients reached");
+  for (const one of clients) one.socket.destroy();
 });
