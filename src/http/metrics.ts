@@ -144,7 +144,7 @@ function aboutData(text: MetricsText, server: ServerContext): void {
     )
     .gauge(
       "kvorum_memory_etcd_bytes",
-      "The part of the used memory that counts toward etcd-quota instead of maxmemory.",
+      "The part of the used memory that a reserved etcd database and its history take. It does not count toward maxmemory.",
       [server.budget.etcdBytes],
     )
     .gauge("kvorum_memory_max_bytes", "The maxmemory setting, or 0 for no limit.", [settings.maxmemoryBytes])

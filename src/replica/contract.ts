@@ -324,8 +324,10 @@ export interface Store {
   readonly gapBytes: number;
   /** The database that the etcd API serves. */
   readonly etcdDatabase: number;
-  /** The memory of that database's keys and of the leases, in bytes. `gapBytes` of it are free for new keys. */
-  readonly etcdMemory: Readonly<Record<"residentBytes" | "gapBytes", number>>;
+  /** The memory of that database's keys, the part of it that is free for new keys, and the memory of its history. */
+  readonly etcdMemory: Readonly<Record<"keyBytes" | "gapBytes" | "historyBytes", number>>;
+  /** The approximate memory of all leases, in bytes. */
+  readonly leaseBytes: number;
   readonly revision: number;
   readonly expiredKeys: number;
   /** Number of hash fields that have expired. */

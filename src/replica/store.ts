@@ -78,8 +78,14 @@ export class EngineStore implements Store {
   }
 
   get etcdMemory(): Store["etcdMemory"] {
-    const { db, residentBytes, gapBytes } = this.#engine.etcdKeyspace;
-    return { residentBytes: residentBytes + this.#engine.leases.bytesWithKeysIn(db), gapBytes };
+    const { etcdKeyspace, leases, history } = this.#engine;
+    const { db, residentBytes, gapBytes } = etcdKeyspace;
+    const keyBytes = residentBytes + leases.attachmentBytesIn(db);
+    return { keyBytes, gapBytes, historyBytes: history.residentBytesOf(db) };
+  }
+
+  get leaseBytes(): number {
+    return this.#engine.leases.bytes;
   }
 
   get version(): number {

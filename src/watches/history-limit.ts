@@ -4,6 +4,8 @@ import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 /** Retention limits for the change history. */
 export interface HistoryLimits {
   readonly bytesMax: number;
+  /** A lower limit for the histories that count toward maxmemory: all but that of a reserved etcd database. */
+  readonly countedBytesMax?: number;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
 }
@@ -22,11 +24,14 @@ export interface Compaction {
  * caller writes each as a log entry, so that all members retain the same history. Each such entry also frees
  * compacted changes, so that a full store, which accepts no other writes, still reclaims their memory.
  */
-export function overdueChanges(changes: ChangeReader, { bytesMax, msMax }: HistoryLimits): Compaction[] {
+export function overdueChanges(
+  changes: ChangeReader,
+  { bytesMax, countedBytesMax = bytesMax, msMax }: HistoryLimits,
+): Compaction[] {
   if (changes.bytes === 0) return [];
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
   const overdue: Compaction[] = [];
-  for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax)) {
+  for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax, countedBytesMax)) {
     const first = changes.firstKnown(db);
     const isTooLarge = bytes > allowedBytes;
     const excess = isTooLarge ? changes.revisionOfShare(db, 1 - (keptShare * allowedBytes) / bytes) : 0;
@@ -50,15 +55,17 @@ interface Allowance {
  * that writes elsewhere cannot shorten its history. The others get equal shares of what it leaves, and the
  * larger ones also get what the smaller ones do not use.
  */
-function allowancesOf(changes: ChangeReader, bytesMax: number): Allowance[] {
+function allowancesOf(changes: ChangeReader, bytesMax: number, countedBytesMax: number): Allowance[] {
+  const { etcdDatabase } = changes;
+  const totalBytesMax = etcdDatabase === 0 ? countedBytesMax : bytesMax;
   const all: Allowance[] = [];
   for (let db = 0; db < limits.databases; db++) {
     const bytes = changes.bytesOf(db);
-    if (bytes > 0) all.push({ db, bytes, allowedBytes: etcdShare * bytesMax });
+    if (bytes > 0) all.push({ db, bytes, allowedBytes: etcdShare * totalBytesMax });
   }
-  const { etcdDatabase } = changes;
   const others = all.filter(({ db }) => db !== etcdDatabase).sort((a, b) => a.bytes - b.bytes);
-  let left = totalShare * bytesMax - Math.min(changes.bytesOf(etcdDatabase), etcdShare * bytesMax);
+  const etcdBytes = Math.min(changes.bytesOf(etcdDatabase), etcdShare * totalBytesMax);
+  let left = Math.min(totalShare * totalBytesMax - etcdBytes, totalShare * countedBytesMax);
   for (const [i, other] of others.entries()) {
     other.allowedBytes = left / (others.length - i);
     left -= Math.min(other.bytes, other.allowedBytes);

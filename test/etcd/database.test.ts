@@ -101,6 +101,31 @@ for (const maxmemoryPolicy of ["noeviction", "allkeys-lru", "volatile-ttl"]) {
   });
 }
 
+test("the history of the etcd database neither is limited by maxmemory nor counts toward it", async () => {
+  await using front = await Front.start({ etcdDatabase: 15, maxmemoryBytes: 4_000_000 });
+  await using etcd = await GrpcClient.connect(front.port);
+  using redis = await RawClient.connect(front.redis.port);
+  const { revision } = (await put(etcd, "object", { value: bytes("first") })).header!;
+  for (let i = 0; i < 8; i++) await put(etcd, "object", { value: Buffer.alloc(1_000_000) });
+  await redis.call("ETCD", "KEEP", "");
+  assert.deepEqual(await flood(redis, 100, () => ["SET", "cached", "v".repeat(10_000)]), []);
+  const { budget, replica } = front.redis.server;
+  while (budget.overdueChanges().length > 0) await redis.call("PING");
+  assert.ok(replica.store.history.bytesOf(0) < 400_000, "other histories get a tenth of maxmemory");
+  const request = { key: bytes("object"), revision };
+  const { kvs } = await etcd.call("KV/Range", ["RangeRequest", request], "RangeResponse");
+  assert.equal(String(kvs[0]!.value), "first");
+});
+
+test("leases of Redis clients count toward maxmemory, and so cannot use up etcd-quota", async () => {
+  await using front = await Front.start({ etcdDatabase: 15 });
+  using redis = await RawClient.connect(front.redis.port);
+  assert.deepEqual(await flood(redis, 100, () => ["LEASE", "GRANT", "600000"]), []);
+  const { budget, replica } = front.redis.server;
+  const { keyBytes } = replica.store.etcdMemory;
+  assert.deepEqual([budget.etcdBytes, budget.etcdSize.bytes > keyBytes], [keyBytes, true]);
+});
+
 test("etcd-quota rejects puts and lease grants until keys are deleted, and does not affect Redis clients", async () => {
   await using front = await Front.start({ etcdDatabase: 1, etcdQuotaBytes: 2_500_000 });
   await using etcd = await GrpcClient.connect(front.port);

@@ -62,13 +62,18 @@ export class Leases {
     return this.#keys[db]!;
   }
 
-  /** The approximate memory of all leases, and of their attachments to the keys of one database. */
-  bytesWithKeysIn(db: number): number {
+  /** The approximate memory of all leases without their keys, in bytes. */
+  get bytes(): number {
     const rows = this.#rows;
     this.#seekFirst(tables.leases);
     const first = rows.rank;
     this.#seekFirst(tables.ends);
-    return (rows.rank - first) * leaseBytes + this.#keys[db]! * attachmentBytes;
+    return (rows.rank - first) * leaseBytes;
+  }
+
+  /** The approximate memory that attaches the keys of a database to their leases, in bytes. */
+  attachmentBytesIn(db: number): number {
+    return this.#keys[db]! * attachmentBytes;
   }
 
   /**

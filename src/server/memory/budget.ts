@@ -38,14 +38,14 @@ export class MemoryBudget {
   }
 
   /**
-   * The memory that counts toward `etcd-quota` instead of maxmemory. Redis commands are not checked against the
-   * quota, so whatever they store above it counts toward maxmemory again.
+   * The memory of a reserved etcd database and its history, which does not count toward maxmemory. Redis commands
+   * are not checked against `etcd-quota`, so the keys above it do count, and so do the leases, which both APIs grant.
    */
   get etcdBytes(): number {
     const { store } = this.#replica;
     if (store.etcdDatabase === 0) return 0;
-    const { residentBytes, gapBytes } = store.etcdMemory;
-    return Math.min(residentBytes, this.#etcdQuotaBytes + gapBytes);
+    const { keyBytes, gapBytes, historyBytes } = store.etcdMemory;
+    return Math.min(keyBytes, this.#etcdQuotaBytes + gapBytes) + historyBytes;
   }
 
   /** Whether the database that is reserved for etcd clients has reached `etcd-quota`. */
@@ -56,8 +56,11 @@ export class MemoryBudget {
   /** What etcd calls the size of the database, in total and in use. While database 0 is shared, that is all data. */
   get etcdSize(): Readonly<Record<"bytes" | "usedBytes", number>> {
     const { store } = this.#replica;
-    const { residentBytes, gapBytes } = store.etcdDatabase === 0 ? store : store.etcdMemory;
-    return { bytes: residentBytes, usedBytes: residentBytes - gapBytes };
+    if (store.etcdDatabase === 0)
+      return { bytes: store.residentBytes, usedBytes: store.residentBytes - store.gapBytes };
+    const { keyBytes, gapBytes } = store.etcdMemory;
+    const bytes = keyBytes + store.leaseBytes;
+    return { bytes, usedBytes: bytes - gapBytes };
   }
 
   /** The limit on `etcdSize`: `etcd-quota`, or maxmemory while database 0 is shared. 0 means no limit. */
@@ -86,15 +89,19 @@ export class MemoryBudget {
    * evicted for them.
    */
   get overdueBytes(): number {
-    return Math.max(0, this.#replica.store.history.bytes - this.#historyBytesMax);
+    const { history, etcdDatabase } = this.#replica.store;
+    const countedBytes = history.bytes - (etcdDatabase === 0 ? 0 : history.bytesOf(etcdDatabase));
+    return Math.max(0, countedBytes - this.#historyBytesMax);
   }
 
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
-    const bounds = { bytesMax: this.#historyBytesMax, msMax: this.#settings.historyMsMax };
+    const { historyBytesMax: bytesMax, historyMsMax: msMax } = this.#settings;
+    const bounds = { bytesMax, countedBytesMax: this.#historyBytesMax, msMax };
     return overdueChanges(this.#replica.store.history, bounds);
   }
 
+  /** The limit for the histories that count toward maxmemory. */
   get #historyBytesMax(): number {
     const { historyBytesMax, maxmemoryBytes } = this.#settings;
     if (maxmemoryBytes === 0) return historyBytesMax;

@@ -84,6 +84,7 @@ test("keys of etcd clients are hidden or moved only on request", () => {
   const c = newestClient();
   c.run("SET", "cached", "1");
   c.run("MOVE", "cached", 2);
+  c.run("ETCD", "KEEP", "");
   put(c, "object");
   const revision = c.engine.revisionOf(0, Buffer.from("object"));
   assert.match(errorOf(c.reply("ETCD", "DATABASE", 15)), /ETCD DATABASE 15 MOVE/);
@@ -97,6 +98,7 @@ test("keys of etcd clients are hidden or moved only on request", () => {
     [databasesOf(c, "object"), c.engine.revisionOf(15, Buffer.from("object"))],
     [[15], revision],
   );
+  assert.ok(c.engine.history.oldest(15) > revision, "the history continues after the move");
   assert.match(errorOf(c.reply("ETCD", "DATABASE", 0)), /keys in database 15/);
   assert.equal(c.reply("ETCD", "DATABASE", 14, "LEAVE"), "OK");
   assert.deepEqual([c.engine.etcdDatabase, databasesOf(c, "object")], [14, [15]]);

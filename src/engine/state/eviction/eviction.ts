@@ -65,8 +65,9 @@ export class Eviction {
 
   /** Bytes within maxmemory that eviction cannot free: fragmentation, and data retained only for a snapshot. */
   get looseBytes(): number {
-    const { image, etcdDatabase, etcdKeyspace } = this.#state;
-    const gapBytes = this.#state.gapBytes - (etcdDatabase === 0 ? 0 : etcdKeyspace.gapBytes);
+    const { image, etcdDatabase: db, etcdKeyspace, history } = this.#state;
+    let { gapBytes } = this.#state;
+    if (db !== 0) gapBytes -= etcdKeyspace.gapBytes + history.residentBytesOf(db) - history.bytesOf(db);
     return image === undefined
       ? gapBytes
       : gapBytes + image.residentBytes + (this.#retainedBytes.get(image) ?? 0);

@@ -86,6 +86,11 @@ export class History {
     return this.#databases[db]?.bytes ?? 0;
   }
 
+  /** The memory that the history of one database has allocated, in bytes. */
+  residentBytesOf(db: number): number {
+    return this.#databases[db]?.residentBytes ?? 0;
+  }
+
   isKept(db: number): boolean {
     return ((this.kept >>> db) & 1) !== 0;
   }

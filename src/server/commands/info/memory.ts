@@ -20,7 +20,7 @@ interface MemoryMetrics {
   readonly keys: number;
   /** The value of maxmemory; 0 means no limit. */
   readonly most: number;
-  /** The part of `used` that counts toward `etcd-quota` instead of maxmemory. */
+  /** The part of `used` that a reserved etcd database takes, outside maxmemory. */
   readonly etcd?: number;
 }
 
