@@ -224,7 +224,7 @@ interface Storage {
    */
   readonly changes: () => MemberChanges | undefined;
   start(): Promise<void>;
-  /** If this node is the leader, transfers leadership so that the others need not wait for an election. */
+  /** Begins the shutdown. A leader transfers leadership, so that the others need not wait for an election. */
   handOver(): Promise<void>;
   close(saves: boolean): Promise<void>;
 }
@@ -333,6 +333,7 @@ async function durable(
       link.serve(durable.member);
     },
     async handOver() {
+      durable.replica.member?.beginShutdown();
       if (!durable.replica.leads) return;
       await new Promise<void>((resolve) => {
         const timer = clock.after(limits.handOverMsMax, resolve);

@@ -141,6 +141,11 @@ export class Member implements Replica, Administration {
     return this.#pipeline.holders.count(onCount);
   }
 
+  /** Called when the node begins to shut down, so that a stop of all members does not wait for the write timeout. */
+  beginShutdown(): void {
+    this.#pipeline.isStopping = true;
+  }
+
   async close(): Promise<void> {
     await this.#pipeline.close();
     this.#ticks.cancel();

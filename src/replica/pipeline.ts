@@ -72,6 +72,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly loop: ApplyLoop;
   readonly holders: Holders;
   readonly changes: MembershipChanges;
+  /** Whether the node is shutting down. Commands then do not wait for a quorum that has exited. */
+  isStopping = false;
 
   readonly #engine: Engine;
   readonly #clock: Clock;
@@ -247,7 +249,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.ownEntries.tick();
     const leaderlessMs = this.#clock.monotonicMs() - this.#leaderlessSinceMs;
     const isLeaderless = leaderlessMs > 0 && leaderlessMs > pauses.extend(this.#settings.leaderWaitMs);
-    const isLate = this.queue.expire(writeTimeoutMs, isLeaderless);
+    const isHopeless = this.isStopping && leaderlessMs > 0 && this.consensus.roster.hasQuorumExited;
+    const isLate = this.queue.expire(isHopeless ? 0 : writeTimeoutMs, isLeaderless);
     if (this.#quorums.tick(this.#kept.hasReplies) || isLate) this.#wantsRun = true;
     this.writes.tick();
     this.waiting.tick();

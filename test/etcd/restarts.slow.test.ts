@@ -1,4 +1,4 @@
-import { equal, ok } from "node:assert/strict";
+import { equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { Cluster } from "../support/cluster.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
@@ -30,7 +30,14 @@ test("a starting member answers probes and delays calls; without a quorum it ser
   ok((await put).header!.member_id > 0n);
   equal((await jsonPut).status, 200);
 
-  for (const id of ids) await cluster.stop(id);
+  // The last member to stop does not wait for the write timeout, nor for its limit on draining calls.
+  await cluster.stop("n2");
+  await cluster.stop("n3");
+  const status = () => client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
+  await until(async () => (await status()).leader === 0n, 50);
+  const hopeless = client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
+  await status();
+  await Promise.all([rejects(hopeless, { code: 14 }), cluster.stop("n1")]);
   start("n1");
   await until(async () => (await statusOf("/livez")) === 200, 50);
   await using alone = await GrpcClient.connect(etcdPort, cluster.hostOf("n1"));

@@ -70,6 +70,12 @@ export class Roster {
     );
   }
 
+  /** Whether so many voters have exited that the others are no majority. */
+  get hasQuorumExited(): boolean {
+    const voters = this.#node.configuration.members.filter(({ isVoter }) => isVoter);
+    return 2 * voters.filter(({ id }) => !this.#refused.has(id)).length <= voters.length;
+  }
+
   /**
    * The reachable other voter with the longest log. Undefined if there is none or this node is not the
    * leader.

@@ -29,12 +29,15 @@ const spaceRetryMs = 1000;
  */
 export class DiskMaintenance {
   readonly #parts: DiskMaintenanceParts;
+  /** The index of the last entry that was in the log at startup. */
+  readonly #lastIndexAtStart: number;
   #isRepairing = false;
   #checkedSpaceMs = Number.NEGATIVE_INFINITY;
   #lastTransferMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: DiskMaintenanceParts) {
     this.#parts = parts;
+    this.#lastIndexAtStart = parts.log.lastIndex;
   }
 
   /** Called before the member starts if the disk became full during recovery. */
@@ -65,6 +68,9 @@ export class DiskMaintenance {
     if (!this.#isRepairing) void this.#repair(snapshotter);
     if (snapshotLogBytes === 0 || persistence.isSaving || persistence.entriesSinceSave === 0) return;
     if (clock.monotonicMs() < snapshotter.failedMs + limits.snapshotRetryMs) return;
+    // A snapshot would slow down the replay of the log after a restart, for which clients are waiting.
+    const isReplaying = member.appliedIndex < Math.min(this.#lastIndexAtStart, member.consensus.commitIndex);
+    if (isReplaying && !snapshotter.isShort) return;
     const { recordBytes, residentBytes } = engine;
     // On a full disk, a snapshot frees space if it is smaller than the log that it replaces.
     const isSnapshotDue = snapshotter.isShort
