@@ -2,7 +2,7 @@ import type { Clock } from "../platform/clock.ts";
 import { ReplyError } from "../protocol/reply.ts";
 import { Call, type CallArgument, encodeCall } from "../replica/caller.ts";
 import { DONE, type Replica } from "../replica/contract.ts";
-import type { Compaction } from "../watches/history-limit.ts";
+import { argumentsOf, type Compaction } from "../watches/history-limit.ts";
 
 /**
  * Submits the commands that enable and trim a database's change history (earlier values of keys). A request
@@ -37,7 +37,7 @@ export class HistoryMaintenance {
   /** Compacts the histories that exceed their limits, if this member is the leader. */
   trim(): void {
     if (this.#inFlight > 0 || !this.#replica.leads) return;
-    for (const { db, revision } of this.#overdue()) this.#submit(db, ["kvorum", "forget", revision]);
+    for (const each of this.#overdue()) this.#submit(each.db, ["kvorum", "forget", ...argumentsOf(each)]);
   }
 
   #submit(db: number, args: readonly CallArgument[]): string {

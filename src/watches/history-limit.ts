@@ -17,6 +17,13 @@ export interface HistoryLimits {
 export interface Compaction {
   readonly db: number;
   readonly revision: number;
+  /** If set, only large values are discarded, so that a few keys cannot push out the changes of all others. */
+  readonly isOfValues?: true;
+}
+
+/** Returns the arguments of KVORUM FORGET. */
+export function argumentsOf({ revision, isOfValues }: Compaction): string[] {
+  return isOfValues ? [String(revision), "values"] : [String(revision)];
 }
 
 /**
@@ -33,11 +40,13 @@ export function overdueChanges(
   const overdue: Compaction[] = [];
   for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax, countedBytesMax)) {
     const first = changes.firstKnown(db);
-    const isTooLarge = bytes > allowedBytes;
-    const excess = isTooLarge ? changes.revisionOfShare(db, 1 - (keptShare * allowedBytes) / bytes) : 0;
-    const revision = Math.max(old, excess);
+    const excessBytes = bytes > allowedBytes ? bytes - keptShare * allowedBytes : 0;
+    const ofValues = excessBytes > 0 ? changes.revisionOfLargeValues(db, excessBytes) : 0;
+    if (ofValues > 0) overdue.push({ db, revision: ofValues, isOfValues: true });
+    const isCut = excessBytes > 0 && ofValues === 0;
+    const revision = Math.max(old, isCut ? changes.revisionOfShare(db, excessBytes / bytes) : 0);
     // Compacting only a few changes is not worth a log entry.
-    if (isTooLarge || revision >= first + fewChanges) overdue.push({ db, revision });
+    if (isCut || revision >= first + fewChanges) overdue.push({ db, revision });
     else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
   return overdue;

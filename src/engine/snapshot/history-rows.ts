@@ -1,5 +1,5 @@
 import { refuseChunk } from "../state/chunk-fault.ts";
-import type { JournalReader } from "../state/history/journal.ts";
+import type { JournalReader } from "../state/history/journal-reader.ts";
 import { isVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { RowKey, readNumber } from "../state/tables/row-key.ts";

@@ -2,8 +2,8 @@ import { limits } from "../../base/limits.ts";
 import { copyRange, viewOf } from "../../base/words.ts";
 import { refuseChunk } from "../state/chunk-fault.ts";
 import type { History } from "../state/history/history.ts";
-import type { JournalReader } from "../state/history/journal.ts";
 import { entryHeadBytes, JournalEntry, writeEntryHead } from "../state/history/journal-entry.ts";
+import type { JournalReader } from "../state/history/journal-reader.ts";
 import { isVersion } from "../state/history/key-version.ts";
 import type { Span } from "../storage/trees/item.ts";
 

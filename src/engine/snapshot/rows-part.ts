@@ -1,5 +1,5 @@
 import { limits } from "../../base/limits.ts";
-import type { JournalReader } from "../state/history/journal.ts";
+import type { JournalReader } from "../state/history/journal-reader.ts";
 import type { State } from "../state/state.ts";
 import { Rows, Tables, tables } from "../state/tables/tables.ts";
 import { Span } from "../storage/trees/item.ts";

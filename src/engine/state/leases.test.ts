@@ -45,6 +45,22 @@ test("only databases with leased keys look up leases, also after the tables are 
   assert.deepEqual(withLeases(), []);
 });
 
+test("a reload finds the leases of keys with any first byte", () => {
+  const client = newestClient();
+  const { engine } = client;
+  const lease = client.run("LEASE", "GRANT", 1_000);
+  const keys = [[], [0], [1, 2], [1, 3], [254], [255], [255, 255]].map((bytes) => Buffer.from(bytes));
+  for (const db of [0, 1, 15]) {
+    client.db = db;
+    for (const key of keys) client.run("LEASE", "SET", lease, key, "1");
+  }
+  engine.reloadTables();
+  for (const db of [0, 1, 15]) {
+    assert.equal(engine.leases.countKeysIn(db), keys.length);
+    for (const key of keys) assert.notEqual(engine.leases.ownerOf(db, key, 0, key.length), undefined);
+  }
+});
+
 test("a pause extends only the leases that it would end, and each by a limited total until it is renewed", () => {
   const client = newestClient();
   const [short, long] = [2_000, 60_000].map((ttlMs) => client.run("LEASE", "GRANT", ttlMs));

@@ -45,6 +45,8 @@ export class Leases {
   readonly #rows: Rows;
   /** The number of keys that have a lease, by database. */
   readonly #keys: Int32Array = new Int32Array(limits.databases);
+  /** Flags, by `initialOf`, the first bytes of keys that may have a lease. Writes of other keys skip the lookup. */
+  readonly #initials: Uint8Array = new Uint8Array(256 * limits.databases);
 
   constructor(store: Tables, context: ApplyContext) {
     this.#tables = store;
@@ -210,6 +212,7 @@ export class Leases {
       value.clear().rest(id, 0, id.length),
     );
     this.#keys[db]!++;
+    this.#initials[initialOf(db, bytes, from, to)] = 1;
   }
 
   /** Detaches a key from its lease, if it has one. */
@@ -228,7 +231,7 @@ export class Leases {
 
   /** Returns the lease that a key is attached to, or undefined. */
   ownerOf(db: number, bytes: Buffer, from: number, to: number): LeaseId | undefined {
-    if (!this.hasKeysIn(db)) return undefined;
+    if (!this.hasKeysIn(db) || this.#initials[initialOf(db, bytes, from, to)] === 0) return undefined;
     const isOwned = this.#rows.seek(tables.owners, row.clear().byte(db).rest(bytes, from, to));
     return isOwned ? this.#rows.readValue(found).copy() : undefined;
   }
@@ -292,12 +295,17 @@ export class Leases {
    */
   reload(): void {
     this.#keys.fill(0);
+    this.#initials.fill(0);
     const rows = this.#rows;
     for (this.#seekFirst(tables.owners); rows.isAt(tables.owners); ) {
-      const db = rows.readKey(found).bytes[found.from]!;
+      const { bytes, from, to } = rows.readKey(found);
+      const db = bytes[from]!;
+      const initial = initialOf(db, bytes, from + 1, to);
       const { rank } = rows;
-      rows.seek(tables.owners, row.clear().byte(db + 1));
-      this.#keys[db] = rows.rank - rank;
+      row.clear().byte((initial + 1) >>> 8);
+      rows.seek(tables.owners, (initial & 255) === 255 ? row : row.byte((initial + 1) & 255));
+      this.#keys[db]! += rows.rank - rank;
+      this.#initials[initial] = 1;
     }
     this.#readEarliest();
   }
@@ -319,6 +327,11 @@ export class Leases {
 /** The cost of revoking a lease with `keys` keys. The lease and each key have rows in two tables. */
 function workOf(keys: number): number {
   return 2 * (keys + 1);
+}
+
+/** Combines a database and the first byte of a key into one number. The empty key counts as byte 0. */
+function initialOf(db: number, bytes: Buffer, from: number, to: number): number {
+  return 256 * db + (from < to ? bytes[from]! : 0);
 }
 
 function rowKeyOf(id: LeaseId): RowKey {

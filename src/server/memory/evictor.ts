@@ -3,6 +3,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
+import { argumentsOf } from "../../watches/history-limit.ts";
 import type { Waiter } from "../pause.ts";
 import type { MemoryBudget } from "./budget.ts";
 import { EvictionQueue } from "./eviction-queue.ts";
@@ -242,8 +243,10 @@ export class Evictor {
    */
   #trimHistory(): void {
     if (this.#budget.overdueBytes === 0) return;
-    for (const { db, revision } of this.#budget.overdueChanges())
-      this.#queue.offer("forget", db, [Buffer.from(String(revision))], 0);
+    for (const compaction of this.#budget.overdueChanges()) {
+      const args = argumentsOf(compaction).map((each) => Buffer.from(each));
+      this.#queue.offer("forget", compaction.db, args, 0);
+    }
   }
 
   /** Runs one bounded eviction step toward freeing `bytes`. Returns the total size of the keys chosen. */

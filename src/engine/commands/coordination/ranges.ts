@@ -88,7 +88,7 @@ function range(x: Execution): void {
   x.work += count * stepsPerWalkedKey + scratch.bulkBytes;
   if (lacksValue) {
     out.error(
-      `COMPACTED a value at revision ${revision} was too large for the history: read the current revision, or use KEYSONLY`,
+      `COMPACTED a value at revision ${revision} is too large to be kept: read the current revision, or use KEYSONLY`,
     );
     return;
   }

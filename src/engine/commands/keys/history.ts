@@ -8,10 +8,14 @@ export const historyCommands: EngineCommands = {
   "etcd|stophistory": { run: stop, since: introducedIn.historyJournal, allocates: "none", event: "none" },
 };
 
-/** KVORUM FORGET revision: compacts the history, and frees the discarded changes. */
+/**
+ * KVORUM FORGET revision [VALUES]: compacts the history, and frees the discarded changes. With VALUES, which
+ * earlier engine versions never receive, it keeps the changes and discards only their large values.
+ */
 function forget({ args, state: { history, revision }, db, out }: Execution): void {
   const upTo = Math.min(Number(args.text(2)), revision);
-  if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
+  if (args.count > 3) history.of(db).journal.compactLargeValues(upTo);
+  else if (history.isKept(db) && upTo >= history.firstKnown(db)) history.forgetUpTo(db, upTo);
   history.removeCompacted(removalsFreedAtOnce);
   out.ok();
 }

@@ -1,7 +1,8 @@
 import type { KeyState } from "../../../protocol/key-state.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { introducedIn } from "../../version.ts";
 import type { State } from "../state.ts";
-import { KeyVersion, stateOf } from "./key-version.ts";
+import { isValueCompacted, KeyVersion, stateOf } from "./key-version.ts";
 
 export type { KeyState };
 
@@ -14,8 +15,8 @@ export interface KeyChange {
   /** The key before the change; undefined if it did not exist. */
   readonly previous: KeyState | undefined;
   /**
-   * Whether the value in `state` is missing, because it was too large for the history and has been overwritten.
-   * Such a change must not be delivered.
+   * Whether the history lacks a large value of this change, which must then not be delivered. A previous value
+   * over `limits.historyValueBytesMax` does not count: it is always empty.
    */
   readonly isValueOmitted: boolean;
 }
@@ -62,6 +63,18 @@ export class ChangeReader {
   /** The revision that was the latest `ageMs` ago in cluster time; 0 if it is not known. */
   revisionBefore(ageMs: number): number {
     return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
+  }
+
+  /**
+   * The revision up to which large values must be compacted to free `bytes`. Returns 0 unless such values make
+   * up most of the database's history, and the engine version can compact them separately.
+   */
+  revisionOfLargeValues(db: number, bytes: number): number {
+    const { history, version: engineVersion } = this.#state;
+    const { journal } = history.of(db);
+    const mayCompact =
+      engineVersion >= introducedIn.historyJournal && 2 * journal.largeBytes > history.bytesOf(db);
+    return mayCompact ? journal.revisionOfLargeBytes(bytes) : 0;
   }
 
   /** The revision at the quantile `share` (0 to 1) of the bytes in a database's history. */
@@ -119,9 +132,16 @@ export class ChangeReader {
     const { revision, previous: replaced } = changes.journal.at(position);
     version.read(replaced);
     const previous = stateOf(version);
+    const lacksPrevious = isValueCompacted(replaced);
     changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
     const state = stateOf(version);
-    return { revision, key, state, previous, isValueOmitted: state !== undefined && version.isValueOmitted };
+    return {
+      revision,
+      key,
+      state,
+      previous,
+      isValueOmitted: lacksPrevious || (state !== undefined && version.isValueOmitted),
+    };
   }
 }
 

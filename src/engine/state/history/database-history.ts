@@ -4,7 +4,7 @@ import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { Journal } from "./journal.ts";
+import { ChangeJournal } from "./journal.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { Removals } from "./removals.ts";
 import { areEqual, RevisionIndex } from "./revision-index.ts";
@@ -22,7 +22,7 @@ import { skipped } from "./skipped-rows.ts";
  * updates no index. A key has at most one entry per revision.
  */
 export class DatabaseHistory {
-  readonly journal: Journal;
+  readonly journal: ChangeJournal;
   readonly removals: Removals;
   readonly #index: RevisionIndex;
   readonly #context: ApplyContext;
@@ -34,7 +34,7 @@ export class DatabaseHistory {
   readonly #toggled: number[] = [];
 
   constructor(pages: PagePool, context: ApplyContext) {
-    this.journal = new Journal(pages);
+    this.journal = new ChangeJournal(pages);
     this.removals = new Removals(pages, context);
     this.#index = new RevisionIndex(this.journal);
     this.#context = context;

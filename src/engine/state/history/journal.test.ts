@@ -4,7 +4,6 @@ import { Chance } from "../../../../test/support/chance.ts";
 import { EngineClient, type Word } from "../../../../test/support/engine/harness.ts";
 import { chunksOf, loadedCopy } from "../../../../test/support/engine/snapshot-chunks.ts";
 import { limits } from "../../../base/limits.ts";
-import { overdueChanges } from "../../../watches/history-limit.ts";
 import { Engine } from "../../engine.ts";
 import { countChunk } from "../../snapshot/chunk.ts";
 import { SnapshotImage } from "../../snapshot/image.ts";
@@ -156,33 +155,4 @@ test("ETCD STOPHISTORY frees the history until it is started again", () => {
   client.run("ETCD", "KEEP", "");
   client.run("SET", "a", "4");
   assert.deepEqual(changesOf(engine), [`${engine.revision} a 3>4`]);
-});
-
-test("writes to one database do not shorten the history of the etcd database or of a quiet one", () => {
-  const bytesMax = 3_000_000;
-  const client = clientWithHistory();
-  const { engine } = client;
-  const reader = new ChangeReader(engine);
-  const write = (db: number, count: number): void => {
-    for (let i = 0; i < count; i++) {
-      client.db = db;
-      client.run("ETCD", "KEEP", "");
-      client.run("SET", `k${i % 7}`, Buffer.alloc(i % 10 === 0 ? 70_000 : 10_000, i));
-      if (i % 20 === 0) client.run("DEL", "k0");
-      for (const compaction of overdueChanges(reader, { bytesMax, msMax: 0 })) {
-        client.db = compaction.db;
-        client.run("KVORUM", "FORGET", compaction.revision);
-      }
-      assert.ok(reader.bytes <= bytesMax, `the history has ${reader.bytes} bytes`);
-    }
-  };
-  write(0, 130);
-  write(1, 10);
-  const starts = [reader.firstKnown(0), reader.firstKnown(1)];
-  assert.equal(starts[0], 1);
-  write(2, 400);
-  assert.deepEqual([reader.firstKnown(0), reader.firstKnown(1)], starts);
-  write(0, 400);
-  assert.ok(reader.firstKnown(0) > 1 && reader.bytesOf(0) > 0.6 * bytesMax);
-  assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
 });

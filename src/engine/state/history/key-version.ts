@@ -33,7 +33,7 @@ export class KeyVersion {
   /** The lease that the key is attached to. */
   lease: LeaseId | undefined;
   readonly value: Span = new Span();
-  /** Whether the history has not saved the value, because it exceeds `limits.historyValueBytesMax`. `value` is then empty. */
+  /** Whether the history has not saved the value, because it is too large. `value` is then empty. */
   isValueOmitted = false;
 
   /** Reads the version in a record. Handle 0 means that the key does not exist. */
@@ -60,7 +60,7 @@ export class KeyVersion {
   /**
    * Serializes this version, which must exist, for the history. A key that does not exist has no bytes there.
    *
-   *      0  u8   kind 3 bits | has a lease 1 bit | value omitted 1 bit
+   *      0  u8   kind 3 bits | has a lease 1 bit | value omitted 1 bit | value compacted 1 bit
    *      1  u48  created revision
    *      7  u48  modified revision
    *     13  u48  version
@@ -96,12 +96,33 @@ export class KeyVersion {
 
 const leaseBit = 8;
 const omittedBit = 16;
+const compactedBit = 32;
 const leaseBytes = 8;
 const metadataBytes = 19;
 
+/** The maximum size of a serialized version without its value. */
+export const headerBytesMax: number = metadataBytes + leaseBytes;
+
+/** The size of the serialized version at offset `at`, without its value. */
+export function lengthWithoutValue(bytes: Buffer, at: number): number {
+  return (bytes[at]! & leaseBit) === 0 ? metadataBytes : headerBytesMax;
+}
+
+/** Copies a serialized version without its value, and marks the value as compacted. Returns the copy's size. */
+export function copyWithoutValue(version: Buffer, target: Buffer, at: number): number {
+  const length = version.copy(target, at, 0, lengthWithoutValue(version, 0));
+  target[at]! |= omittedBit | compactedBit;
+  return length;
+}
+
+/** Whether a serialized version had a value, until `copyWithoutValue` removed it. */
+export function isValueCompacted({ bytes, from, length }: Span): boolean {
+  return length > 0 && (bytes[from]! & compactedBit) !== 0;
+}
+
 /** Whether bytes from a snapshot are long enough for `KeyVersion.read`. */
 export function isVersion({ bytes, from, length }: Span): boolean {
-  return length === 0 || length >= metadataBytes + ((bytes[from]! & leaseBit) === 0 ? 0 : leaseBytes);
+  return length === 0 || length >= lengthWithoutValue(bytes, from);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { compareRanges } from "../../../base/words.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Span } from "../../storage/trees/item.ts";
-import type { Journal } from "./journal.ts";
+import type { ChangeJournal } from "./journal.ts";
 
 /**
  * Finds the journal entry of a key in a given revision. Most revisions have few changes and are scanned. A
@@ -10,10 +10,10 @@ import type { Journal } from "./journal.ts";
 export class RevisionIndex {
   /** The memory of the hash tables, in bytes. */
   bytes = 0;
-  readonly #journal: Journal;
+  readonly #journal: ChangeJournal;
   readonly #tables = new Map<number, HashTable>();
 
-  constructor(journal: Journal) {
+  constructor(journal: ChangeJournal) {
     this.#journal = journal;
   }
 

@@ -91,12 +91,13 @@ export const kvorumDefinitions: readonly CommandDefinition[] = family("cluster",
       {
         name: "forget",
         isInternal: true,
-        arity: 3,
+        arity: -3,
         flags: ["write", ...flags],
         reaches: "nothing",
-        summary: "Discards the history of keys up to a revision; internal, sent by members only",
+        summary:
+          "Discards the history of keys, or only its large values, up to a revision; internal, sent by members only",
         complexity: "O(log(N)) where N is the number of changes",
-        syntax: "revision",
+        syntax: "revision [VALUES]",
       },
       {
         name: "session",

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EngineClient, newestClient } from "../../test/support/engine/harness.ts";
+import { loadedCopy } from "../../test/support/engine/snapshot-chunks.ts";
+import { SnapshotImage } from "../engine/snapshot/image.ts";
+import { stateHash } from "../engine/snapshot/state-hash.ts";
+import { ChangeReader } from "../engine/state/history/change-reader.ts";
+import { argumentsOf, overdueChanges } from "./history-limit.ts";
+
+function clientWithHistory(): EngineClient {
+  const client = newestClient();
+  client.run("ETCD", "KEEP", "");
+  return client;
+}
+
+test("edits of a large value do not push the changes of other keys out of the history", () => {
+  const bytesMax = 1_000_000;
+  const client = clientWithHistory();
+  const { engine } = client;
+  const reader = new ChangeReader(engine);
+  client.run("MSET", "a", "old", "bitmap", Buffer.alloc(100_000));
+  const { revision } = engine;
+  client.run("SET", "a", "new");
+  client.run("SETBIT", "bitmap", 0, 1);
+  const [hash, image] = [stateHash(engine), new SnapshotImage(engine)];
+  for (let bit = 1; bit < 30; bit++) {
+    client.run("SETBIT", "bitmap", bit, 1);
+    for (const compaction of overdueChanges(reader, { bytesMax, msMax: 0 }))
+      client.run("KVORUM", "FORGET", ...argumentsOf(compaction));
+    assert.ok(reader.bytes <= bytesMax);
+  }
+  assert.equal(stateHash(loadedCopy(engine, image)), hash);
+  const copy = loadedCopy(engine);
+  assert.equal(stateHash(copy), stateHash(engine));
+  for (const each of [client, new EngineClient(copy)]) {
+    assert.equal(each.run("RANGE", "PREFIX", "a", "AT", revision), '["a", "old"]');
+    assert.match(each.run("RANGE", "PREFIX", "b", "AT", revision), /^-COMPACTED a value at revision/);
+    const { changes } = new ChangeReader(each.engine).read(0, revision + 1, 100, () => true);
+    const isOmitted = changes.map(({ isValueOmitted }) => isValueOmitted);
+    assert.deepEqual([isOmitted[0], isOmitted[1], isOmitted.at(-1)], [false, true, false]);
+  }
+  client.run("KVORUM", "FORGET", engine.revision - 1);
+  assert.ok(reader.bytes > 100_000 && reader.bytes < 100_100, `the history has ${reader.bytes} bytes`);
+});
+
+test("writes to one database do not shorten the history of the etcd database or of a quiet one", () => {
+  const bytesMax = 3_000_000;
+  const client = clientWithHistory();
+  const { engine } = client;
+  const reader = new ChangeReader(engine);
+  const write = (db: number, count: number): void => {
+    for (let i = 0; i < count; i++) {
+      client.db = db;
+      client.run("ETCD", "KEEP", "");
+      client.run("SET", `k${i % 7}`, Buffer.alloc(i % 10 === 0 ? 70_000 : 10_000, i));
+      if (i % 20 === 0) client.run("DEL", "k0");
+      for (const compaction of overdueChanges(reader, { bytesMax, msMax: 0 })) {
+        client.db = compaction.db;
+        client.run("KVORUM", "FORGET", ...argumentsOf(compaction));
+      }
+      assert.ok(reader.bytes <= bytesMax, `the history has ${reader.bytes} bytes`);
+    }
+  };
+  write(0, 130);
+  write(1, 10);
+  const starts = [reader.firstKnown(0), reader.firstKnown(1)];
+  assert.equal(starts[0], 1);
+  write(2, 400);
+  assert.deepEqual([reader.firstKnown(0), reader.firstKnown(1)], starts);
+  write(0, 400);
+  assert.ok(reader.firstKnown(0) > 1 && reader.bytesOf(0) > 0.6 * bytesMax);
+  assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
+});
