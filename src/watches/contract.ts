@@ -18,7 +18,15 @@ export interface ChangeBatch {
   readonly changes: readonly KeyChange[];
   /** Total size of the keys and values in `changes`. */
   readonly bytes: number;
+  /**
+   * For a watcher with `encodePart`, `changes` may be only the end of a large revision. These are the results
+   * of that function for the earlier changes.
+   */
+  readonly earlierParts?: ReadonlyMap<PartEncoder, readonly Buffer[]>;
 }
+
+/** Converts some changes of a large revision to the bytes that a client receives. */
+export type PartEncoder = (changes: readonly KeyChange[]) => readonly Buffer[];
 
 /** Why the server ended a watch. `next` is the first revision whose changes were not delivered. */
 export type WatchEnd =
@@ -47,6 +55,11 @@ export interface Watcher {
    * history until `resume` is called.
    */
   postpones?(): boolean;
+  /**
+   * Lets the watcher's encoding of a large revision be spread over several event loop iterations. Watchers
+   * with the same function share its results, which they receive in `ChangeBatch.earlierParts`.
+   */
+  readonly encodePart?: PartEncoder | undefined;
   ended(end: WatchEnd): void;
 }
 

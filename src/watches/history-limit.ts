@@ -40,13 +40,19 @@ export function overdueChanges(
   const overdue: Compaction[] = [];
   for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax, countedBytesMax)) {
     const first = changes.firstKnown(db);
+    // The revision at the boundary may be larger than the allowance. Spare it while it is recent, so that
+    // watches can read it, unless it takes memory that writes are waiting for.
+    const maySpare = countedBytesMax >= bytesMax || (db !== 0 && db === changes.etcdDatabase);
+    const sparing = (boundary: number): number =>
+      maySpare && boundary > changes.revisionBefore(limits.largeRevisionKeptMs) ? boundary - 1 : boundary;
     const excessBytes = bytes > allowedBytes ? bytes - keptShare * allowedBytes : 0;
     const ofValues = excessBytes > 0 ? changes.revisionOfLargeValues(db, excessBytes) : 0;
-    if (ofValues > 0) overdue.push({ db, revision: ofValues, isOfValues: true });
+    if (ofValues > 0 && sparing(ofValues) >= changes.revisionOfLargeValues(db, 1))
+      overdue.push({ db, revision: sparing(ofValues), isOfValues: true });
     const isCut = excessBytes > 0 && ofValues === 0;
-    const revision = Math.max(old, isCut ? changes.revisionOfShare(db, excessBytes / bytes) : 0);
+    const revision = Math.max(old, isCut ? sparing(changes.revisionOfShare(db, excessBytes / bytes)) : 0);
     // Compacting only a few changes is not worth a log entry.
-    if (isCut || revision >= first + fewChanges) overdue.push({ db, revision });
+    if (revision >= first + (isCut ? 0 : fewChanges)) overdue.push({ db, revision });
     else if (changes.revisionOfShare(db, 0) < first) overdue.push({ db, revision: 0 });
   }
   return overdue;

@@ -1,10 +1,11 @@
 import { emptied } from "../base/emptied.ts";
 import { limits } from "../base/limits.ts";
-import type { ChangeReader, KeyChange } from "../engine/state/history/change-reader.ts";
+import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 import type { Span } from "../engine/storage/trees/item.ts";
 import type { Clock } from "../platform/clock.ts";
-import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher, Watches } from "./contract.ts";
+import type { ChangeBatch, KeyRange, PartEncoder, Watch, WatchEnd, Watcher, Watches } from "./contract.ts";
 import { isWithin, nameOf, RangeIndex } from "./range-index.ts";
+import { WatchGroup } from "./watch-group.ts";
 
 export interface HubParts {
   readonly reader: ChangeReader;
@@ -92,7 +93,7 @@ export class WatchHub implements Watches {
     this.#isRunScheduled = true;
     this.#parts.clock.nextTurn(() => {
       this.#isRunScheduled = false;
-      if (this.#parts.isLoading() || this.#parts.reader.isIncomplete) return;
+      if (this.#parts.isLoading()) return;
       let hasBacklog = false;
       for (const [db, feed] of this.#feeds) {
         if (feed.watches.size === 0) this.#feeds.delete(db);
@@ -103,41 +104,7 @@ export class WatchHub implements Watches {
   }
 }
 
-/** Watches with the same range and the same next revision. */
-class WatchGroup {
-  readonly range: KeyRange;
-  next: number;
-  readonly watches = new Set<ActiveWatch>();
-  /** Changes that have been read but not yet delivered. */
-  pending: KeyChange[] = [];
-
-  constructor(range: KeyRange, next: number) {
-    this.range = range;
-    this.next = next;
-  }
-
-  /** Delivers changes to all watches in the group. Those that apply backpressure are removed from it. */
-  deliver(changes: readonly KeyChange[], next: number): void {
-    const omitted = changes.find(({ isValueOmitted }) => isValueOmitted);
-    if (omitted !== undefined) {
-      this.#endAt(omitted.revision, changes);
-      return;
-    }
-    this.next = next;
-    if (changes.length === 0) return;
-    const batch = batchOf(changes);
-    for (const activeWatch of this.watches)
-      if (!activeWatch.take(batch, next)) this.watches.delete(activeWatch);
-  }
-
-  /** Delivers the changes before a revision whose values the history lacks, and then ends the watches. */
-  #endAt(next: number, changes: readonly KeyChange[]): void {
-    const earlier = changes.filter(({ revision }) => revision < next);
-    this.deliver(earlier, next);
-    for (const activeWatch of [...this.watches])
-      activeWatch.end({ reason: "compacted", next, oldest: next + 1 });
-  }
-}
+type Group = WatchGroup<ActiveWatch>;
 
 /** The watches of one database. */
 class Feed {
@@ -147,10 +114,16 @@ class Feed {
   readonly #db: number;
   readonly #parts: HubParts;
   /** Up-to-date groups, which have received all changes before `#next`. */
-  readonly #live = new RangeIndex<WatchGroup>();
+  readonly #live = new RangeIndex<Group>();
   /** Lagging and future groups, keyed by the string "NEXT_REVISION RANGE". */
-  readonly #lagging = new Map<string, WatchGroup>();
+  readonly #lagging = new Map<string, Group>();
   #next: number;
+  /** The number of changes of revision `#next` that have been read, if it is read in parts. */
+  #offset = 0;
+  /** How many more matches than changes those parts had. */
+  #extraMatches = 0;
+  /** The lagging group that is reading a large revision. Others wait for it, which bounds the memory. */
+  #collecting: Group | undefined;
 
   constructor(db: number, parts: HubParts) {
     this.#db = db;
@@ -182,7 +155,7 @@ class Feed {
   /** Adds a watch to the group with the same range and next revision, creating the group if needed. */
   join(watching: ActiveWatch, mayBeLive: boolean = true): void {
     const { range, next } = watching;
-    const isLive = mayBeLive && next === this.#next;
+    const isLive = mayBeLive && next === this.#next && this.#offset === 0;
     const name = isLive ? "" : `${next} ${nameOf(range)}`;
     let group = isLive ? this.#live.get(range) : this.#lagging.get(name);
     if (group === undefined) {
@@ -195,11 +168,19 @@ class Feed {
   }
 
   #readLive(): void {
-    const touched = new Set<WatchGroup>();
+    const touched = new Set<Group>();
     const isWanted = (key: Span): boolean =>
       this.#live.mayContain(key) && this.#live.some(key.copy(), () => true);
-    const { changes, next } = this.#parts.reader.read(this.#db, this.#next, changesPerTurn, isWanted);
-    let matches = 0;
+    const { reader } = this.#parts;
+    if (this.#next < reader.firstKnown(this.#db)) this.#offset = 0;
+    const { changes, next, offset } = reader.read(
+      this.#db,
+      this.#next,
+      changesPerTurn,
+      isWanted,
+      this.#offset,
+    );
+    let matches = this.#extraMatches;
     for (const change of changes) {
       this.#live.some(change.key, (group) => {
         group.pending.push(change);
@@ -208,12 +189,15 @@ class Feed {
         return false;
       });
       if (matches < matchesPerTurn) continue;
-      this.#postponeBusiest(touched, matches);
+      this.#postponeBusiest(touched);
       matches = 0;
     }
     this.#next = next;
+    this.#offset = offset ?? 0;
+    this.#extraMatches = offset === undefined ? 0 : Math.max(0, matches - changes.length);
     for (const group of this.#live.all()) {
-      if (touched.has(group)) group.deliver(group.pending.splice(0), next);
+      if (offset !== undefined) group.collect(group.pending.splice(0), next);
+      else if (touched.has(group) || group.hasParts) group.deliver(group.pending.splice(0), next);
       else group.next = next;
       if (group.watches.size === 0) this.#live.delete(group);
     }
@@ -223,8 +207,8 @@ class Feed {
    * Moves the groups with the most pending changes from `#live` to `#lagging`. Lagging groups receive their
    * changes in small batches, one per event loop iteration.
    */
-  #postponeBusiest(touched: Set<WatchGroup>, matches: number): void {
-    const average = matches / touched.size;
+  #postponeBusiest(touched: Set<Group>): void {
+    const average = [...touched].reduce((sum, { pending }) => sum + pending.length, 0) / touched.size;
     for (const group of touched) {
       if (group.pending.length < average) continue;
       touched.delete(group);
@@ -235,8 +219,12 @@ class Feed {
   }
 
   /** Delivers the next batch to a lagging group. Returns the number of changes scanned. */
-  #catchUp(name: string, group: WatchGroup): number {
-    if (group.watches.size === 0) this.#lagging.delete(name);
+  #catchUp(name: string, group: Group): number {
+    if (group.watches.size === 0) {
+      this.#lagging.delete(name);
+      if (this.#collecting === group) this.#collecting = undefined;
+      return 0;
+    }
     // The watch starts at a future revision, so there is nothing to deliver yet.
     if (group.next > this.#next) return 0;
     this.#lagging.delete(name);
@@ -244,10 +232,24 @@ class Feed {
     if (group.next < this.#next) {
       const isWanted = (key: Span): boolean => isWithin(key.copy(), group.range);
       const { reader } = this.#parts;
-      const { changes, next, passed } = reader.read(this.#db, group.next, changesPerTurn, isWanted);
+      const { changes, next, passed, offset } = reader.read(
+        this.#db,
+        group.next,
+        changesPerTurn,
+        isWanted,
+        group.offset,
+      );
       scanned = passed;
+      if (offset !== undefined && next < this.#next && (this.#collecting ?? group) === group) {
+        this.#collecting = group;
+        group.offset = offset;
+        group.collect(changes, next);
+        this.#lagging.set(collectingName, group);
+        return scanned;
+      }
+      if (this.#collecting === group) this.#collecting = undefined;
       group.deliver(
-        changes.filter(({ revision }) => revision < this.#next),
+        changes.filter(({ revision }) => revision < Math.min(next, this.#next)),
         Math.min(next, this.#next),
       );
     }
@@ -265,7 +267,7 @@ class Feed {
    * ends watches whose next revision is more than `limits.watchAheadRevisionsMax` ahead of the current one.
    * Such a revision was issued by another restored cluster, so the watch would wait for it forever.
    */
-  #endCompacted(groups: Iterable<WatchGroup>): void {
+  #endCompacted(groups: Iterable<Group>): void {
     const { reader } = this.#parts;
     const oldest = reader.firstKnown(this.#db);
     const isRestored = oldest >= limits.restoreRevisionsMin;
@@ -279,7 +281,7 @@ class Feed {
 
 class ActiveWatch implements Watch {
   readonly range: KeyRange;
-  group: WatchGroup | undefined;
+  group: Group | undefined;
   readonly #feed: Feed;
   readonly #watcher: Watcher;
   readonly #wake: () => void;
@@ -297,6 +299,10 @@ class ActiveWatch implements Watch {
 
   get next(): number {
     return this.group?.next ?? this.#next;
+  }
+
+  get encodePart(): PartEncoder | undefined {
+    return this.#watcher.encodePart;
   }
 
   get upTo(): number {
@@ -347,12 +353,8 @@ class ActiveWatch implements Watch {
   }
 }
 
-function batchOf(changes: readonly KeyChange[]): ChangeBatch {
-  let bytes = 0;
-  for (const { key, state } of changes) bytes += key.length + (state?.value.length ?? 0);
-  return { changes, bytes };
-}
-
+/** The key in `Feed.#lagging` of the group that is reading a large revision, which no watch can join. */
+const collectingName = "collecting";
 /** Maximum number of changes read per event loop iteration (about 5 ms of work). */
 const changesPerTurn = 1_000;
 /**

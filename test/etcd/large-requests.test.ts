@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { Draft } from "../../src/etcd/messages/schema.ts";
+import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encoded } from "../support/etcd/engine-calls.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
@@ -80,6 +80,41 @@ test("reads and watches see all of a large delete or none of it", async () => {
   const { deleted, prev_kvs } = await deleting;
   deepEqual([deleted, prev_kvs.length], [BigInt(count), count]);
   equal((await watch.next()).value!.events.length, count);
+});
+
+test("watches receive a revision of many parts as one response, or as fragments", async () => {
+  await using front = await Front.start({ historyBytesMax: 100_000 });
+  await using client = await GrpcClient.connect(front.port, "127.0.0.1", 1 << 20);
+  using redis = await RawClient.connect(front.redis.port);
+  const keys = Array.from({ length: 7_000 }, (_, i) => `k/${String(i).padStart(4, "0")}`);
+  await redis.call("MSET", ...keys.flatMap((key) => [key, "v"]));
+  const open = async (options: Draft<"WatchCreateRequest">) => {
+    const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+    watch.send({ create_request: { ...prefix, ...options } });
+    await watch.next();
+    return async () => (await watch.next()).value!;
+  };
+  const whole = await open({});
+  const fragments = await open({ fragment: true, prev_kv: true, watch_id: 7n });
+  const firstKey = await open({ key: Buffer.from(keys[0]!), range_end: Buffer.alloc(0) });
+  const { header } = await client.call(
+    "KV/DeleteRange",
+    ["DeleteRangeRequest", prefix],
+    "DeleteRangeResponse",
+  );
+  const keysIn = ({ events }: Message<"WatchResponse">): string[] => events.map(({ kv }) => String(kv!.key));
+  deepEqual(keysIn(await whole()), keys);
+  deepEqual(keysIn(await firstKey()), [keys[0]]);
+  const responses = [await fragments()];
+  while (responses.at(-1)!.fragment) responses.push(await fragments());
+  ok(responses.length > 1 && responses.every(({ watch_id }) => watch_id === 7n));
+  deepEqual(responses.flatMap(keysIn), keys);
+  equal(String(responses[0]!.events[0]!.prev_kv!.value), "v");
+  // The delete is larger than `history-size`, and is still available to watches that resume.
+  const resumed = [prefix.key, Buffer.from("k")].map((key) =>
+    open({ key, start_revision: header!.revision }),
+  );
+  for (const next of await Promise.all(resumed)) deepEqual(keysIn(await next()), keys);
 });
 
 test("stale reads on every member see all of a large delete or none of it", async (t) => {

@@ -73,6 +73,18 @@ export const programLimits = {
    * holds up to `http2HeaderBytesMax` of headers.
    */
   unauthenticatedCallsMax: 16,
+  /** A revision with more changes than about this many is read for watches in several event loop iterations. */
+  changesPerPart: 1_000,
+  /**
+   * Maximum size of the events of one revision for one watch, which must fit in a gRPC message. Beyond it, the
+   * watch ends as if the revision were compacted.
+   */
+  watchRevisionBytesMax: 2_000_000_000,
+  /**
+   * How long the size limit of the history spares a revision that does not fit. It lets watches read a delete
+   * of millions of keys, which may be larger than the whole limit.
+   */
+  largeRevisionKeptMs: 60_000,
   /** Maximum number of concurrent etcd requests to hash the store. Each is CPU-intensive. */
   etcdHashesMax: 4,
   /**

@@ -47,7 +47,25 @@ interface RangeOptions {
  * transaction includes its earlier writes. Throws EtcdFault if the requested revision is compacted or in the
  * future, and ReadOvertaken.
  */
-export function* writeRange(
+export function writeRange(
+  state: State,
+  request: RangeRequest,
+  revision: number,
+  writer: ResponseWriter,
+  options: RangeOptions,
+): Steps {
+  checkRevision(state, request.revision, revision);
+  if (request.rangeEnd !== undefined) return writeKeys(state, request, revision, writer, options);
+  // Most requests read a single key, which needs no generator.
+  writeSingleKey(state, request, isPastOf(request, revision), writer);
+  return noSteps;
+}
+
+function isPastOf(request: RangeRequest, revision: number): boolean {
+  return request.revision !== 0 && request.revision < revision;
+}
+
+function* writeKeys(
   state: State,
   request: RangeRequest,
   revision: number,
@@ -55,12 +73,7 @@ export function* writeRange(
   { isCommitted = false, spend = uncounted, budget }: RangeOptions,
 ): Steps {
   const { key, rangeEnd, keysOnly, limit, sortTarget, sortOrder } = request;
-  checkRevision(state, request.revision, revision);
-  const isPast = request.revision !== 0 && request.revision < revision;
-  if (rangeEnd === undefined) {
-    writeSingleKey(state, request, isPast, writer);
-    return;
-  }
+  const isPast = isPastOf(request, revision);
   const keyspace = state.etcdKeyspace;
   const range = keyRangeOf(key, rangeEnd);
   const count = isPast
@@ -176,5 +189,7 @@ const countedKeysPerSlice = 2_000;
 const zero: Buffer = Buffer.alloc(1);
 /** The number of keys whose sizes `isLongRange` reads. */
 const sampledKeys = 8;
+/** A generator that has already finished. */
+const noSteps: Steps = (function* (): Steps {})();
 const named: Span = new Span();
 const present: KeyVersion = new KeyVersion();

@@ -89,6 +89,7 @@ class DatabaseWatch implements Watch {
       begun: (revision) => watcher.begun(revision),
       changed: (batch) => this.#isCurrent && watcher.changed(batch),
       postpones: () => watcher.postpones?.() === true,
+      encodePart: watcher.encodePart,
       ended: (end) => {
         this.#open.delete(this);
         watcher.ended(end);

@@ -1,7 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
-import type { ChangeBatch } from "../../watches/contract.ts";
+import type { ChangeBatch, PartEncoder } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
 
 /** The options of a watch that determine which events it gets and in what form. */
@@ -31,25 +31,46 @@ export class WatchEvents {
    * Returns the framed gRPC messages for one watch. The result is empty if the watch filters out all changes.
    */
   framesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): readonly Buffer[] {
+    const encoded = this.#encodingOf(batch, options);
+    if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId);
+    encoded.frames ??= this.#frames(batch, encoded.parts, 0n);
+    return encoded.frames;
+  }
+
+  /**
+   * Like `framesOf`, for a batch with `earlierParts`. Each message is a list of buffers, which all watches
+   * share apart from the first.
+   */
+  largeFramesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): Buffer[][] {
+    const parts = [
+      ...batch.earlierParts!.get(partEncoderOf(options))!,
+      ...this.#encodingOf(batch, options).parts,
+    ];
+    if (parts.length === 0) return [];
+    const messages = options.allowsFragments ? parts.map((part) => [part]) : [parts];
+    return messages.map((message, i) => {
+      writeFields(watchId, i < messages.length - 1);
+      const rest = [fields.take(), ...message];
+      return [this.#answers.frameStart(batch.changes[0]!.revision, rest), ...rest];
+    });
+  }
+
+  #encodingOf(batch: ChangeBatch, options: EventOptions): EncodedBatch {
     const kind = optionsKeyOf(options);
     let encodings = this.#encoded.get(batch);
     if (encodings === undefined) {
       encodings = [];
       this.#encoded.set(batch, encodings);
     }
-    encodings[kind] ??= { parts: eventsIn(batch, options), frames: undefined };
-    const encoded = encodings[kind];
-    if (watchId !== 0n) return this.#frames(batch, encoded.parts, watchId);
-    encoded.frames ??= this.#frames(batch, encoded.parts, 0n);
-    return encoded.frames;
+    encodings[kind] ??= { parts: eventsIn(batch.changes, options), frames: undefined };
+    return encodings[kind];
   }
 
   #frames({ changes }: ChangeBatch, parts: readonly Buffer[], watchId: bigint): Buffer[] {
     // The header carries the last revision in this batch, since later changes have not been delivered yet.
     const { revision } = changes.at(-1)!;
     return parts.map((events, i) => {
-      fields.int64(watchIdField, Number(watchId >> 32n), Number(watchId & 0xffffffffn));
-      fields.boolean(fragmentField, i < parts.length - 1);
+      writeFields(watchId, i < parts.length - 1);
       fields.raw(events);
       const { buffer, length } = this.#answers.frame(revision, fields.buffer, 0, fields.length);
       fields.clear();
@@ -65,6 +86,18 @@ interface EncodedBatch {
   frames: readonly Buffer[] | undefined;
 }
 
+function writeFields(watchId: bigint, isFragment: boolean): void {
+  fields.int64(watchIdField, Number(watchId >> 32n), Number(watchId & 0xffffffffn));
+  fields.boolean(fragmentField, isFragment);
+}
+
+/** Returns the encoder of events with these options. Equal options get the same function. */
+export function partEncoderOf(options: EventOptions): PartEncoder {
+  const kind = optionsKeyOf(options);
+  partEncoders[kind] ??= (changes) => eventsIn(changes, options);
+  return partEncoders[kind];
+}
+
 function optionsKeyOf({ wantsPuts, wantsDeletes, wantsPrevious, allowsFragments }: EventOptions): number {
   return (
     Number(wantsPuts) |
@@ -74,7 +107,7 @@ function optionsKeyOf({ wantsPuts, wantsDeletes, wantsPrevious, allowsFragments 
   );
 }
 
-function eventsIn({ changes }: ChangeBatch, options: EventOptions): Buffer[] {
+function eventsIn(changes: readonly KeyChange[], options: EventOptions): Buffer[] {
   const parts: Buffer[] = [];
   for (const change of changes) {
     if (change.state === undefined ? !options.wantsDeletes : !options.wantsPuts) continue;
@@ -117,6 +150,7 @@ function writeKeyValue(out: ProtobufWriter, key: Buffer, state: KeyState): void 
   if (state.lease !== undefined) out.int64(6, state.lease.readUInt32BE(0), state.lease.readUInt32BE(4));
 }
 
+const partEncoders: PartEncoder[] = [];
 const events = new ProtobufWriter(65_536);
 const fields = new ProtobufWriter(65_536);
 const deleted = 1;

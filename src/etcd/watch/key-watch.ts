@@ -1,6 +1,6 @@
-import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher, Watches } from "../../watches/contract.ts";
+import type { ChangeBatch, KeyRange, PartEncoder, Watch, WatchEnd, Watcher, Watches } from "../../watches/contract.ts";
 import type { Message } from "../messages/schema.ts";
-import type { EventOptions } from "./events.ts";
+import { type EventOptions, partEncoderOf } from "./events.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
 /** One etcd watch within a Watch stream. */
@@ -8,6 +8,7 @@ export class KeyWatch implements Watcher {
   readonly id: bigint;
   readonly eventOptions: EventOptions;
   readonly #startRevision: number;
+  readonly encodePart: PartEncoder;
   /** Whether the "created" response has been sent to the client. */
   hasBegun = false;
   /** Responses to later requests, which are deferred until the "created" response has been sent. */
@@ -31,6 +32,7 @@ export class KeyWatch implements Watcher {
       wantsPrevious: request.prev_kv,
       allowsFragments: request.fragment,
     };
+    this.encodePart = partEncoderOf(this.eventOptions);
   }
 
   begin(watches: Watches, range: KeyRange, fromRevision: number): void {

@@ -84,12 +84,20 @@ export class WatchStream implements RequestStream {
    */
   send(batch: ChangeBatch, watch: KeyWatch): boolean {
     let isTaken = true;
-    for (const frame of this.#host.events.framesOf(batch, watch.id, watch.eventOptions)) {
+    for (const frame of this.#framesOf(batch, watch)) {
       isTaken = this.#call.send(frame, 0, frame.length, true);
       this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + frame.length;
     }
     if (!isTaken) this.#paused.add(watch);
     return isTaken;
+  }
+
+  #framesOf(batch: ChangeBatch, { id, eventOptions }: KeyWatch): readonly Buffer[] {
+    const { events } = this.#host;
+    if (batch.earlierParts === undefined) return events.framesOf(batch, id, eventOptions);
+    const messages = events.largeFramesOf(batch, id, eventOptions);
+    // The gateway converts whole messages, while a gRPC stream takes any bytes.
+    return this.#call.client.usesGateway ? messages.map((parts) => Buffer.concat(parts)) : messages.flat();
   }
 
   /**

@@ -1,3 +1,4 @@
+import { limits } from "../../../base/limits.ts";
 import type { KeyState } from "../../../protocol/key-state.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
@@ -21,6 +22,15 @@ export interface KeyChange {
   readonly isValueOmitted: boolean;
 }
 
+/** The result of `ChangeReader.read`. */
+interface ChangesRead {
+  readonly changes: KeyChange[];
+  readonly next: number;
+  readonly passed: number;
+  /** The number of changes of revision `next` that have been read, if `changes` are only a part of it. */
+  readonly offset?: number;
+}
+
 /** Reads key changes from the MVCC history, for etcd-style watches. */
 export class ChangeReader {
   readonly #state: State;
@@ -32,11 +42,6 @@ export class ChangeReader {
   /** The current revision. */
   get revision(): number {
     return this.#state.revision;
-  }
-
-  /** Whether the history ends with some changes of a long write, and must not be read until that ends. */
-  get isIncomplete(): boolean {
-    return this.#state.partlyWritten !== 0;
   }
 
   /** The database that holds the keys of etcd clients. */
@@ -99,23 +104,40 @@ export class ChangeReader {
    * Reads the changes of the keys that `isWanted` accepts, starting at revision `from`. Stops between
    * revisions, after the work of `maxChanges` changes or once the values exceed `bytesPerRead`. `next` is the
    * revision to continue from, and `passed` the work done, in changes.
+   *
+   * With `offset`, a large revision is read in parts. If the result has an `offset`, `changes` belong to
+   * revision `next`, and the next call passes both numbers to continue.
    */
   read(
     db: number,
     from: number,
     maxChanges: number,
     isWanted: (key: Span) => boolean,
-  ): { readonly changes: KeyChange[]; readonly next: number; readonly passed: number } {
+    offset?: number,
+  ): ChangesRead {
     const changes: KeyChange[] = [];
     let passed = 0;
-    let last = from;
     let bytes = 0;
     const { journal } = this.#state.history.of(db);
-    for (let position = journal.seek(from); position < journal.tail; position++) {
+    const start = journal.seek(from);
+    let last = from;
+    for (let position = start + (offset ?? 0); position < journal.tail; position++) {
       const entry = journal.at(position);
       const { revision } = entry;
+      // A long write may have recorded a part of the next revision.
+      if (revision > this.revision) break;
       if (revision !== last && (passed >= maxChanges || bytes > bytesPerRead))
         return { changes, next: revision, passed };
+      if (offset !== undefined && offset > 0 && revision !== from) return { changes, next: revision, passed };
+      if (
+        offset !== undefined &&
+        (passed >= maxChanges + limits.changesPerPart || bytes > 2 * bytesPerRead)
+      ) {
+        if (journal.at(start).revision === revision)
+          return { changes, next: revision, passed, offset: position - start };
+        // Return the complete revisions. The large one is then read from its start.
+        return { changes: changes.filter((change) => change.revision < revision), next: revision, passed };
+      }
       last = revision;
       const isMatch = isWanted(entry.key);
       passed += isMatch ? 1 : unwantedShare;
