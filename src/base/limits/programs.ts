@@ -59,10 +59,10 @@ export const programLimits = {
    */
   etcdJsonBytesMax: 4_194_304, // 4 MiB
   /**
-   * Maximum total size of the partially received requests on one etcd connection. It allows dozens of
-   * concurrent maximum-size requests.
+   * Maximum total size of the partially received requests on one etcd connection. It allows the 200
+   * concurrent writes of a Kubernetes API server to have the maximum size.
    */
-  etcdPartBytesMax: 67_108_864, // 64 MiB
+  etcdPartBytesMax: 536_870_912, // 512 MiB
   /**
    * Maximum total size of the partially received gRPC or HTTP requests on an unauthenticated connection. It
    * is enough for a user name and password.
@@ -94,9 +94,9 @@ export const programLimits = {
   etcdWatchesMax: 100_000,
   /**
    * Maximum bytes of requests queued on one etcd connection while the store applies backpressure. Further
-   * requests are rejected.
+   * requests are rejected. It has the same reason as `etcdPartBytesMax`.
    */
-  etcdHeldBytesMax: 16_777_216, // 16 MiB
+  etcdHeldBytesMax: 536_870_912, // 512 MiB
   /**
    * How long a member that has loaded its data delays etcd clients while it knows no leader. It is several
    * elections, and shorter than the 5 s after which etcdctl gives up.

@@ -9,6 +9,12 @@ import { Rows, type Table, type Tables, tables } from "./tables/tables.ts";
 /** The ID of a lease: a positive 64-bit integer, big-endian. */
 export type LeaseId = Buffer;
 
+/** A key that is attached to a lease. */
+interface LeasedKey {
+  readonly db: number;
+  readonly key: Buffer;
+}
+
 /** The TTL and deadline of a lease. */
 export interface LeaseTimes {
   /** The granted TTL in ms, which each renewal restores. */
@@ -185,12 +191,14 @@ export class Leases {
     return ids;
   }
 
-  /** Up to `limit` keys of a lease, ordered by database and key. */
-  keysOf(id: LeaseId, limit: number): { readonly db: number; readonly key: Buffer }[] {
-    const keys: { db: number; key: Buffer }[] = [];
+  /** Up to `limit` keys of a lease, ordered by database and key. With `after`, only those that follow it. */
+  keysOf(id: LeaseId, limit: number, after?: LeasedKey): LeasedKey[] {
+    const keys: LeasedKey[] = [];
+    const start = rowKeyOf(id);
+    if (after !== undefined) start.byte(after.db).rest(after.key, 0, after.key.length).byte(0);
     const rows = this.#rows;
     for (
-      rows.seek(tables.leased, rowKeyOf(id));
+      rows.seek(tables.leased, start);
       rows.isAt(tables.leased) && keys.length < limit;
       rows.next()
     ) {

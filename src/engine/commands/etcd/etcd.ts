@@ -55,7 +55,7 @@ export const etcdCommands: EngineCommands = {
   "etcd|leasecopy": { run: replying(copyLease), since: 5, allocates: "request", event: "none" },
   "etcd|leaserevoke": { run: replyingInSlices(revokeLease), since: 5, allocates: "none", event: "none" },
   "etcd|leasekeepalive": { run: replying(keepAlive), since: 5, allocates: "request", event: "none" },
-  "etcd|leasetimetolive": { run: replying(timeToLive), since: 5, allocates: "none", event: "none" },
+  "etcd|leasetimetolive": { run: replyingInSlices(timeToLive), since: 5, allocates: "none", event: "none" },
   "etcd|leases": { run: replying(listLeases), since: 5, allocates: "none", event: "none" },
 };
 
@@ -249,7 +249,7 @@ function keepAlive(x: Execution, request: ProtobufReader, response: ProtobufWrit
   response.number(3, times.ttlMs / 1000);
 }
 
-function timeToLive(x: Execution, request: ProtobufReader, response: ResponseWriter): void {
+function* timeToLive(x: Execution, request: ProtobufReader, response: ResponseWriter): Steps {
   let id: Buffer | undefined;
   let wantsKeys = false;
   while (request.next()) {
@@ -267,10 +267,15 @@ function timeToLive(x: Execution, request: ProtobufReader, response: ResponseWri
   response.number(3, Math.ceil((times.deadline - x.now) / 1000));
   response.number(4, times.ttlMs / 1000);
   const { etcdDatabase } = x.state;
-  for (const { db, key } of wantsKeys ? leases.keysOf(id, leasedKeysShown) : []) {
-    if (etcdDatabase !== 0 && db !== etcdDatabase) continue;
-    response.bytes(5, key);
-    response.checkSize();
+  let keys = wantsKeys ? leases.keysOf(id, leasedKeysPerSlice) : [];
+  while (keys.length > 0) {
+    for (const { db, key } of keys) {
+      if (etcdDatabase === 0 || db === etcdDatabase) response.bytes(5, key);
+      response.checkSize();
+    }
+    if (keys.length < leasedKeysPerSlice) return;
+    yield;
+    keys = leases.keysOf(id, leasedKeysPerSlice, keys.at(-1));
   }
 }
 
@@ -299,7 +304,7 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
 
 /** Maximum nesting depth of transactions in log entries from before the work limit was introduced. */
 const oldDepthMax = 16;
-/** The number of keys of a lease that a revocation looks up at a time. With fewer, it needs no time slices. */
+/** The number of keys of a lease that a request looks up at a time. With fewer, it needs no time slices. */
 const leasedKeysPerSlice = 1_000;
 /** The cost of removing a key from the indexes, its lease and the history, apart from its bytes. */
 const stepsPerRemovedKey = 8_000;
@@ -307,4 +312,3 @@ const allDatabases = -1;
 const leaseSecondsMin = 1;
 /** The maximum lease TTL in seconds, as in etcd. */
 const leaseSecondsMax = 9_000_000_000;
-const leasedKeysShown = 1_000_000;

@@ -180,6 +180,9 @@ test("revoking a lease deletes all its keys in one revision, but old log entries
     const c = etcdEngine(version);
     const lease = c.run("LEASE", "GRANT", 100_000);
     for (let i = 0; i < 1_500; i++) c.run("LEASE", "SET", lease, keyOf(i), "v");
+    const request = encoded("LeaseTimeToLiveRequest", { ID: BigInt(lease), keys: true });
+    const { keys } = decode("LeaseTimeToLiveResponse", c.reply("ETCD", "LEASETIMETOLIVE", request) as Buffer, 6);
+    assert.deepEqual([keys.length, new Set(keys.map(String)).size], [1_500, 1_500]);
     const { revision } = c.engine;
     c.run("ETCD", "LEASEREVOKE", encoded("LeaseRevokeRequest", { ID: BigInt(lease) }));
     assert.equal(String(c.engine.keyspaces[0]!.records), left);
