@@ -197,11 +197,7 @@ export class Leases {
     const start = rowKeyOf(id);
     if (after !== undefined) start.byte(after.db).rest(after.key, 0, after.key.length).byte(0);
     const rows = this.#rows;
-    for (
-      rows.seek(tables.leased, start);
-      rows.isAt(tables.leased) && keys.length < limit;
-      rows.next()
-    ) {
+    for (rows.seek(tables.leased, start); rows.isAt(tables.leased) && keys.length < limit; rows.next()) {
       const key = rows.readKey(found).copy();
       if (key.compare(id, 0, id.length, 0, id.length) !== 0) break;
       keys.push({ db: key[id.length]!, key: key.subarray(id.length + 1) });

@@ -1,4 +1,12 @@
-import type { ChangeBatch, KeyRange, PartEncoder, Watch, WatchEnd, Watcher, Watches } from "../../watches/contract.ts";
+import type {
+  ChangeBatch,
+  KeyRange,
+  PartEncoder,
+  Watch,
+  WatchEnd,
+  Watcher,
+  Watches,
+} from "../../watches/contract.ts";
 import type { Message } from "../messages/schema.ts";
 import { type EventOptions, partEncoderOf } from "./events.ts";
 import type { WatchStream } from "./watch-stream.ts";
@@ -7,8 +15,8 @@ import type { WatchStream } from "./watch-stream.ts";
 export class KeyWatch implements Watcher {
   readonly id: bigint;
   readonly eventOptions: EventOptions;
-  readonly #startRevision: number;
   readonly encodePart: PartEncoder;
+  readonly #startRevision: number;
   /** Whether the "created" response has been sent to the client. */
   hasBegun = false;
   /** Responses to later requests, which are deferred until the "created" response has been sent. */

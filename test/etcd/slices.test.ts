@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { argumentsOf, commandOf, EngineClient } from "../../../../test/support/engine/harness.ts";
-import { startSnapshot } from "../../../../test/support/engine/snapshot-chunks.ts";
-import { encoded, etcdEngine, etcdTxn } from "../../../../test/support/etcd/engine-calls.ts";
-import { lowerLimits } from "../../../../test/support/with-limits.ts";
-import { decode } from "../../../etcd/messages/codec.ts";
-import type { Draft, Message } from "../../../etcd/messages/schema.ts";
-import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { Engine } from "../../engine.ts";
-import { stateHash } from "../../snapshot/state-hash.ts";
-import { ChangeReader } from "../../state/history/change-reader.ts";
-import { engineVersionMax, introducedIn } from "../../version.ts";
+import { Engine } from "../../src/engine/engine.ts";
+import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
+import { ChangeReader } from "../../src/engine/state/history/change-reader.ts";
+import { engineVersionMax, introducedIn } from "../../src/engine/version.ts";
+import { decode } from "../../src/etcd/messages/codec.ts";
+import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
+import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
+import { argumentsOf, commandOf, EngineClient } from "../support/engine/harness.ts";
+import { startSnapshot } from "../support/engine/snapshot-chunks.ts";
+import { encoded, etcdEngine, etcdTxn } from "../support/etcd/engine-calls.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 const count = 300;
 const prefix = { key: Buffer.from("k/"), range_end: Buffer.from("k0") };
@@ -181,7 +181,11 @@ test("revoking a lease deletes all its keys in one revision, but old log entries
     const lease = c.run("LEASE", "GRANT", 100_000);
     for (let i = 0; i < 1_500; i++) c.run("LEASE", "SET", lease, keyOf(i), "v");
     const request = encoded("LeaseTimeToLiveRequest", { ID: BigInt(lease), keys: true });
-    const { keys } = decode("LeaseTimeToLiveResponse", c.reply("ETCD", "LEASETIMETOLIVE", request) as Buffer, 6);
+    const { keys } = decode(
+      "LeaseTimeToLiveResponse",
+      c.reply("ETCD", "LEASETIMETOLIVE", request) as Buffer,
+      6,
+    );
     assert.deepEqual([keys.length, new Set(keys.map(String)).size], [1_500, 1_500]);
     const { revision } = c.engine;
     c.run("ETCD", "LEASEREVOKE", encoded("LeaseRevokeRequest", { ID: BigInt(lease) }));
