@@ -174,6 +174,8 @@ export class RequestLane implements Origin {
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
+      // The replica notices by this count that a read which it has asked to retry was refused.
+      this.out.errors++;
       receiver.refused(etcdError(decision));
       return true;
     }

@@ -70,7 +70,7 @@ export class Reads {
     }
     // A read that has waited for a barrier consumes it, even if it no longer seems long. Otherwise a later
     // read would use that barrier, which is too old for it.
-    if (this.#usesBarriers && this.#barriers.has(origin)) return this.#submitLong(request);
+    if (this.#usesBarriers && this.#hasBarrier(origin)) return this.#submitLong(request);
     const isStale = this.#modeOf(request) === "stale";
     if (origin.isWaiting || !(this.isAtOnce || isStale))
       return isLongRead(engine, command, args, db) ? this.#submitLong(request) : this.#enqueue(request);
@@ -156,6 +156,14 @@ export class Reads {
     return LATER;
   }
 
+  /** Whether a barrier was queued for the read that the origin is submitting. Drops that of an earlier read. */
+  #hasBarrier(origin: Origin): boolean {
+    const barrier = this.#barriers.get(origin);
+    if (barrier?.isOrphaned !== true) return barrier !== undefined;
+    this.#barriers.delete(origin);
+    return false;
+  }
+
   get #isOverdue(): boolean {
     const { engine } = this.#parts;
     return !this.hasFailed && engine.now < this.#cachedTimeMs && engine.isDue(this.#cachedTimeMs);
@@ -187,9 +195,16 @@ class Barrier implements Origin {
   readonly isWaiting = false;
   isOver = false;
   readonly #origin: Origin;
+  readonly #errorsBefore: number;
 
   constructor(origin: Origin) {
     this.#origin = origin;
+    this.#errorsBefore = origin.out.errors;
+  }
+
+  /** Whether the real read got an error instead of being resubmitted, for example from admission control. */
+  get isOrphaned(): boolean {
+    return this.#origin.out.errors !== this.#errorsBefore;
   }
 
   get isGone(): boolean {
