@@ -64,6 +64,8 @@ export class StartupGate {
     let leaderlessSinceMs = clock.monotonicMs();
     while (!this.#isStopped && clock.monotonicMs() - leaderlessSinceMs < limits.etcdLeaderWaitMs) {
       const isLoading = replica.trouble === loading;
+      // A member with a failed or full disk may never catch up, and operators need its status.
+      if (!isLoading && replica.trouble !== undefined) break;
       const hasLeader = !isLoading && replica.status?.leaderId !== undefined;
       if (hasLeader && (await catchUp(replica)) === "") break;
       await pause(clock, pollIntervalMs);
