@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SimDisk } from "../../sim/disk/disk.ts";
 import { engineVersionMax } from "../../src/engine/version.ts";
-import { ClusterRun } from "../support/replica/cluster-run.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { DurableRun, MortalClock } from "../support/replica/durable-run.ts";
 import { until } from "../support/until.ts";
 
@@ -79,4 +79,19 @@ test("a lease that is not renewed expires although the leader changes more often
   }
   ok(node.durable.member.status.term > firstTerm);
   equal(await node.client().call("GET", "leased"), gone);
+});
+
+test("a leader that has lost its quorum expires no lease before it steps down", async (t) => {
+  const cluster = await ClusterRun.start(ids, {}, patientRaft);
+  t.after(() => cluster.close());
+  const leaderId = await cluster.leader();
+  const leader = cluster.nodes.get(leaderId)!;
+  const shortTtlMs = 1_000;
+  const lease = await grant(leader, shortTtlMs);
+  cluster.loses = () => true;
+  await until(() => !leader.durable.member.leads);
+  // With only one follower, a former leader that has appended an entry is the only possible winner.
+  const absent = ids.find((id) => id !== leaderId)!;
+  cluster.loses = ({ from, to }) => from === absent || to === absent;
+  await expectRenewal(cluster.nodes.get(await cluster.leader())!, lease, shortTtlMs);
 });

@@ -53,11 +53,12 @@ export class Outages {
 
   /** Records that the cluster has a leader, if it does. Called at each tick. */
   observe(timeMs: number): void {
-    const { time, consensus, progress, log } = this.#parts;
+    const { engine, time, consensus, progress, log } = this.#parts;
     // A term counts only once the entry after its no-op, which is the extension, is applied. If the leader
     // fails before it has replicated that entry, its successor must compensate for the earlier outage too.
     if (consensus.leaderId === undefined || log.termOf(progress.applied.index - 1) !== consensus.term) return;
-    this.#servedUntilMs = consensus.leads ? timeMs : time.knownMs;
+    if (!consensus.leads) this.#servedUntilMs = time.knownMs;
+    else this.#servedUntilMs = hasLeases(engine) ? timeMs - consensus.roster.quorumSilentMs : timeMs;
   }
 
   /**
@@ -67,7 +68,12 @@ export class Outages {
   compensate(timeMs: number): Refusal | undefined {
     const { engine, consensus } = this.#parts;
     const { term, pauses } = consensus;
-    if (this.#compensatedTerm === term || !consensus.leads) return undefined;
+    if (!consensus.leads) return undefined;
+    // An outage begins before the leader steps down. An entry from that time could be committed after it.
+    if (this.#compensatedTerm === term)
+      return engine.leases.earliest <= timeMs && consensus.roster.quorumSilentMs > 0
+        ? "notLeader"
+        : undefined;
     if (this.isTakingOver) return "notLeader";
     if (hasLeases(engine) && engine.version >= introducedIn.leasesSurviveOutages) {
       const outageMs = Math.max(0, timeMs - Math.max(engine.now, this.#servedUntilMs ?? 0));

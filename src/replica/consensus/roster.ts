@@ -89,6 +89,18 @@ export class Roster {
     return this.#activeVoters.length + (isVoterIn(this.#node.configuration, this.#config.id) ? 1 : 0);
   }
 
+  /** How long this leader has not heard from a majority of the voters; 0 for up to three heartbeat intervals. */
+  get quorumSilentMs(): number {
+    const silences = this.#node.configuration.members
+      .filter(({ isVoter }) => isVoter)
+      .map(({ id }) =>
+        id === this.#config.id ? 0 : this.nowMs - (this.#lastContactMs.get(id) ?? this.nowMs),
+      )
+      .sort((a, b) => a - b);
+    const silentMs = silences[silences.length >> 1] ?? 0;
+    return silentMs > 3 * this.#config.heartbeatTicks * tickMs ? silentMs : 0;
+  }
+
   /** The other voters that have replied to this leader within the shortest election timeout. */
   get #activeVoters(): NodeStatus["peers"][number][] {
     const { configuration, peers } = this.#node.status();
