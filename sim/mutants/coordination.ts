@@ -109,7 +109,8 @@ export const coordination: readonly Mutant[] = [
     bug: "The time without a leader counts toward the TTL of leases.",
     rule: "An outage ends no lease whose holder renews it as soon as it can (docs/concepts/overview.md).",
     foundBy: ["simulator"],
-    run: { programs: 5 },
+    // The checker judges the time after an outage only in runs without clock faults.
+    run: { programs: 5, faults: ["crash", "partition"] },
     file: "replica/apply/outages.js",
     right: "hasLeases(engine) && engine.version",
     wrong: "false && engine.version",

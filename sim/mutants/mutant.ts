@@ -33,7 +33,7 @@ export interface Mutant extends Patch {
   readonly point?: number;
   readonly foundBy: readonly Finder[];
   /**
-   * The programs that runs need in order to reach the bug, if ordinary clients do not use the affected code.
+   * The programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
    */
-  readonly run?: Pick<RunOptions, "programs" | "applications">;
+  readonly run?: Pick<RunOptions, "programs" | "applications" | "faults">;
 }
