@@ -13,7 +13,7 @@ import { ResponseEncoder } from "./calls/answers.ts";
 import type { Call, CallHost, Method } from "./calls/call.ts";
 import { Client } from "./calls/client.ts";
 import type { CallCredentials } from "./calls/credentials.ts";
-import { Deadlines } from "./calls/deadlines.ts";
+import { CallDeadlines } from "./calls/deadlines.ts";
 import type { Store } from "./calls/lane.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
 import { FirstRanges } from "./first-ranges.ts";
@@ -60,7 +60,7 @@ export class EtcdServer implements CallHost {
   readonly answers: ResponseEncoder = new ResponseEncoder();
   readonly clock: Clock;
   readonly longCalls: Set<Call> = new Set();
-  readonly deadlines: Deadlines;
+  readonly deadlines: CallDeadlines;
   readonly stats: EtcdStats = new EtcdStats();
   /**
    * The address that etcd clients use to reach this node. Undefined before `listen`, or if it is a wildcard
@@ -97,7 +97,7 @@ export class EtcdServer implements CallHost {
     this.#server = server;
     this.clock = server.clock;
     server.stats.etcd = this.stats;
-    this.deadlines = new Deadlines(server.clock);
+    this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
     const { replica, admission, pause } = server;

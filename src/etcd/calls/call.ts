@@ -3,7 +3,7 @@ import type { MessageName } from "../messages/schema.ts";
 import type { ResponseEncoder } from "./answers.ts";
 import type { Client } from "./client.ts";
 import type { CallCredentials } from "./credentials.ts";
-import type { Deadlines } from "./deadlines.ts";
+import type { CallDeadlines } from "./deadlines.ts";
 import type { ReplyReceiver } from "./lane.ts";
 import type { EtcdError } from "./status.ts";
 
@@ -39,7 +39,7 @@ export interface CallHost {
   readonly answers: ResponseEncoder;
   /** The open streaming and blocking calls. The node ends them at shutdown. */
   readonly longCalls: Set<Call>;
-  readonly deadlines: Deadlines;
+  readonly deadlines: CallDeadlines;
   /**
    * Returns the method named by `pass.path`, and stores the caller's permissions in `pass.permissions`. Throws
    * EtcdError if the method is unknown or not allowed.

@@ -3,9 +3,9 @@ import { codes, EtcdError } from "./status.ts";
 
 /** A call that can have a deadline. */
 export interface Expiring {
-  /** The call's position in `Deadlines`, or -1 if it has no deadline. Only `Deadlines` changes it. */
+  /** The call's position in `CallDeadlines`, or -1 if it has no deadline. Only `CallDeadlines` changes it. */
   deadlineSlot: number;
-  /** Ends the call, which must then remove itself from `Deadlines`. */
+  /** Ends the call, which must then remove itself from `CallDeadlines`. */
   refused(error: EtcdError): void;
 }
 
@@ -14,7 +14,7 @@ export interface Expiring {
  * almost every call finishes long before it. So adding and removing take constant time, and all calls share
  * one timer.
  */
-export class Deadlines {
+export class CallDeadlines {
   readonly #clock: Clock;
   readonly #calls: Expiring[] = [];
   /** The deadline of each element of `#calls`, in monotonic ms. */
