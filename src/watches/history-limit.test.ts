@@ -71,3 +71,26 @@ test("writes to one database do not shorten the history of the etcd database or 
   assert.ok(reader.firstKnown(0) > 1 && reader.bytesOf(0) > 0.6 * bytesMax);
   assert.equal(stateHash(loadedCopy(engine)), stateHash(engine));
 });
+
+test("a revision that exceeds the size limit is kept for a minute, unless maxmemory limits the history", () => {
+  const bounds = { bytesMax: 1_000_000, msMax: 0 };
+  for (const valueBytes of [10_000, 100_000]) {
+    const client = newestClient();
+    const keys = Array.from({ length: 2_000_000 / valueBytes }, (_, i) => `k${i}`);
+    for (const key of keys) client.run("SET", key, Buffer.alloc(valueBytes));
+    client.run("ETCD", "KEEP", "");
+    client.run("DEL", ...keys);
+    const reader = new ChangeReader(client.engine);
+    const isDiscarded = (countedBytesMax: number): boolean =>
+      overdueChanges(reader, { ...bounds, countedBytesMax }).some(
+        ({ revision }) => revision === reader.revision,
+      );
+    assert.equal(isDiscarded(bounds.bytesMax), false);
+    assert.equal(isDiscarded(bounds.bytesMax / 2), true);
+    for (const stepMs of [1_000, 60_000]) {
+      client.now += stepMs;
+      client.run("DBSIZE");
+    }
+    assert.equal(isDiscarded(bounds.bytesMax), true);
+  }
+});
