@@ -9,7 +9,8 @@ const key = Buffer.from("a");
 
 test("a starting member answers probes and delays calls; without a quorum it serves local reads", async () => {
   await using cluster = new Cluster(ids);
-  const options = ["--cluster", cluster.list, "--write-timeout", "120000"];
+  // Writes wait four election timeouts for a leader, which must cover the start of a busy cluster.
+  const options = ["--cluster", cluster.list, "--write-timeout", "120000", "--election-timeout", "3000"];
   const start = (id: string) => cluster.start(id, ...options, "--etcd-listen", endpoint(cluster, id));
   const url = `http://${endpoint(cluster, "n1")}`;
   const statusOf = (path: string): Promise<number> =>
@@ -35,9 +36,9 @@ test("a starting member answers probes and delays calls; without a quorum it ser
   await cluster.stop("n3");
   const status = () => client.call("Maintenance/Status", ["Nothing", {}], "StatusResponse");
   await until(async () => (await status()).leader === 0n, 50);
-  const hopeless = client.call("KV/Put", ["PutRequest", { key }], "PutResponse");
+  const hopeless = rejects(client.call("KV/Put", ["PutRequest", { key }], "PutResponse"), { code: 14 });
   await status();
-  await Promise.all([rejects(hopeless, { code: 14 }), cluster.stop("n1")]);
+  await Promise.all([hopeless, cluster.stop("n1")]);
   start("n1");
   await until(async () => (await statusOf("/livez")) === 200, 50);
   await using alone = await GrpcClient.connect(etcdPort, cluster.hostOf("n1"));
