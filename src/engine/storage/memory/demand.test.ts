@@ -172,6 +172,7 @@ test("every write either declares a memory demand or is known to add nothing", (
     "etcd|deleterange",
     "etcd|leaserevoke",
     "etcd|raise",
+    "etcd|stophistory",
     "etcd|txndelete",
     "flushall",
     "flushdb",
