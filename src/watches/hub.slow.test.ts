@@ -261,3 +261,23 @@ test("overwriting a value that is too large for the history ends only watches th
     [{ reason: "compacted", next, oldest: next + 1 }, ["k1"]],
   );
 });
+
+test("watches that resume before a large revision read it once each", () => {
+  const turnsFor = (count: number): number => {
+    const { client, hub, clock } = new Setting();
+    client.run("ETCD", "KEEP", "");
+    const next = client.engine.revision + 1;
+    client.run("EVAL", "for i = 1, 150000 do redis.call('set', 'k' .. i, 'v') end", 0);
+    client.run("SET", "z", "v");
+    const followers = Array.from({ length: count }, (_, i) => {
+      const follower = new Follower({ db: 0, from: Buffer.from(`y${i}`), to: Buffer.from("zz") }, new Map());
+      hub.watch(follower.range, next, follower);
+      return follower;
+    });
+    clock.run(() => false);
+    for (const { keys } of followers) assert.deepEqual([...keys.keys()], ["z"]);
+    return clock.turns;
+  };
+  const [one, eight] = [turnsFor(1), turnsFor(8)];
+  assert.ok(eight <= 16 * one, `${eight} iterations, and ${one} for one watch`);
+});

@@ -124,6 +124,8 @@ class Feed {
   #extraMatches = 0;
   /** The lagging group that is reading a large revision. Others wait for it, which bounds the memory. */
   #collecting: Group | undefined;
+  /** The large revisions that groups have reached since `#collecting` began. They are not read again until it ends. */
+  readonly #awaited = new Set<number>();
 
   constructor(db: number, parts: HubParts) {
     this.#db = db;
@@ -227,6 +229,8 @@ class Feed {
     }
     // The watch starts at a future revision, so there is nothing to deliver yet.
     if (group.next > this.#next) return 0;
+    if (this.#collecting === undefined) this.#awaited.clear();
+    else if (this.#collecting !== group && this.#awaited.has(group.next)) return 0;
     this.#lagging.delete(name);
     let scanned = 0;
     if (group.next < this.#next) {
@@ -240,6 +244,7 @@ class Feed {
         group.offset,
       );
       scanned = passed;
+      if (offset !== undefined) this.#awaited.add(next);
       if (offset !== undefined && next < this.#next && (this.#collecting ?? group) === group) {
         this.#collecting = group;
         group.offset = offset;
