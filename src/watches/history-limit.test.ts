@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EngineClient, newestClient } from "../../test/support/engine/harness.ts";
+import {
+  argumentsOf as commandArguments,
+  commandOf,
+  EngineClient,
+  newestClient,
+} from "../../test/support/engine/harness.ts";
 import { loadedCopy } from "../../test/support/engine/snapshot-chunks.ts";
+import { limits } from "../base/limits.ts";
 import { SnapshotImage } from "../engine/snapshot/image.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
+import { ReplyWriter } from "../protocol/reply-writer.ts";
 import { argumentsOf, overdueChanges } from "./history-limit.ts";
 
 function clientWithHistory(): EngineClient {
@@ -93,4 +100,21 @@ test("a revision that exceeds the size limit is kept for a minute, unless maxmem
     }
     assert.equal(isDiscarded(bounds.bytesMax), true);
   }
+});
+
+test("one log entry copies a bounded amount to the history, and undone writes do not count toward it", () => {
+  const { engine } = clientWithHistory();
+  const setBit = (bit: number): void => {
+    const words = ["SETBIT", "bitmap", bit, 1];
+    engine.executor.execute(commandOf(words), commandArguments(words), 0, new ReplyWriter());
+  };
+  const failingEdit = (): void => {
+    setBit(0);
+    throw new Error("rolled back");
+  };
+  setBit(16_000_000);
+  for (let i = 0; i < 5; i++) assert.throws(() => engine.atomically(failingEdit), /rolled back/);
+  for (let bit = 1; bit < 50; bit++) setBit(bit);
+  const share = engine.history.bytes / limits.historyEntryBytesMax;
+  assert.ok(share > 1 && share < 1.1, `the history has ${share} of the limit`);
 });

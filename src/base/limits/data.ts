@@ -102,6 +102,12 @@ export const dataLimits = {
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**
+   * Bytes of overwritten values that one log entry copies to the history. Further values of Redis clients are
+   * omitted unless they are small. Compaction needs an entry of its own, and a pipeline of SETBIT would copy
+   * gigabytes before that. It decides the result of log entries.
+   */
+  historyEntryBytesMax: 67_108_864, // 64 MiB
+  /**
    * Maximum size of a collection that is stored inline in its key's record. A larger one is converted to a
    * tree. Redis also uses linear search up to this size.
    */

@@ -276,6 +276,7 @@ export class State {
     context.estimate = context.now;
     context.revision = this.revision + 1;
     this.#scriptsRun = 0;
+    this.history.beginEntry();
     const removed = this.isDue(context.now) ? this.expiry.remove(limit) : 0;
     if (removed > 0) this.revision++;
     if (this.changes.isHeard) this.changes.flush(this.revision);

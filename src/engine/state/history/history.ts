@@ -3,7 +3,7 @@ import { type Spend, uncounted } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
-import { isCollection, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
+import { isCollection, isEtcdKey, keyLength, modifiedOf, valueLength } from "../../storage/memory/record.ts";
 import { readKeyOf } from "../../storage/memory/record-key.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { introducedIn } from "../../version.ts";
@@ -50,6 +50,9 @@ export class History {
   /** The number of recorded changes for which `maintain` has not yet freed compacted ones. */
   #backlog = 0;
   #bytesUntilGrowth = growthBytes;
+  /** The bytes of values that the current log entry has saved, and the part of them that `undo` would remove. */
+  #entryBytes = 0;
+  #undoableBytes = 0;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -164,6 +167,11 @@ export class History {
     }
   }
 
+  /** Must be called before each log entry is applied. */
+  beginEntry(): void {
+    this.#entryBytes = 0;
+  }
+
   /** Records the creation of a key. */
   creates({ arena, db }: Keyspace, handle: number): void {
     this.of(db).create(this.#context.revision, readKeyOf(arena, handle, key));
@@ -207,10 +215,21 @@ export class History {
       before.value.to = before.value.from;
       if (this.#parts.version >= introducedIn.historyJournal) before.isValueOmitted = true;
       else this.forget(db, revision);
+    } else if (this.#entryBytes > limits.historyEntryBytesMax && this.#mayOmit(keyspace, handle)) {
+      before.value.to = before.value.from;
+      before.isValueOmitted = true;
     }
+    this.#entryBytes += before.value.length;
+    if (this.#context.isUndoable) this.#undoableBytes += before.value.length;
     const { length } = before;
     before.write(this.of(db).append(revision, isRemoval, readKeyOf(arena, handle, key), length));
     this.#recorded(key.length + length);
+  }
+
+  /** Whether a value is omitted once its log entry has saved too much. etcd clients need all of theirs. */
+  #mayOmit({ arena }: Keyspace, handle: number): boolean {
+    const isLarge = before.value.length > smallValueBytesMax;
+    return isLarge && this.#parts.version >= introducedIn.historyJournal && !isEtcdKey(arena, handle);
   }
 
   #recorded(bytes: number): void {
@@ -260,11 +279,14 @@ export class History {
 
   /** Commits the running transaction. */
   commit(): void {
+    this.#undoableBytes = 0;
     for (const each of this.#used) each.commit();
   }
 
   /** Removes the changes of the running transaction. */
   undo(): void {
+    this.#entryBytes -= this.#undoableBytes;
+    this.#undoableBytes = 0;
     for (const each of this.#used) each.undo();
   }
 
@@ -294,6 +316,8 @@ const clearedBytesMax = 16_777_216;
 const freedPerStep = 32;
 /** Limits the work of one `maintain` after a large write to about 5 ms. */
 const backlogPerStep = 2_000;
+/** Values up to this size are always saved, since they are at most some dozen times larger than a command. */
+const smallValueBytesMax = 1_024;
 /** The growth in bytes after which the size limit is checked again. */
 const growthBytes = 65_536;
 const allDatabases: number = (1 << limits.databases) - 1;
