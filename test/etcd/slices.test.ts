@@ -89,6 +89,27 @@ test("a range that cannot use the history starts again until it sees a single re
   }
 });
 
+test("writes to another database do not restart a descending range", () => {
+  using _ = lowerLimits(small);
+  const c = filled();
+  const request = encoded("RangeRequest", { ...prefix, sort_order: 2 });
+  const slicesWith = (write: () => void): number => {
+    let slices = 0;
+    const reply = execute(c, "RANGE", request, () => {
+      slices++;
+      write();
+    });
+    assert.equal(rangeIn(reply).kvs.length, count);
+    return slices;
+  };
+  c.db = 1;
+  slicesWith(() => {});
+  assert.equal(
+    slicesWith(() => c.run("INCR", "visits")),
+    slicesWith(() => {}),
+  );
+});
+
 test("a range fails if its revision is compacted or the data is replaced between its slices", () => {
   using _ = lowerLimits(small);
   const c = filled();

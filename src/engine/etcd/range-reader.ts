@@ -56,7 +56,8 @@ export class RangeReader {
       rest = undefined;
       const keyspace = state.etcdKeyspace;
       const revision = this.#pastRevision();
-      if (revision === 0) forEachKey(keyspace, part, isReversed, visitUntilSpent, spend);
+      if (revision === 0 || (isReversed && !state.history.hasChangesAfter(keyspace.db, revision)))
+        forEachKey(keyspace, part, isReversed, visitUntilSpent, spend);
       else if (isReversed) throw new ReadOvertaken();
       else forEachKeyAt(keyspace, state.history, part, revision, visitUntilSpent, spend);
       if (rest === undefined) return;

@@ -253,6 +253,12 @@ export class History {
     return journal === undefined ? 0 : journal.tail - journal.head;
   }
 
+  /** Whether a key of a database has changed after `revision`, which must not be older than `oldest`. */
+  hasChangesAfter(db: number, revision: number): boolean {
+    const { journal } = this.of(db);
+    return journal.seek(revision + 1) < journal.tail;
+  }
+
   /** The revision at the quantile `share` (0 to 1) of the bytes in a database's journal; 0 if it is empty. */
   revisionOfShare(db: number, share: number): number {
     if (this.countChanges(db) === 0) return 0;
