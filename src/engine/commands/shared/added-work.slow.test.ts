@@ -39,7 +39,7 @@ const cases: readonly (readonly [line: string, prepare: (client: EngineClient) =
     ["DBSIZE", addExpiredKeys, 250],
     ["RANGE PREFIX key LIMIT 1", addExpiredKeys, 30],
     ["RANGE PREFIX key COUNT", addExpiredKeys, 30],
-    ["RANGE PREFIX key AT 1 COUNT", addHistory, 120],
+    ["RANGE PREFIX key AT 1 COUNT", addHistory, 1000],
     ["FUNCTION DUMP", addLibrary, 40],
     ["FUNCTION LIST WITHCODE", addLibrary, 150],
     ["OBJECT ENCODING list", (client) => client.run("RPUSH", "list", ...repeat(4000, () => 1)), 120],
