@@ -153,7 +153,9 @@ test("every command that may grow is refused, and no other", async () => {
   for (const { name, fullName, arity, denyOom, route, children, isInternal } of commands) {
     if (route === "local" || children.length > 0 || isInternal) continue;
     using client = await RawClient.connect(live.port);
-    const words = [...fullName.split("|"), ...Array<string>(10).fill("1")].slice(0, Math.abs(arity));
+    // Another etcd database would exempt the following etcd commands from maxmemory.
+    const filler = fullName === "etcd|database" ? "0" : "1";
+    const words = [...fullName.split("|"), ...Array<string>(10).fill(filler)].slice(0, Math.abs(arity));
     assert.equal((await client.call(...words)) === oom, denyOom, name);
   }
 });
