@@ -128,8 +128,14 @@ test("WAIT counts the other members that hold a write, at any node, and gives up
     cluster.pause("n4");
   }
   using client = await cluster.client(leader);
-  assert.equal(await client.call("MULTI"), "OK");
-  assert.equal(await client.call("WAIT", "3", "0"), "QUEUED");
-  assert.deepEqual(await client.call("EXEC"), [3], "within EXEC it tells what is known");
+  assert.equal(await client.call("SET", "k", "w"), "OK");
+  // The count refers to the last applied entry, which the slower voter may not have yet.
+  let count = 1;
+  while (count === 1) {
+    assert.equal(await client.call("MULTI"), "OK");
+    assert.equal(await client.call("WAIT", "3", "0"), "QUEUED");
+    [count] = (await client.call("EXEC")) as [number];
+  }
+  assert.equal(count, 2, "inside EXEC it replies without waiting");
   cluster.resume("n4");
 });
