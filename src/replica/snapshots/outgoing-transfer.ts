@@ -12,7 +12,7 @@ import { SendWindow } from "./send-window.ts";
  * How a transfer ended. "rejected" means that the receiver failed after all bytes were sent, so the file may
  * be damaged.
  */
-export type TransferResult = "done" | "abandoned" | "rejected" | { readonly readError: unknown };
+export type TransferResult = "done" | "abandoned" | "replaced" | "rejected" | { readonly readError: unknown };
 
 export interface OutgoingTransferParts {
   readonly install: InstallSnapshot;

@@ -34,7 +34,8 @@ const burstMs = 10;
 /**
  * Sends snapshots to lagging members. All transfers share one memory budget and one rate limit, which leaves
  * network and disk bandwidth for writes. A snapshot that cannot be read or verified is marked as damaged, so
- * that it is replaced. `onEnd` is called once for each `send`, with its result.
+ * that it is replaced. `onEnd` reports the result of each `send`, unless another one to the same member follows
+ * before it ends.
  */
 export class SnapshotSender {
   readonly #parts: SnapshotSenderParts;
@@ -57,7 +58,7 @@ export class SnapshotSender {
     const { to } = install;
     const meta = store.all.find(({ index }) => index === install.snapshot.index);
     assert(meta !== undefined, "the core speaks of the newest snapshot, which is there");
-    this.#transfers.get(to)?.end("abandoned");
+    this.#transfers.get(to)?.end("replaced");
     if (this.#suspects.has(meta) || store.isDamaged(meta)) {
       // The Raft core retries after the member's next heartbeat reply.
       this.#onEnd(to, false);
@@ -121,6 +122,8 @@ export class SnapshotSender {
 
   #ended(to: NodeId, meta: SnapshotMeta, result: TransferResult): void {
     this.#transfers.delete(to);
+    // The Raft core would take this report for the failure of the new transfer, and replace that one too.
+    if (result === "replaced") return;
     if (result === "rejected") void this.#verify(to, meta);
     else if (typeof result === "object") this.#unreadable(to, meta, result.readError);
     this.#onEnd(to, result === "done");
