@@ -28,7 +28,9 @@ export class FirstRanges {
       answer: (call, bytes, from, to) => {
         const request = Buffer.from(bytes.subarray(from, to));
         if (request.equals(healthCheck)) return method.answer!(call, bytes, from, to);
+        call.client.memory.add(request.length);
         this.#held.push(() => {
+          call.client.memory.subtract(request.length);
           if (call.isOver) return;
           try {
             method.answer!(call, request, 0, request.length);

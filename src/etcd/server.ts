@@ -100,8 +100,8 @@ export class EtcdServer implements CallHost {
     this.deadlines = new CallDeadlines(server.clock);
     this.#guard = new PortGuard(server);
     this.#gate = new StartupGate(server, () => this.#poll());
-    const { replica, admission, pause } = server;
-    this.#store = { replica, admission, pause, gate: this.#gate };
+    const { replica, admission, pause, clientMemory, parts } = server;
+    this.#store = { replica, admission, pause, clientMemory, parts, gate: this.#gate };
     this.#ownClient = new Client(this.#store, this.#outputPool);
     const watches = new DatabaseWatches(server);
     this.#services = new Services({

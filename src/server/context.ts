@@ -24,6 +24,7 @@ import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { Evictor } from "./memory/evictor.ts";
+import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
@@ -102,7 +103,7 @@ export interface ServerContext {
   readonly pause: Pause;
   readonly messages: PubSubHub;
   readonly tracking: Tracking;
-  readonly clientMemory: { readonly bytes: number };
+  readonly clientMemory: ClientMemory;
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */

@@ -6,6 +6,7 @@ import type { OutputPool } from "../../protocol/reply-writer.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { type ReplyReceiver, RequestLane, type Store } from "./lane.ts";
+import { RequestMemory } from "./request-memory.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
@@ -57,6 +58,7 @@ export class Client {
   verifiedUsers: unknown;
   /** Bytes of partially received requests. */
   partBytes = 0;
+  readonly memory: RequestMemory;
   readonly #writes: RequestLane;
   /** The queue for lease keep-alives, which must not wait behind writes delayed by CLIENT PAUSE. */
   readonly #keepAlives: RequestLane;
@@ -65,10 +67,11 @@ export class Client {
 
   constructor(store: Store, pool: OutputPool, stream?: Stream) {
     this.stream = stream;
-    this.#writes = new RequestLane(store, "linearizable", pool);
-    this.#keepAlives = new RequestLane(store, "linearizable", pool);
-    this.#reads = new RequestLane(store, "linearizable", pool);
-    this.#staleReads = new RequestLane(store, "stale", pool);
+    this.memory = new RequestMemory(store, stream);
+    this.#writes = new RequestLane(store, "linearizable", pool, this.memory);
+    this.#keepAlives = new RequestLane(store, "linearizable", pool, this.memory);
+    this.#reads = new RequestLane(store, "linearizable", pool, this.memory);
+    this.#staleReads = new RequestLane(store, "stale", pool, this.memory);
   }
 
   /**
@@ -116,6 +119,7 @@ export class Client {
 
   /** Called when the client has disconnected. */
   close(): void {
+    this.memory.close();
     for (const lane of [this.#writes, this.#keepAlives, this.#reads, this.#staleReads]) lane.close();
   }
 }

@@ -11,6 +11,7 @@ import { MemoryReplica } from "../../replica/memory.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import { StartupGate } from "../startup.ts";
 import { RequestLane } from "./lane.ts";
+import { RequestMemory } from "./request-memory.ts";
 
 /** Two lanes of a cache. `submitted` collects views of the bodies that reach the replica, and `copies` their text at that time. */
 function setUp() {
@@ -28,7 +29,7 @@ function setUp() {
     return LATER;
   };
   const store = Object.assign(server, { gate: new StartupGate(server, () => {}) });
-  const newLane = () => new RequestLane(store, "linearizable", server.outputPool);
+  const newLane = () => new RequestLane(store, "linearizable", server.outputPool, new RequestMemory(server));
   return { clock, server, submitted, copies, first: newLane(), second: newLane() };
 }
 

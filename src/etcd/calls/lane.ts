@@ -9,6 +9,7 @@ import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../rep
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { StartupGate } from "../startup.ts";
+import type { RequestMemory } from "./request-memory.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
@@ -37,7 +38,7 @@ class LaneWriter extends ReplyWriter {
 }
 
 /** The parts of the node that handle requests. */
-export type Store = Pick<ServerContext, "replica" | "admission" | "pause"> & {
+export type Store = Pick<ServerContext, "replica" | "admission" | "pause" | "clientMemory" | "parts"> & {
   readonly gate: Pick<StartupGate, "isOpen" | "whenOpen" | "cancel">;
 };
 
@@ -62,6 +63,7 @@ export class RequestLane implements Origin {
   readonly out: ReplyWriter;
   isGone = false;
   readonly #store: Store;
+  readonly #memory: RequestMemory;
   readonly #request: Request;
   readonly #inFlight = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<QueuedRequest>();
@@ -72,8 +74,9 @@ export class RequestLane implements Origin {
   /** Whether the replica has asked for the first queued request to be submitted again. */
   #isRetrying = false;
 
-  constructor(store: Store, readMode: ReadMode, pool: OutputPool) {
+  constructor(store: Store, readMode: ReadMode, pool: OutputPool, memory: RequestMemory) {
     this.#store = store;
+    this.#memory = memory;
     this.out = new LaneWriter(pool);
     this.#request = {
       command: undefined as unknown as Command,
@@ -96,6 +99,7 @@ export class RequestLane implements Origin {
       }
       this.#held.push({ command, body: Buffer.from(bytes.subarray(from, to)), receiver });
       this.#heldBytes += to - from + heldOverhead;
+      this.#memory.add(to - from + heldOverhead);
     }
   }
 
@@ -126,6 +130,7 @@ export class RequestLane implements Origin {
       if (isWanted && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
       this.#held.shift();
       this.#heldBytes -= body.length + heldOverhead;
+      this.#memory.subtract(body.length + heldOverhead);
     }
   }
 

@@ -98,8 +98,10 @@ export class Gateway {
     let bytes = 0;
     request.on("data", (part: Buffer) => {
       bytes += part.length;
-      if (bytes <= bytesMax) body.add(part);
-      else if (!response.headersSent) {
+      if (bytes <= bytesMax) {
+        body.add(part);
+        client.memory.add(part.length);
+      } else if (!response.headersSent) {
         response.setHeader("connection", "close");
         sendPlainText(response, 413, "Request Entity Too Large");
       }
@@ -110,6 +112,7 @@ export class Gateway {
     };
     response.on("close", abandoned);
     request.on("end", () => {
+      client.memory.subtract(body.length);
       if (response.headersSent || response.destroyed) return;
       response.off("close", abandoned);
       const call = new JsonCall(client, credentials, response, method, this.#host);

@@ -22,6 +22,7 @@ export class Parts {
     this.#collected.add(bytes, from, to);
     this.bytes += to - from;
     this.#client.partBytes += to - from;
+    this.#client.memory.add(to - from);
     const { partBytes, isUnauthenticated } = this.#client;
     return partBytes <= (isUnauthenticated ? limits.unauthenticatedRequestBytesMax : limits.etcdPartBytesMax);
   }
@@ -34,7 +35,9 @@ export class Parts {
   }
 
   drop(): void {
+    if (this.bytes === 0) return;
     this.#client.partBytes -= this.bytes;
+    this.#client.memory.subtract(this.bytes);
     this.bytes = 0;
     this.#collected = undefined;
   }

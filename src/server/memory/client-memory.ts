@@ -1,6 +1,21 @@
 import { assert } from "../../base/assert.ts";
-import type { Connection } from "../connection/connection.ts";
-import type { Server } from "../server.ts";
+import type { Settings } from "../../settings/settings.ts";
+
+/** A connection whose memory counts toward `maxmemory-clients`. */
+export interface CountedClient {
+  /** The memory that `ClientMemory` has counted for this client. */
+  countedBytes: number;
+  readonly isGone: boolean;
+  /** The state of a Redis client. */
+  readonly state?: { readonly noEvict: boolean };
+  /** Disconnects the client, and calls `ClientMemory.release`. */
+  cutOff(reason: string): void;
+}
+
+interface Server {
+  readonly settings: Pick<Settings, "clientBytesMax">;
+  readonly stats: { evictedClients: number };
+}
 
 /**
  * Tracks the memory of all clients: incomplete commands, queued transactions, watched keys and unread
@@ -15,25 +30,25 @@ export class ClientMemory {
   bytes = 0;
   readonly #server: Server;
   /** The clients whose memory is counted, on any port. */
-  readonly #clients = new Set<Connection>();
+  readonly #clients = new Set<CountedClient>();
 
   constructor(server: Server) {
     this.#server = server;
   }
 
   /** Sets the current memory use of `client`. */
-  count(client: Connection, bytes: number): void {
+  count(client: CountedClient, bytes: number): void {
     if (client.countedBytes === 0) this.#clients.add(client);
     this.bytes += bytes - client.countedBytes;
     client.countedBytes = bytes;
     if (this.bytes > this.#server.settings.clientBytesMax) this.enforce();
   }
 
-  /** Stops counting a client that has disconnected or is about to. */
-  release(client: Connection): void {
-    this.bytes -= client.countedBytes;
-    client.countedBytes = 0;
-    this.#clients.delete(client);
+  /** Stops counting some memory of a client, by default all of it. This never disconnects a client. */
+  release(client: CountedClient, bytes: number = client.countedBytes): void {
+    this.bytes -= bytes;
+    client.countedBytes -= bytes;
+    if (client.countedBytes === 0) this.#clients.delete(client);
     assert(this.#clients.size > 0 || this.bytes === 0, "all counted memory belongs to a client");
   }
 
@@ -55,8 +70,8 @@ export class ClientMemory {
    * Returns the client to disconnect: the one that uses the most memory. Clients with CLIENT NO-EVICT come
    * last.
    */
-  #largest(): Connection | undefined {
-    let found: Connection | undefined;
+  #largest(): CountedClient | undefined {
+    let found: CountedClient | undefined;
     for (const client of this.#clients) {
       if (!client.isGone && (found === undefined || comesBefore(client, found))) found = client;
     }
@@ -64,7 +79,8 @@ export class ClientMemory {
   }
 }
 
-function comesBefore(a: Connection, b: Connection): boolean {
-  if (a.state.noEvict !== b.state.noEvict) return b.state.noEvict;
+function comesBefore(a: CountedClient, b: CountedClient): boolean {
+  const isProtected = b.state?.noEvict === true;
+  if ((a.state?.noEvict === true) !== isProtected) return isProtected;
   return a.countedBytes > b.countedBytes;
 }
