@@ -401,6 +401,7 @@ export class Server implements ServerContext {
     this.watches.tick();
     this.tracking.tick();
     this.access.enforce();
+    this.budget.recentRevisions.sample(this.replica.store.revision, this.coarseMs);
     this.#history.trim();
     // After a pause, clients only seem idle: what they sent meanwhile has not been read yet.
     this.#hasSkippedTimeouts =

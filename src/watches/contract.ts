@@ -60,6 +60,8 @@ export interface Watcher {
    * with the same function share its results, which they receive in `ChangeBatch.earlierParts`.
    */
   readonly encodePart?: PartEncoder | undefined;
+  /** Whether the watcher does not use previous values, so that it can continue if they have been compacted. */
+  readonly ignoresPrevious?: boolean | undefined;
   ended(end: WatchEnd): void;
 }
 

@@ -12,7 +12,7 @@ import { SnapshotImage } from "../engine/snapshot/image.ts";
 import { stateHash } from "../engine/snapshot/state-hash.ts";
 import { ChangeReader } from "../engine/state/history/change-reader.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
-import { argumentsOf, overdueChanges } from "./history-limit.ts";
+import { argumentsOf, overdueChanges, RecentRevisions } from "./history-limit.ts";
 
 function clientWithHistory(): EngineClient {
   const client = newestClient();
@@ -43,7 +43,7 @@ test("edits of a large value do not push the changes of other keys out of the hi
     assert.equal(each.run("RANGE", "PREFIX", "a", "AT", revision), '["a", "old"]');
     assert.match(each.run("RANGE", "PREFIX", "b", "AT", revision), /^-COMPACTED a value at revision/);
     const { changes } = new ChangeReader(each.engine).read(0, revision + 1, 100, () => true);
-    const isOmitted = changes.map(({ isValueOmitted }) => isValueOmitted);
+    const isOmitted = changes.map((change) => change.isValueOmitted && change.isPreviousOmitted);
     assert.deepEqual([isOmitted[0], isOmitted[1], isOmitted.at(-1)], [false, true, false]);
   }
   client.run("KVORUM", "FORGET", engine.revision - 1);
@@ -88,16 +88,16 @@ test("a revision that exceeds the size limit is kept for a minute, unless maxmem
     client.run("ETCD", "KEEP", "");
     client.run("DEL", ...keys);
     const reader = new ChangeReader(client.engine);
+    const recent = new RecentRevisions();
+    recent.sample(reader.revision, 0);
+    recent.sample(reader.revision, 59_000);
     const isDiscarded = (countedBytesMax: number): boolean =>
-      overdueChanges(reader, { ...bounds, countedBytesMax }).some(
+      overdueChanges(reader, { ...bounds, countedBytesMax, recentAfter: recent.after }).some(
         ({ revision }) => revision === reader.revision,
       );
     assert.equal(isDiscarded(bounds.bytesMax), false);
     assert.equal(isDiscarded(bounds.bytesMax / 2), true);
-    for (const stepMs of [1_000, 60_000]) {
-      client.now += stepMs;
-      client.run("DBSIZE");
-    }
+    recent.sample(reader.revision, 61_000);
     assert.equal(isDiscarded(bounds.bytesMax), true);
   }
 });

@@ -1,3 +1,4 @@
+import { Fifo } from "../base/fifo.ts";
 import { limits } from "../base/limits.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
 
@@ -8,6 +9,27 @@ export interface HistoryLimits {
   readonly countedBytesMax?: number;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
+  /** Later revisions are recent, and are kept even if they exceed the size limit. See `RecentRevisions`. */
+  readonly recentAfter?: number;
+}
+
+/**
+ * Tracks which revisions were written in the last `limits.largeRevisionKeptMs`. It uses the local clock,
+ * because cluster time does not advance without writes.
+ */
+export class RecentRevisions {
+  /** The latest revision that is no longer recent. */
+  after = 0;
+  readonly #samples = new Fifo<{ readonly revision: number; readonly atMs: number }>();
+  #latest = 0;
+
+  /** Records the current revision. Call it periodically. */
+  sample(revision: number, nowMs: number): void {
+    if (revision !== this.#latest) this.#samples.push({ revision, atMs: nowMs });
+    this.#latest = revision;
+    while (nowMs - (this.#samples.peek()?.atMs ?? nowMs) > limits.largeRevisionKeptMs)
+      this.after = this.#samples.shift()!.revision;
+  }
 }
 
 /**
@@ -33,7 +55,7 @@ export function argumentsOf({ revision, isOfValues }: Compaction): string[] {
  */
 export function overdueChanges(
   changes: ChangeReader,
-  { bytesMax, countedBytesMax = bytesMax, msMax }: HistoryLimits,
+  { bytesMax, countedBytesMax = bytesMax, msMax, recentAfter = 0 }: HistoryLimits,
 ): Compaction[] {
   if (changes.bytes === 0) return [];
   const old = msMax === 0 ? 0 : changes.revisionBefore(msMax) - 1;
@@ -44,7 +66,7 @@ export function overdueChanges(
     // watches can read it, unless it takes memory that writes are waiting for.
     const maySpare = countedBytesMax >= bytesMax || (db !== 0 && db === changes.etcdDatabase);
     const sparing = (boundary: number): number =>
-      maySpare && boundary > changes.revisionBefore(limits.largeRevisionKeptMs) ? boundary - 1 : boundary;
+      maySpare && boundary > recentAfter ? boundary - 1 : boundary;
     const excessBytes = bytes > allowedBytes ? bytes - keptShare * allowedBytes : 0;
     const ofValues = excessBytes > 0 ? changes.revisionOfLargeValues(db, excessBytes) : 0;
     if (ofValues > 0 && sparing(ofValues) >= changes.revisionOfLargeValues(db, 1))

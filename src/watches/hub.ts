@@ -310,6 +310,10 @@ class ActiveWatch implements Watch {
     return this.#watcher.encodePart;
   }
 
+  get ignoresPrevious(): boolean {
+    return this.#watcher.ignoresPrevious === true;
+  }
+
   get upTo(): number {
     return this.next - 1;
   }

@@ -5,6 +5,7 @@ import { batchOf, LargeRevision } from "./large-revision.ts";
 /** A watch, as its group sees it. */
 interface Member {
   readonly encodePart: PartEncoder | undefined;
+  readonly ignoresPrevious: boolean;
   /** Delivers a batch. Returns false if the watch leaves the group. */
   take(batch: ChangeBatch, next: number): boolean;
   end(why: WatchEnd): void;
@@ -37,9 +38,9 @@ export class WatchGroup<Watch extends Member> {
     if (changes.length === 0) return;
     this.#large ??= new LargeRevision([...this.watches].map(({ encodePart }) => encodePart));
     this.#large.add(changes);
-    const isOmitted = changes.some(({ isValueOmitted }) => isValueOmitted);
+    for (let gap = this.#firstGap(changes); gap !== undefined; gap = this.#firstGap(changes)) this.#endAt(gap);
     for (const watch of [...this.watches])
-      if (isOmitted || this.#large.isTooLarge(watch.encodePart)) watch.end(unavailable(revision));
+      if (this.#large.isTooLarge(watch.encodePart)) watch.end(unavailable(revision));
   }
 
   /** Delivers changes to all watches in the group. Those that apply backpressure are removed from it. */
@@ -48,9 +49,12 @@ export class WatchGroup<Watch extends Member> {
       this.#deliverLarge(this.#large, changes, next);
       return;
     }
-    const omitted = changes.find(({ isValueOmitted }) => isValueOmitted);
-    if (omitted !== undefined) {
-      this.#endAt(omitted.revision, changes);
+    const gap = this.#firstGap(changes);
+    if (gap !== undefined) {
+      const start = changes.findIndex(({ revision }) => revision === gap.revision);
+      this.deliver(changes.slice(0, start), gap.revision);
+      this.#endAt(gap);
+      this.deliver(changes.slice(start), next);
       return;
     }
     this.next = next;
@@ -68,11 +72,18 @@ export class WatchGroup<Watch extends Member> {
       if (!watch.take(watch.encodePart === undefined ? whole : encoded, next)) this.watches.delete(watch);
   }
 
-  /** Delivers the changes before a revision whose values the history lacks, and then ends the watches. */
-  #endAt(next: number, changes: readonly KeyChange[]): void {
-    const earlier = changes.filter(({ revision }) => revision < next);
-    this.deliver(earlier, next);
-    for (const watch of [...this.watches]) watch.end(unavailable(next));
+  /** Returns the first change that lacks a value which a watch of the group needs. */
+  #firstGap(changes: readonly KeyChange[]): KeyChange | undefined {
+    const first = changes.find(({ isValueOmitted, isPreviousOmitted }) => isValueOmitted || isPreviousOmitted);
+    if (first === undefined || this.watches.size === 0) return undefined;
+    for (const { ignoresPrevious } of this.watches) if (!ignoresPrevious) return first;
+    return changes.find(({ isValueOmitted }) => isValueOmitted);
+  }
+
+  /** Ends the watches that need a value which the change lacks. */
+  #endAt({ revision, isValueOmitted }: KeyChange): void {
+    for (const watch of [...this.watches])
+      if (isValueOmitted || !watch.ignoresPrevious) watch.end(unavailable(revision));
   }
 }
 

@@ -90,6 +90,7 @@ class DatabaseWatch implements Watch {
       changed: (batch) => this.#isCurrent && watcher.changed(batch),
       postpones: () => watcher.postpones?.() === true,
       encodePart: watcher.encodePart,
+      ignoresPrevious: watcher.ignoresPrevious,
       ended: (end) => {
         this.#open.delete(this);
         watcher.ended(end);

@@ -53,6 +53,10 @@ export class KeyWatch implements Watcher {
     for (const answer of this.deferredResponses.splice(0)) answer();
   }
 
+  get ignoresPrevious(): boolean {
+    return !this.eventOptions.wantsPrevious;
+  }
+
   get upTo(): number {
     return this.#isPaused ? 0 : (this.#watch?.upTo ?? 0);
   }

@@ -1,7 +1,7 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
-import { type Compaction, overdueChanges } from "../../watches/history-limit.ts";
+import { type Compaction, overdueChanges, RecentRevisions } from "../../watches/history-limit.ts";
 import type { Stats } from "../stats/stats.ts";
 
 /**
@@ -11,6 +11,7 @@ import type { Stats } from "../stats/stats.ts";
 export class MemoryBudget {
   /** Whether the node was started with --cache, in which case the limit applies only to the data. */
   isCache = false;
+  readonly recentRevisions: RecentRevisions = new RecentRevisions();
   readonly #replica: Replica;
   readonly #settings: Settings;
   readonly #stats: Stats;
@@ -97,7 +98,7 @@ export class MemoryBudget {
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
     const { historyBytesMax: bytesMax, historyMsMax: msMax } = this.#settings;
-    const bounds = { bytesMax, countedBytesMax: this.#historyBytesMax, msMax };
+    const bounds = { bytesMax, countedBytesMax: this.#historyBytesMax, msMax, recentAfter: this.recentRevisions.after };
     return overdueChanges(this.#replica.store.history, bounds);
   }
 

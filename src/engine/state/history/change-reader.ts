@@ -15,11 +15,13 @@ export interface KeyChange {
   readonly state: KeyState | undefined;
   /** The key before the change; undefined if it did not exist. */
   readonly previous: KeyState | undefined;
-  /**
-   * Whether the history lacks a large value of this change, which must then not be delivered. A previous value
-   * over `limits.historyValueBytesMax` does not count: it is always empty.
-   */
+  /** Whether the history lacks the large value of `state`. The change must then not be delivered. */
   readonly isValueOmitted: boolean;
+  /**
+   * Whether the large value of `previous` has been compacted. A value over `limits.historyValueBytesMax` does
+   * not count: it is always empty.
+   */
+  readonly isPreviousOmitted: boolean;
 }
 
 /** The result of `ChangeReader.read`. */
@@ -154,16 +156,11 @@ export class ChangeReader {
     const { revision, previous: replaced } = changes.journal.at(position);
     version.read(replaced);
     const previous = stateOf(version);
-    const lacksPrevious = isValueCompacted(replaced);
+    const isPreviousOmitted = isValueCompacted(replaced);
     changes.readResult(this.#state.keyspaces[db]!, position, keySpan.set(key, 0, key.length), version);
     const state = stateOf(version);
-    return {
-      revision,
-      key,
-      state,
-      previous,
-      isValueOmitted: lacksPrevious || (state !== undefined && version.isValueOmitted),
-    };
+    const isValueOmitted = state !== undefined && version.isValueOmitted;
+    return { revision, key, state, previous, isValueOmitted, isPreviousOmitted };
   }
 }
 
