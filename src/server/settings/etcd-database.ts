@@ -77,6 +77,7 @@ export class EtcdDatabase {
     new Call(replica, args, {}, (reply) => {
       this.#isProposing = false;
       if (reply instanceof ReplyError) this.#onFailure(reply.message);
+      else if (typeof reply === "number" && reply > 0) logger.error(adoptionWarning(configured, reply));
     }).submit();
   }
 
@@ -111,4 +112,11 @@ export class EtcdDatabase {
       this.error = "";
     });
   }
+}
+
+function adoptionWarning(db: number, keys: number): string {
+  return (
+    `etcd-database has reserved database ${db}, which already has keys (${keys}). etcd clients can now read and change them, ` +
+    "and FLUSHALL and eviction skip them. If they belong to a Redis application, move it to another database."
+  );
 }

@@ -68,7 +68,7 @@ test("eviction neither chooses nor removes a key of the etcd database, whoever w
 test("the first initial value wins, unless etcd clients have keys in database 0", () => {
   const fresh = newestClient();
   fresh.run("SET", "cached", "1");
-  for (const db of [15, 14]) assert.equal(fresh.reply("ETCD", "DATABASE", db, "INITIAL"), "OK");
+  for (const db of [15, 14]) assert.equal(fresh.reply("ETCD", "DATABASE", db, "INITIAL"), 0);
   assert.deepEqual([fresh.engine.etcdDatabase, databasesOf(fresh, "cached")], [15, [0]]);
 
   const used = newestClient();
@@ -78,6 +78,20 @@ test("the first initial value wins, unless etcd clients have keys in database 0"
   used.run("DEL", "object");
   used.run("ETCD", "DATABASE", 15, "INITIAL");
   assert.equal(used.engine.etcdDatabase, 0);
+});
+
+test("a database with keys is reserved only on request, or with a count of them", () => {
+  const [commanded, configured] = [newestClient(), newestClient()];
+  for (const c of [commanded, configured]) {
+    c.run("SET", "cached", "1");
+    c.run("COPY", "cached", "cached", "DB", 2);
+  }
+  assert.match(errorOf(commanded.reply("ETCD", "DATABASE", 2)), /not empty.*ETCD DATABASE 2 LEAVE/);
+  assert.equal(commanded.reply("ETCD", "DATABASE", 3), "OK");
+  assert.equal(commanded.reply("ETCD", "DATABASE", 0), "OK", "database 0 is shared");
+  assert.equal(commanded.reply("ETCD", "DATABASE", 2, "LEAVE"), "OK");
+  for (const keys of [1, 0]) assert.equal(configured.reply("ETCD", "DATABASE", 2, "INITIAL"), keys);
+  assert.deepEqual([commanded.engine.etcdDatabase, configured.engine.etcdDatabase], [2, 2]);
 });
 
 test("keys of etcd clients are hidden or moved only on request", () => {

@@ -14,12 +14,12 @@ export const etcdDatabaseCommands: EngineCommands = {
 
 /**
  * ETCD DATABASE index [MOVE | LEAVE | INITIAL]: selects the database that the etcd API serves. Without an option,
- * it fails if etcd clients have keys, which they would no longer see.
+ * it fails if etcd clients have keys, which they would no longer see, or if it would reserve a database with keys.
  *
  * - MOVE moves all keys to the new database, with their revisions and leases.
  * - LEAVE leaves them where they are.
  * - INITIAL is sent for `--etcd-database`. It does nothing if a database was selected before, and selects
- *   database 0 if etcd clients have keys there.
+ *   database 0 if etcd clients have keys there. It replies with the number of keys that it has reserved.
  */
 function selectDatabase(x: Execution): void {
   const { args, state, out } = x;
@@ -33,7 +33,10 @@ function selectDatabase(x: Execution): void {
   const [from, to] = [state.etcdDatabase, target.db];
   if (option === "initial") {
     if (state.settings.get(etcdDatabaseRow) === undefined) select(x, hasEtcdKeys(state) ? from : to);
-  } else if (from === to || option === "leave") {
+    out.integer(state.etcdDatabase === from ? 0 : target.records);
+    return;
+  }
+  if (from === to || option === "leave") {
     select(x, to);
   } else if (option === "move") {
     if (target.records > 0) {
@@ -46,6 +49,11 @@ function selectDatabase(x: Execution): void {
     out.error(
       `ERR etcd clients have keys in database ${from}: ETCD DATABASE ${to} MOVE moves all of its keys, ` +
         `including those of Redis clients, and ETCD DATABASE ${to} LEAVE moves none`,
+    );
+    return;
+  } else if (to !== 0 && target.records > 0) {
+    out.error(
+      `ERR database ${to} is not empty: choose another one, or reserve it with its keys by ETCD DATABASE ${to} LEAVE`,
     );
     return;
   } else select(x, to);
