@@ -151,6 +151,22 @@ test("a transaction with a large delete has the same effect and response as a sm
   assert.equal(stateHash(sliced.engine), stateHash(one.engine));
 });
 
+test("a transaction that writes reads a large range in slices, with the same effect and response", () => {
+  const put = (key: Buffer) => ({ request_put: { key } });
+  const sorted = { ...prefix, sort_target: 3, sort_order: 2, limit: 3n };
+  const inRange = Buffer.concat([prefix.key, Buffer.from("new")]);
+  for (const request_range of [prefix, sorted]) {
+    const request = { success: [put(inRange), { request_range }, put(Buffer.from("done"))] };
+    const [one, sliced] = [filled(), filled()];
+    const expected = etcdTxn(one, request);
+    assert.equal(one.turns, 1);
+    using _ = lowerLimits(small);
+    assert.deepEqual(etcdTxn(sliced, request), expected);
+    assert.ok(sliced.turns > 10);
+    assert.equal(stateHash(sliced.engine), stateHash(one.engine));
+  }
+});
+
 test("a large delete has one revision, and a snapshot in progress does not see it", () => {
   using _ = lowerLimits(small);
   const c = filled();

@@ -120,14 +120,13 @@ function* writeKeys(
  * ones.
  */
 export function isLongRange(state: State, request: RangeRequest): boolean {
-  const { key, rangeEnd, limit } = request;
+  const { key, rangeEnd } = request;
   if (rangeEnd === undefined) return false;
   const keyspace = state.etcdKeyspace;
   if (keyspace.order?.isComplete !== true) return true;
   if (request.countOnly) return false;
   const range = keyRangeOf(key, rangeEnd);
-  const readsAll = limit === 0 || request.sortTarget !== 0 || isFiltered(request);
-  const keys = Math.min(countRecords(keyspace, range), readsAll ? Number.POSITIVE_INFINITY : limit);
+  const keys = countKeysToRead(state, request);
   let sampled = 0;
   let bytes = 0;
   forEachRecord(keyspace, range, false, true, (_, { value }) => {
@@ -135,6 +134,15 @@ export function isLongRange(state: State, request: RangeRequest): boolean {
     return ++sampled < sampledKeys;
   });
   return isLarge(keys, 0) || (keys * bytes) / sampled > limits.etcdSpareBytesMax;
+}
+
+/** Estimates how many keys a range reads, from the current keys. The ordered index must be complete. */
+export function countKeysToRead({ etcdKeyspace }: State, request: RangeRequest): number {
+  const { key, rangeEnd, limit } = request;
+  if (request.countOnly) return 0;
+  const readsAll = limit === 0 || request.sortTarget !== 0 || isFiltered(request);
+  const count = countRecords(etcdKeyspace, keyRangeOf(key, rangeEnd));
+  return readsAll ? count : Math.min(count, limit);
 }
 
 /**

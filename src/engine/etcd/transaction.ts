@@ -6,7 +6,7 @@ import { holdsForKey, holdsForRange } from "./compare.ts";
 import { checkRevision } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";
 import { RangeReader } from "./range-reader.ts";
-import type { Compare, Operation, TransactionRequest } from "./requests.ts";
+import type { Compare, Operation, RangeRequest, TransactionRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { InexactReply, TransactionRanges } from "./transaction-ranges.ts";
 import type { EtcdWrites } from "./writes.ts";
@@ -44,9 +44,14 @@ export class EtcdTransaction {
     const state = this.#state;
     yield* this.#decide(this.#root);
     // Puts are checked before ranges, as in etcd, so that a client gets the same error.
+    const ranges: RangeRequest[] = [];
     for (const taken of this.#branches.keys())
-      for (const { kind, request } of this.#operationsOf(taken))
-        if (kind === "range") checkRevision(state, request.revision, state.revision);
+      for (const { kind, request } of this.#operationsOf(taken)) {
+        if (kind !== "range") continue;
+        checkRevision(state, request.revision, state.revision);
+        if (request.rangeEnd !== undefined) ranges.push(request);
+      }
+    if (this.#hasWrites) this.#writes.checkRanges(ranges);
     try {
       yield* this.#applyAll(isMuted && !this.#writes.meter.isLimited);
     } catch (error) {

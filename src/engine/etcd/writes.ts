@@ -10,8 +10,8 @@ import { introducedIn } from "../version.ts";
 import { AppliedFault, EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { partlyWriting } from "./partly-writing.ts";
-import { keyRangeOf } from "./range.ts";
-import type { DeleteRequest, PutRequest } from "./requests.ts";
+import { countKeysToRead, keyRangeOf } from "./range.ts";
+import type { DeleteRequest, PutRequest, RangeRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { WorkMeter } from "./work-meter.ts";
 
@@ -19,13 +19,14 @@ import { WorkMeter } from "./work-meter.ts";
  * Executes the puts and deletes of one request, which share one revision. Validate all of them before
  * executing any.
  *
- * A small request executes in one step and is rolled back if it fails. A request that deletes much data
+ * A small request executes in one step and is rolled back if it fails. A request that deletes or reads much data
  * (`isLarge`) executes in time slices and cannot be rolled back, so none of its writes may fail.
  */
 export class EtcdWrites {
   /** Whether the request has changed a key yet. If so, `revision` is the request's new revision. */
   changed = false;
   readonly meter: WorkMeter;
+  #isLarge = false;
   /** Number of keys in the ranges that `checkDelete` has validated, counted once for each range. */
   #toDelete = 0;
   /** Bytes of those keys and their values. They are counted only until the request is large. */
@@ -46,10 +47,9 @@ export class EtcdWrites {
     return this.#state.revision + (this.changed ? 1 : 0);
   }
 
-  /** Whether the deletes that `checkDelete` has validated need several time slices. */
+  /** Whether the request needs several time slices. */
   get isLarge(): boolean {
-    const isAllowed = this.#state.version >= introducedIn.largeEtcdRequests;
-    return isAllowed && (this.#toDelete > limits.elementsAtOnce || this.#bytesToDelete > deletedBytesAtOnce);
+    return this.#isLarge;
   }
 
   /** Whether the response is still needed. It is not once `responseFailed` was called. */
@@ -136,12 +136,29 @@ export class EtcdWrites {
     this.#toDelete += count;
     if (this.#state.version < introducedIn.largeEtcdRequests) {
       if (this.#toDelete > oldDeletedMax) throw tooManyDeletes(count);
-    } else if (!this.isLarge) {
+      return;
+    }
+    if (this.#toDelete <= limits.elementsAtOnce)
       forEachRecord(keyspace, range, false, true, (each, { value }) => {
         this.#bytesToDelete += each.length + value.length;
         return true;
       });
+    this.#isLarge = this.#toDelete > limits.elementsAtOnce || this.#bytesToDelete > deletedBytesAtOnce;
+  }
+
+  /**
+   * Measures the ranges of a transaction. If they are likely to exceed the work limit, the request stays small,
+   * so that it can be rolled back.
+   */
+  checkRanges(ranges: readonly RangeRequest[]): void {
+    if (ranges.length === 0 || this.#state.version < introducedIn.largeEtcdRequests) return;
+    let [keys, steps] = [0, 0];
+    for (const request of ranges) {
+      const count = countKeysToRead(this.#state, request);
+      keys += count;
+      steps += count * (request.sortTarget === 0 ? stepsPerListedKey : stepsPerSortedKey);
     }
+    this.#isLarge ||= keys > limits.elementsAtOnce && this.meter.allows(steps);
   }
 
   /** Deletes keys, and writes the fields of DeleteRangeResponse. Returns the number of keys. */
@@ -226,5 +243,8 @@ const oldDeletedMax = 100_000;
 const deletedBytesAtOnce = 16_777_216;
 /** The number of keys that a large delete takes from the ordered index at a time. */
 const keysPerLookup = 256;
+/** Estimates of the steps to return a key with a value of up to about 1 KB, without and with sorting. */
+const stepsPerListedKey = 1_500;
+const stepsPerSortedKey = 4_500;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();
