@@ -19,10 +19,10 @@ export interface ChangeBatch {
   /** Total size of the keys and values in `changes`. */
   readonly bytes: number;
   /**
-   * For a watcher with `encodePart`, `changes` may be only the end of a large revision. These are the results
-   * of that function for the earlier changes.
+   * Set if a watcher with `encodePart` receives a large revision. It has the number of changes and the results of
+   * that function for all of them, while `changes` has only the last ones.
    */
-  readonly earlierParts?: ReadonlyMap<PartEncoder, readonly Buffer[]>;
+  readonly parts?: { readonly count: number; readonly encoded: ReadonlyMap<PartEncoder, readonly Buffer[]> };
 }
 
 /** Converts some changes of a large revision to the bytes that a client receives. */
@@ -57,7 +57,7 @@ export interface Watcher {
   postpones?(): boolean;
   /**
    * Lets the watcher's encoding of a large revision be spread over several event loop iterations. Watchers
-   * with the same function share its results, which they receive in `ChangeBatch.earlierParts`.
+   * with the same function share its results, which they receive in `ChangeBatch.parts`.
    */
   readonly encodePart?: PartEncoder | undefined;
   /** Whether the watcher does not use previous values, so that it can continue if they have been compacted. */

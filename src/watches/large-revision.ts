@@ -4,13 +4,14 @@ import type { ChangeBatch, PartEncoder } from "./contract.ts";
 
 /**
  * Collects the changes of a revision that is read in parts, for one group of watches. Each part is encoded
- * when the next one arrives, so that millions of changes need neither one long step nor an object each.
+ * when it arrives, so that millions of changes need neither one long step nor an object each.
  */
 export class LargeRevision {
   readonly #encoded = new Map<PartEncoder, Buffer[]>();
-  /** The earlier changes, if a watcher has no encoder. */
+  /** All changes, if a watcher has no encoder. */
   readonly #unencoded: KeyChange[] | undefined;
   #last: readonly KeyChange[] = [];
+  #count = 0;
   /** The memory held for each encoder, and under `undefined` for `#unencoded`. */
   readonly #bytes = new Map<PartEncoder | undefined, number>();
 
@@ -23,11 +24,11 @@ export class LargeRevision {
   add(changes: readonly KeyChange[]): void {
     if (changes.length === 0) return;
     for (const [encoder, parts] of this.#encoded)
-      for (const part of encoder(this.#last)) if (this.#hold(encoder, part.length)) parts.push(part);
+      for (const part of encoder(changes)) if (this.#hold(encoder, part.length)) parts.push(part);
     if (this.#unencoded !== undefined)
-      for (const change of this.#last)
-        if (this.#hold(undefined, memoryOf(change))) this.#unencoded.push(change);
+      for (const change of changes) if (this.#hold(undefined, memoryOf(change))) this.#unencoded.push(change);
     this.#last = changes;
+    this.#count += changes.length;
   }
 
   /** Whether the revision is too large to deliver to watchers with this encoder. */
@@ -37,12 +38,12 @@ export class LargeRevision {
 
   /** Returns the batch for watchers with an encoder. */
   encodedBatch(): ChangeBatch {
-    return { ...batchOf(this.#last), earlierParts: this.#encoded };
+    return { ...batchOf(this.#last), parts: { count: this.#count, encoded: this.#encoded } };
   }
 
   /** Returns the batch for the other watchers. */
   wholeBatch(): ChangeBatch {
-    return batchOf(this.#unencoded?.concat(this.#last) ?? this.#last);
+    return batchOf(this.#unencoded ?? []);
   }
 
   #hold(encoder: PartEncoder | undefined, bytes: number): boolean {

@@ -38,7 +38,8 @@ export class WatchGroup<Watch extends Member> {
     if (changes.length === 0) return;
     this.#large ??= new LargeRevision([...this.watches].map(({ encodePart }) => encodePart));
     this.#large.add(changes);
-    for (let gap = this.#firstGap(changes); gap !== undefined; gap = this.#firstGap(changes)) this.#endAt(gap);
+    for (let gap = this.#firstGap(changes); gap !== undefined; gap = this.#firstGap(changes))
+      this.#endAt(gap);
     for (const watch of [...this.watches])
       if (this.#large.isTooLarge(watch.encodePart)) watch.end(unavailable(revision));
   }
@@ -74,7 +75,9 @@ export class WatchGroup<Watch extends Member> {
 
   /** Returns the first change that lacks a value which a watch of the group needs. */
   #firstGap(changes: readonly KeyChange[]): KeyChange | undefined {
-    const first = changes.find(({ isValueOmitted, isPreviousOmitted }) => isValueOmitted || isPreviousOmitted);
+    const first = changes.find(
+      ({ isValueOmitted, isPreviousOmitted }) => isValueOmitted || isPreviousOmitted,
+    );
     if (first === undefined || this.watches.size === 0) return undefined;
     for (const { ignoresPrevious } of this.watches) if (!ignoresPrevious) return first;
     return changes.find(({ isValueOmitted }) => isValueOmitted);

@@ -125,6 +125,11 @@ export class JsonCall implements Call {
     return true;
   }
 
+  sendRaw(bytes: Buffer): boolean {
+    this.#host.review(this);
+    return this.isOver || this.#response.write(bytes);
+  }
+
   #textOf(frames: Buffer, from: number, to: number): string {
     const { response, streamsResponses } = this.#method;
     let text = "";

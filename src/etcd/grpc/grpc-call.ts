@@ -113,6 +113,10 @@ export class GrpcCall implements StreamHandler, Call {
     return this.#stream.write(frames, from, to, isImmutable);
   }
 
+  sendRaw(bytes: Buffer): boolean {
+    return this.send(bytes, 0, bytes.length, true);
+  }
+
   end(): void {
     this.#finish(okTrailer, codes.ok);
   }

@@ -3,6 +3,7 @@ import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { KeyChange, KeyState } from "../../engine/state/history/change-reader.ts";
 import type { ChangeBatch, PartEncoder } from "../../watches/contract.ts";
 import type { ResponseEncoder } from "../calls/answers.ts";
+import { jsonEncoderOf, watchLineOf } from "./json-events.ts";
 
 /** The options of a watch that determine which events it gets and in what form. */
 export interface EventOptions {
@@ -12,6 +13,8 @@ export interface EventOptions {
   readonly wantsPrevious: boolean;
   /** Whether a large response may be split into fragments. */
   readonly allowsFragments: boolean;
+  /** Whether the watch uses the JSON gateway. */
+  readonly isJson: boolean;
 }
 
 /**
@@ -38,20 +41,19 @@ export class WatchEvents {
   }
 
   /**
-   * Like `framesOf`, for a batch with `earlierParts`. Each message is a list of buffers, which all watches
-   * share apart from the first.
+   * Returns the bytes to send for a batch with `parts`: gRPC messages, or lines of JSON. All watches share the
+   * buffers that contain events.
    */
-  largeFramesOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): Buffer[][] {
-    const parts = [
-      ...batch.earlierParts!.get(partEncoderOf(options))!,
-      ...this.#encodingOf(batch, options).parts,
-    ];
+  largeResponseOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): Buffer[] {
+    const parts = batch.parts!.encoded.get(partEncoderOf(options))!;
     if (parts.length === 0) return [];
     const messages = options.allowsFragments ? parts.map((part) => [part]) : [parts];
-    return messages.map((message, i) => {
+    return messages.flatMap((message, i) => {
       writeFields(watchId, i < messages.length - 1);
-      const rest = [fields.take(), ...message];
-      return [this.#answers.frameStart(batch.changes[0]!.revision, rest), ...rest];
+      const { revision } = batch.changes[0]!;
+      const head = fields.take();
+      if (!options.isJson) return [this.#answers.frameStart(revision, [head, ...message]), head, ...message];
+      return watchLineOf(Buffer.concat([this.#answers.frameStart(revision, [head]), head]), message);
     });
   }
 
@@ -93,8 +95,9 @@ function writeFields(watchId: bigint, isFragment: boolean): void {
 
 /** Returns the encoder of events with these options. Equal options get the same function. */
 export function partEncoderOf(options: EventOptions): PartEncoder {
-  const kind = optionsKeyOf(options);
-  partEncoders[kind] ??= (changes) => eventsIn(changes, options);
+  const kind = 2 * optionsKeyOf(options) + Number(options.isJson);
+  const encode: PartEncoder = (changes) => eventsIn(changes, options);
+  partEncoders[kind] ??= options.isJson ? jsonEncoderOf(encode) : encode;
   return partEncoders[kind];
 }
 

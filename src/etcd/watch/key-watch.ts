@@ -39,6 +39,7 @@ export class KeyWatch implements Watcher {
       wantsDeletes: !request.filters.includes(noDelete),
       wantsPrevious: request.prev_kv,
       allowsFragments: request.fragment,
+      isJson: stream.usesGateway,
     };
     this.encodePart = partEncoderOf(this.eventOptions);
   }

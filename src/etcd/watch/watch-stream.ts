@@ -61,6 +61,10 @@ export class WatchStream implements RequestStream {
     call.onOver = () => this.close();
   }
 
+  get usesGateway(): boolean {
+    return this.#call.client.usesGateway;
+  }
+
   message(bytes: Buffer, from: number, to: number): void {
     const request = decode("WatchRequest", bytes, from, to);
     if (request.create_request !== undefined) this.#create(request.create_request);
@@ -83,21 +87,19 @@ export class WatchStream implements RequestStream {
    * up.
    */
   send(batch: ChangeBatch, watch: KeyWatch): boolean {
+    const { events } = this.#host;
+    const { id, eventOptions } = watch;
+    const isLarge = batch.parts !== undefined;
+    const buffers = isLarge
+      ? events.largeResponseOf(batch, id, eventOptions)
+      : events.framesOf(batch, id, eventOptions);
     let isTaken = true;
-    for (const frame of this.#framesOf(batch, watch)) {
-      isTaken = this.#call.send(frame, 0, frame.length, true);
-      this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + frame.length;
+    for (const bytes of buffers) {
+      isTaken = isLarge ? this.#call.sendRaw(bytes) : this.#call.send(bytes, 0, bytes.length, true);
+      this.#unreadBytes = isTaken ? 0 : this.#unreadBytes + bytes.length;
     }
     if (!isTaken) this.#paused.add(watch);
     return isTaken;
-  }
-
-  #framesOf(batch: ChangeBatch, { id, eventOptions }: KeyWatch): readonly Buffer[] {
-    const { events } = this.#host;
-    if (batch.earlierParts === undefined) return events.framesOf(batch, id, eventOptions);
-    const messages = events.largeFramesOf(batch, id, eventOptions);
-    // The gateway converts whole messages, while a gRPC stream takes any bytes.
-    return this.#call.client.usesGateway ? messages.map((parts) => Buffer.concat(parts)) : messages.flat();
   }
 
   /**

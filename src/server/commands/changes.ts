@@ -4,8 +4,15 @@ import type { Timer } from "../../platform/clock.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { catchUp } from "../../replica/caller.ts";
-import type { ChangeBatch, KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
-import { endText, KeyWatches, type WatchStarted, writeChanges } from "../connection/key-watches.ts";
+import type { KeyRange, Watch, WatchEnd } from "../../watches/contract.ts";
+import {
+  endText,
+  KeyWatches,
+  noChanges,
+  partEncoderOf,
+  type WatchStarted,
+  writeChanges,
+} from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
 import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
@@ -30,7 +37,7 @@ function changes(client: ClientContext, args: Arguments): void {
   }
   const { range, since, timeoutMs } = request;
   let watch: Watch | undefined;
-  let received: ChangeBatch["changes"] = [];
+  let received = noChanges;
   let timer: Timer | undefined;
   const answer = (): void => {
     // Report the revision that the watch has reached, which may lag the store's. Otherwise the client would
@@ -38,8 +45,10 @@ function changes(client: ClientContext, args: Arguments): void {
     const known =
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
-    out.integer(received.at(-1)?.revision ?? known);
-    writeChanges(out, received);
+    out.integer(received.changes.at(-1)?.revision ?? known);
+    const parts = writeChanges(out, received);
+    out.expects(parts.reduce((bytes, { length }) => bytes + length, 0));
+    for (const part of parts) out.raw(part);
   };
   late.block(since === undefined ? 0 : timeoutMs, answer, () => {
     watch?.close();
@@ -52,10 +61,11 @@ function changes(client: ClientContext, args: Arguments): void {
           timer = longTimer(server.clock, timeoutMs, () => late.unblockFrom(answer));
       },
       changed(batch) {
-        received = batch.changes;
+        received = batch;
         late.unblockFrom(answer);
         return true;
       },
+      encodePart: partEncoderOf(out.protocol),
       ended: (end) => late.unblockFrom(answer, () => out.error(endText(end))),
     });
   });

@@ -1,9 +1,10 @@
 import { limits } from "../../base/limits.ts";
+import type { KeyChange } from "../../engine/state/history/change-reader.ts";
 import type { Timer } from "../../platform/clock.ts";
 import { writeKeyState } from "../../protocol/key-state.ts";
 import { PushMessage } from "../../protocol/push-message.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import type { ChangeBatch, KeyRange, Watch, WatchEnd, Watcher } from "../../watches/contract.ts";
+import type { ChangeBatch, KeyRange, PartEncoder, Watch, WatchEnd, Watcher } from "../../watches/contract.ts";
 import type { ClientContext } from "../context.ts";
 
 /** The WATCHKEYS subscriptions of one client, which gets a push message for each batch of changes. */
@@ -62,6 +63,7 @@ export interface WatchStarted {
 
 class PushedWatch implements Watcher {
   readonly id: number;
+  readonly encodePart: PartEncoder = partEncoderOf(3);
   readonly #all: KeyWatches;
   readonly #answer: (answer: WatchStarted | WatchEnd) => void;
   #watch: Watch | undefined;
@@ -111,7 +113,7 @@ class PushedWatch implements Watcher {
   sendProgress(): void {
     const isIdle = this.#hasBegun && !this.#wasBusy && !this.#isBehind;
     this.#wasBusy = false;
-    if (isIdle) this.#all.client.push(encode(this.id, this.#watch!.upTo, []));
+    if (isIdle) this.#all.client.push(encode(this.id, this.#watch!.upTo, noChanges));
   }
 
   close(): void {
@@ -129,20 +131,21 @@ function messageFor(id: number, batch: ChangeBatch): PushMessage {
   messages.set(batch, byWatchId);
   const known = byWatchId.get(id);
   if (known !== undefined) return known;
-  const message = encode(id, batch.changes.at(-1)!.revision, batch.changes);
+  const message = encode(id, batch.changes.at(-1)!.revision, batch);
   byWatchId.set(id, message);
   return message;
 }
 
 const messages = new WeakMap<ChangeBatch, Map<number, PushMessage>>();
 
-function encode(id: number, revision: number, changes: ChangeBatch["changes"]): PushMessage {
+function encode(id: number, revision: number, batch: ChangeBatch): PushMessage {
   writer.push(4);
   writer.bulkText("changes");
   writer.integer(id);
   writer.integer(revision);
-  writeChanges(writer, changes);
-  return PushMessage.fromArray(writer.cut(0));
+  const parts = writeChanges(writer, batch);
+  const start = writer.cut(0);
+  return PushMessage.fromArray(parts.length === 0 ? start : Buffer.concat([start, ...parts]));
 }
 
 function encodeEnd(id: number, end: WatchEnd): PushMessage {
@@ -156,9 +159,34 @@ function encodeEnd(id: number, end: WatchEnd): PushMessage {
 const writer = new ReplyWriter();
 writer.protocol = 3;
 
-/** Writes changes as [revision, key, state, previous state]. */
-export function writeChanges(out: ReplyWriter, changes: ChangeBatch["changes"]): void {
-  out.array(changes.length);
+export const noChanges: ChangeBatch = { changes: [], bytes: 0 };
+
+/**
+ * Writes the changes of a batch as an array. For a large revision, it writes only the array's header and returns
+ * the encoded elements, which the caller must append.
+ */
+export function writeChanges(out: ReplyWriter, { changes, parts }: ChangeBatch): readonly Buffer[] {
+  out.array(parts?.count ?? changes.length);
+  if (parts !== undefined) return parts.encoded.get(partEncoderOf(out.protocol))!;
+  writeElements(out, changes);
+  return [];
+}
+
+/** Returns the encoder of large revisions for a RESP version. */
+export function partEncoderOf(protocol: number): PartEncoder {
+  partEncoders[protocol] ??= (changes) => {
+    const out = new ReplyWriter();
+    out.protocol = protocol;
+    writeElements(out, changes);
+    return [out.cut(0)];
+  };
+  return partEncoders[protocol];
+}
+
+const partEncoders: PartEncoder[] = [];
+
+/** Writes each change as [revision, key, state, previous state]. */
+function writeElements(out: ReplyWriter, changes: readonly KeyChange[]): void {
   for (const { revision, key, state, previous } of changes) {
     out.array(4);
     out.integer(revision);

@@ -98,7 +98,12 @@ export class MemoryBudget {
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
     const { historyBytesMax: bytesMax, historyMsMax: msMax } = this.#settings;
-    const bounds = { bytesMax, countedBytesMax: this.#historyBytesMax, msMax, recentAfter: this.recentRevisions.after };
+    const bounds = {
+      bytesMax,
+      countedBytesMax: this.#historyBytesMax,
+      msMax,
+      recentAfter: this.recentRevisions.after,
+    };
     return overdueChanges(this.#replica.store.history, bounds);
   }
 
