@@ -4,12 +4,14 @@ import { makeServer } from "../../../test/support/server/make-server.ts";
 import { TurnClock } from "../../../test/support/server/turn-clock.ts";
 import { Engine } from "../../engine/engine.ts";
 import { introducedIn } from "../../engine/version.ts";
+import { silentLogger } from "../../platform/logger.ts";
 import type { Net } from "../../platform/net/net.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
-import { encodeCall } from "../../replica/caller.ts";
+import { call, encodeCall } from "../../replica/caller.ts";
 import { LATER, type Request } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 import { ADMIT, type Decision, HOLD } from "../admission.ts";
+import { EtcdDatabase } from "./etcd-database.ts";
 
 /** A member with `--etcd-database 15`, whose proposals wait until the test ends them. */
 function startMember() {
@@ -63,4 +65,15 @@ test("during a rolling upgrade, etcd requests are served, and the proposal is re
   etcdDatabase.tick();
   endProposal();
   assert.equal(engine.etcdDatabase, 15);
+});
+
+test("the member whose flag reserves a database with keys logs their number", async () => {
+  const clock = new TurnClock();
+  const replica = new MemoryReplica(new Engine([1, 2]), clock);
+  await call(replica, ["MSET", "a", 1, "b", 2], { db: 15 });
+  const errors: string[] = [];
+  const logger = { ...silentLogger, error: (message: string) => void errors.push(message) };
+  for (let start = 0; start < 2; start++) new EtcdDatabase({ replica, clock, logger, configured: 15 }).tick();
+  assert.equal(errors.length, 1);
+  assert.match(errors[0]!, /reserved database 15, which already has keys \(2\)/);
 });
