@@ -84,9 +84,15 @@ export class Follower implements RoleState {
    * the leader's.
    */
   #appended({ from, previous, entries, commitIndex }: AppendEntries): void {
+    const { log } = this.#raft;
     const last = previous.index + entries.length;
-    this.#raft.log.commitTo(Math.min(commitIndex, last));
-    this.#acknowledge(from, last);
+    const committedIndex = log.commitIndex;
+    log.commitTo(Math.min(commitIndex, last));
+    // A message that only announces a commit needs no reply. If the leader is in fact missing an
+    // acknowledgment, it asks again after the next heartbeat.
+    const isAnnouncement =
+      entries.length === 0 && last <= this.#acknowledgedIndex && log.commitIndex > committedIndex;
+    if (!isAnnouncement) this.#acknowledge(from, last);
   }
 
   /**

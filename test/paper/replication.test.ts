@@ -458,3 +458,13 @@ test("a large probe that is not answered yet is repeated without its entries", (
   cluster.run(10);
   assert.deepEqual(cluster.log("n2"), cluster.log("n1"));
 });
+
+test("an append that only advances the commit index is not acknowledged, unless the leader repeats it", () => {
+  const cluster = led(3);
+  const leader = say("n1", "n2", 1);
+  cluster.propose("n1", "x");
+  cluster.deliver(({ to }) => to === "n2");
+  assert.deepEqual(cluster.hand(leader.append("2/1", [], 2)), []);
+  assert.equal(cluster.node("n2").commitIndex, 2);
+  assert.deepEqual(cluster.hand(leader.append("2/1", [], 2)), [say("n2", "n1", 1).ack(2)]);
+});
