@@ -52,8 +52,8 @@ const forwardAtOnceBytes = 16_384;
  *     queue.open ──seal, after the current I/O──► sealed batches ──number──► local consensus, or Forward to the leader
  *
  * The open batch collects writes while the previous batch cannot be proposed. On the leader it also does so
- * while the disk is busy, and for a few more event loop iterations if that makes entries larger (gathering.ts).
- * On a follower it does so while the previous batch is being committed. A lone write therefore never waits.
+ * while the disk is busy, and on a follower while the previous batch is being committed. Both then wait a little
+ * longer if that makes entries larger (gathering.ts). A lone write therefore never waits.
  */
 export class Proposer {
   /** Set when consensus has stopped. Nothing is proposed afterwards. */
@@ -64,7 +64,7 @@ export class Proposer {
   readonly #gathering = new Gathering();
   #runsSoon = false;
   #isProposing = false;
-  /** Whether `run` is already scheduled for the next event loop iteration because of a group commit delay. */
+  /** Whether `run` is already scheduled for the end of a group commit delay. */
   #isDelayScheduled = false;
 
   constructor(parts: ProposerParts) {
@@ -106,7 +106,7 @@ export class Proposer {
 
   /** Records that a batch with `writes` writes was answered. */
   answered(writes: number): void {
-    this.#gathering.answered(writes, this.#parts.queue.open.writes);
+    this.#gathering.answered(writes, this.#parts.queue.open.writes, this.#parts.clock.monotonicMs());
   }
 
   /** Appends an entry that another member has forwarded, if this node leads. */
@@ -126,26 +126,32 @@ export class Proposer {
   /** Whether the open batch should stay open to collect more writes. */
   #waitsForWrites(open: Batch): boolean {
     if (this.#consensus.leads) return !this.#consensus.isLogIdle || this.#delaysForGroupCommit(open);
-    return this.numbering.expectsCommit && open.bytes < forwardAtOnceBytes;
+    if (open.bytes >= forwardAtOnceBytes) return false;
+    return this.numbering.isIdle ? this.#delaysForGroupCommit(open) : this.numbering.expectsCommit;
   }
 
-  /** Whether to delay the open batch by another event loop iteration. If so, `run` is called again then. */
+  /** Whether to delay the open batch for the writes of clients that were just answered. If so, `run` is called again. */
   #delaysForGroupCommit({ writes, isTick }: Batch): boolean {
-    if (isTick || this.#gathering.isOver(writes)) return false;
+    const { clock } = this.#parts;
+    const delayMs = isTick ? undefined : this.#gathering.delayMs(writes, clock.monotonicMs());
+    if (delayMs === undefined) return false;
     if (this.#isDelayScheduled) return true;
     this.#isDelayScheduled = true;
-    this.#parts.clock.nextTurn(() => {
-      this.#isDelayScheduled = false;
-      this.#gathering.passTurn();
-      this.run();
-      this.#parts.host.proposed();
-    });
+    if (delayMs === 0) clock.nextTurn(this.#endDelay);
+    else clock.after(delayMs, this.#endDelay);
     return true;
   }
 
+  readonly #endDelay = (): void => {
+    this.#isDelayScheduled = false;
+    this.#gathering.passTurn();
+    this.run();
+    this.#parts.host.proposed();
+  };
+
   #seal(): Batch {
-    const { queue, time } = this.#parts;
-    this.#gathering.left(queue.open.writes);
+    const { queue, time, clock } = this.#parts;
+    this.#gathering.proposed(queue.open.writes, clock.monotonicMs());
     const batch = queue.seal(time.estimate());
     this.#propose();
     queue.drain();
