@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { whyNoData } from "./data-folders.ts";
 import { describeMachine } from "./measure/machine.ts";
 import { type Options, readOptions, UsageError, usage } from "./options.ts";
+import { installReleases, type Product } from "./peers/releases.ts";
 import { leaveServerCore, whyImpossible } from "./programs.ts";
 import { page } from "./report/page.ts";
 import { summary, table } from "./report/terminal.ts";
@@ -33,14 +34,18 @@ async function measure(options: Options): Promise<void> {
   const writesData = wanted.some((row) => row.writesData);
   const reason = whyImpossible() ?? (writesData ? whyNoData(options.isQuick) : undefined);
   if (reason !== undefined) throw new UsageError(reason);
+  installReleases();
   endOnSignals();
   leaveServerCore();
   const startedAt = new Date().toISOString();
   const folder = join(resultsFolder, startedAt.slice(0, 19).replaceAll(":", "-"));
   const head = { machine: describeMachine(), isQuick: options.isQuick, startedAt };
   const done: RowResult[] = [];
+  const hasValkey = head.machine.versions.Valkey !== undefined && options.against === undefined;
   for (const row of wanted) {
-    done.push(await runRow(row, { ...options, note: (text) => console.error(text) }));
+    const products: Product[] = row.includesValkey && hasValkey ? ["Redis", "Valkey"] : ["Redis"];
+    for (const product of products)
+      done.push(await runRow(row, { ...options, product, note: (text) => console.error(text) }));
     // Save after each row, so that results survive a failure of the next one.
     save({ ...head, rows: done }, folder, options.json);
   }

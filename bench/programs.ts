@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, type StdioOptions, spawn } from "node:child_process";
 import { accessSync, constants } from "node:fs";
-import { availableParallelism } from "node:os";
+import { availableParallelism, homedir } from "node:os";
 import { delimiter, join } from "node:path";
 
 /** A CPU list in the format of `taskset -c`. */
@@ -68,10 +68,11 @@ export function pinned(cores: Cores, command: readonly string[]): string[] {
   return ["taskset", "-c", cores, ...command];
 }
 
-/** Formats a command for the report, with paths relative to the project folder. */
+/** Formats a command for the report, with paths relative to the project or home folder. */
 export function shown(command: readonly string[]): string {
   return command
     .map((word) => (word === process.execPath ? "node" : word.replace(`${process.cwd()}/`, "")))
-    .map((word) => (/^[\w./:@%+,=-]+$/.test(word) ? word : `'${word}'`))
+    .map((word) => (word.startsWith(`${homedir()}/`) ? word.replace(homedir(), "~") : word))
+    .map((word) => (/^[\w./:@%+,=~-]+$/.test(word) ? word : `'${word}'`))
     .join(" ");
 }

@@ -8,6 +8,7 @@ export type Unit =
   | "B/key"
   | "B/element"
   | "B/op"
+  | "MiB"
   | "%"
   | "x"
   | "writes"

@@ -13,6 +13,8 @@ export interface Row {
   readonly work: string;
   /** A description of the system that kvorum is compared with. */
   readonly peer: string;
+  /** Whether the row runs a second time, with Valkey in the place of Redis. Its goals apply to both runs. */
+  readonly includesValkey?: boolean;
   /** Whether the row needs disk space. */
   readonly writesData?: boolean;
   /** Whether the row starts a cluster, which --ours and --against cannot replace. */

@@ -4,6 +4,7 @@ import { UsageError } from "./options.ts";
 import { inPairs, type PairRun } from "./pairs.ts";
 import { startKvorum } from "./peers/kvorum.ts";
 import { startRedis } from "./peers/redis.ts";
+import { type Product, programOf } from "./peers/releases.ts";
 import { startServer } from "./peers/server.ts";
 import { shown } from "./programs.ts";
 import type { Figure, RowResult } from "./results.ts";
@@ -14,6 +15,8 @@ export interface RunOptions {
   readonly pairs: number | undefined;
   readonly ours: readonly string[] | undefined;
   readonly against: readonly string[] | undefined;
+  /** The peer of a single node, unless `against` is set. */
+  readonly product: Product;
   readonly note: (text: string) => void;
 }
 
@@ -27,12 +30,11 @@ export async function runRow(row: Row, options: RunOptions): Promise<RowResult> 
   const startedAt = performance.now();
   const disturbance = watchDisturbance();
   const { figures, ...findings } = await row.run(benchOf(row, options, commands, folders));
-  const { name, work } = row;
-  const { against } = options;
+  const { against, product } = options;
   return {
-    name,
-    work,
-    peer: against === undefined ? row.peer : shown(against),
+    name: product === "Redis" ? row.name : `${row.name}-valkey`,
+    work: row.work,
+    peer: against === undefined ? row.peer.replace("Redis", product) : shown(against),
     commands: [...commands],
     seconds: Math.round((performance.now() - startedAt) / 1_000),
     disturbance: disturbance(),
@@ -47,7 +49,7 @@ function withoutRatioGoal(figure: Figure): Figure {
 }
 
 function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: DataFolders): Bench {
-  const { isQuick, ours, against, note } = options;
+  const { isQuick, ours, against, product, note } = options;
   const say = (text: string): void => note(`${row.name}: ${text}`);
   const noted = (start: Start): Start => {
     return async (storage) => {
@@ -60,10 +62,14 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
   return {
     isQuick,
     pairs: pairsOfRow,
-    peerName: against === undefined ? "Redis" : "the peer",
+    peerName: against === undefined ? product : "the peer",
     canStore: [ours, against].every((command) => command === undefined || saysData(command)),
     startKvorum: noted(ours === undefined ? startKvorum : startOf("--ours", ours, folders)),
-    startPeer: noted(against === undefined ? startRedis : startOf("--against", against, folders)),
+    startPeer: noted(
+      against === undefined
+        ? (storage) => startRedis(storage, programOf(product))
+        : startOf("--against", against, folders),
+    ),
     dataFolder: () => folders.make(),
     inPairs: (what, runOurs, runPeer, count = pairsOfRow) => {
       const announced = <T>(run: PairRun<T>, side: string): PairRun<T> => {

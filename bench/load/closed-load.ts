@@ -7,7 +7,7 @@ import type { Protocol } from "./write-lane.ts";
 
 export interface ClosedLoad {
   readonly protocol: Protocol;
-  /** With the Redis protocol, only reads are supported. */
+  /** The Redis protocol supports no transactions. */
   readonly command: EtcdCommand;
   readonly connections: number;
   readonly keys: number;

@@ -3,7 +3,8 @@ import type { Duplex } from "node:stream";
 import { etcdCalls } from "./etcd-requests.ts";
 import { SetBatch } from "./set-batch.ts";
 
-export type Protocol = "redis" | "etcd";
+/** With "redis-waitaof", a write completes when `WAITAOF 1 1` reports that a replica has synced it too. */
+export type Protocol = "redis" | "redis-waitaof" | "etcd";
 
 /** Sends a write of the key with this index. The reply goes to the `onAnswer` callback of `writesOver`. */
 type Send = (index: number) => void;
@@ -12,11 +13,23 @@ type Send = (index: number) => void;
  * Returns a function that sends one write at a time over a connection. `onAnswer` receives each write's
  * error, or undefined.
  */
-function writesOver(protocol: Protocol, socket: Duplex, onAnswer: (error: string | undefined) => void): Send {
-  return protocol === "redis" ? redisWrites(socket, onAnswer) : etcdCalls("put", socket, onAnswer);
+export function writesOver(
+  protocol: Protocol,
+  socket: Duplex,
+  onAnswer: (error: string | undefined) => void,
+): Send {
+  if (protocol === "etcd") return etcdCalls("put", socket, onAnswer);
+  return redisWrites(socket, protocol === "redis-waitaof", onAnswer);
 }
 
-function redisWrites(socket: Duplex, onAnswer: (error: string | undefined) => void): Send {
+const waitAof = Buffer.from("*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n");
+const waitAofReply = /^\*2\r\n:1\r\n:[12]$/;
+
+/**
+ * With `waits`, WAITAOF follows the reply to each SET. If both were pipelined, a replica would often report its
+ * offset just before it syncs, and again only a second later.
+ */
+function redisWrites(socket: Duplex, waits: boolean, onAnswer: (error: string | undefined) => void): Send {
   const set = new SetBatch(1, false);
   let text = "";
   socket.on("data", (chunk: Buffer) => {
@@ -24,7 +37,8 @@ function redisWrites(socket: Duplex, onAnswer: (error: string | undefined) => vo
     if (!text.endsWith("\r\n")) return;
     const answer = text.trimEnd();
     text = "";
-    onAnswer(answer === "+OK" ? undefined : answer);
+    if (waits && answer === "+OK") socket.write(waitAof);
+    else onAnswer(answer === "+OK" || waitAofReply.test(answer) ? undefined : answer);
   });
   // Copy the buffer, because the socket may still hold it when the next write is encoded.
   return (index) => socket.write(Buffer.from(set.commands(index, 1)));

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseVersion } from "../peers/releases.ts";
 import { parseMachineTimes } from "./disturbance.ts";
-import { cpuModelOf, etcdVersionOf, redisVersionOf, shortRelease } from "./machine.ts";
+import { cpuModelOf, etcdVersionOf, shortRelease } from "./machine.ts";
 
 test("the machine is named by its kind alone", () => {
   assert.equal(
@@ -14,10 +15,7 @@ test("the machine is named by its kind alone", () => {
 
 test("Redis and etcd tell their versions", () => {
   assert.equal(etcdVersionOf("etcd Version: 3.4.23\nGit SHA: Not provided\n"), "3.4.23");
-  assert.equal(
-    redisVersionOf("Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64"),
-    "7.0.15",
-  );
+  assert.equal(parseVersion("Redis server v=7.0.15 sha=00000000:0 malloc=jemalloc-5.3.0 bits=64"), "7.0.15");
 });
 
 test("programs' time and stolen time are read for all cores together", () => {

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import os from "node:os";
 import { version } from "../../src/base/version.ts";
+import { versionOf } from "../peers/releases.ts";
 import { isInstalled } from "../programs.ts";
 
 /** A generic description of the benchmark machine. Nothing in it identifies the machine or its owner. */
@@ -12,11 +13,14 @@ export interface Machine {
   readonly isVirtual: boolean;
   /** "Linux 6.1" */
   readonly kernel: string;
-  readonly versions: Readonly<Record<"kvorum" | "Node.js" | "Redis", string> & { etcd?: string }>;
+  readonly versions: Readonly<
+    Record<"kvorum" | "Node.js" | "Redis", string> & { Valkey?: string; etcd?: string }
+  >;
 }
 
 export function describeMachine(): Machine {
   const cpuInfo = readFileSync("/proc/cpuinfo", "latin1");
+  const valkey = versionOf("Valkey");
   return {
     // Count all CPUs, not the available ones, since this process is pinned away from the servers' core.
     cores: os.cpus().length,
@@ -27,7 +31,8 @@ export function describeMachine(): Machine {
     versions: {
       kvorum: version,
       "Node.js": process.versions.node,
-      Redis: redisVersionOf(execFileSync("redis-server", ["--version"], { encoding: "utf8" })),
+      Redis: versionOf("Redis")!,
+      ...(valkey !== undefined && { Valkey: valkey }),
       ...(isInstalled("etcd") && {
         etcd: etcdVersionOf(execFileSync("etcd", ["--version"], { encoding: "utf8" })),
       }),
@@ -48,8 +53,4 @@ export function shortRelease(release: string): string {
 
 export function etcdVersionOf(text: string): string {
   return /^etcd Version: ([\d.]+)/.exec(text)?.[1] ?? "unknown";
-}
-
-export function redisVersionOf(text: string): string {
-  return /\bv=([\d.]+)/.exec(text)?.[1] ?? "unknown";
 }

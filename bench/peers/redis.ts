@@ -1,10 +1,10 @@
 import { type Server, startServer } from "./server.ts";
 import type { Storage } from "./storage.ts";
 
-/** Starts Debian's Redis with default settings, and without persistence if no storage is given. */
-export function startRedis(storage?: Storage): Promise<Server> {
+/** Starts Redis or Valkey with default settings, and without persistence if no storage is given. */
+export function startRedis(storage?: Storage, program: string = "redis-server"): Promise<Server> {
   const command = [
-    ...["redis-server", "--bind", "127.0.0.1", "--port", "PORT", "--save", ""],
+    ...[program, "--bind", "127.0.0.1", "--port", "PORT", "--save", ""],
     ...(storage === undefined ? ["--appendonly", "no"] : storing(storage)),
   ];
   return startServer("redis", command, storage?.folder);

@@ -3,7 +3,7 @@ import { type BulkOperation, bulkOperations, timeBulkOperation } from "../load/b
 import { pick } from "../pairs.ts";
 import { ask, termAt, textOf } from "../peers/ask.ts";
 import { Cluster } from "../peers/cluster.ts";
-import { redisAlone } from "../peers/redis-replicas.ts";
+import { durableRedis } from "../peers/redis-replicas.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { startVoters } from "./cluster-peers.ts";
@@ -31,7 +31,7 @@ export const bulkQuorum: Row = {
   isCluster: true,
   async run(bench) {
     await using ours = await startVoters(bench);
-    await using peer = await Cluster.start(redisAlone, 1, bench.dataFolder);
+    await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
     for (const command of peer.commands) bench.started(command);
     const { port } = await ours.leader();
     const termBefore = await termAt(port);

@@ -13,6 +13,7 @@ import { etcdWatch } from "./etcd-watch.ts";
 import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
 import { history } from "./history.ts";
+import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
 import { kubernetes } from "./kubernetes.ts";
 import { memoryP1 } from "./memory-p1.ts";
@@ -30,6 +31,7 @@ import { quorumP16 } from "./quorum-p16.ts";
 import { rateLimiter } from "./rate-limiter.ts";
 import { readLinearizable, readStale } from "./reads.ts";
 import { recovery } from "./recovery.ts";
+import { sameGuarantee } from "./same-guarantee.ts";
 import { starved } from "./starved.ts";
 import { transfer } from "./transfer.ts";
 
@@ -56,6 +58,8 @@ export const rows: readonly Row[] = [
   neighbours,
   costCurve,
   commandCost,
+  idle,
+  sameGuarantee,
   quorum,
   quorumP16,
   jobs,

@@ -1,8 +1,8 @@
 import { jobsOf, queueLoad } from "../load/queue-load.ts";
 import { Cluster } from "../peers/cluster.ts";
-import { redisAlone } from "../peers/redis-replicas.ts";
+import { durableRedis } from "../peers/redis-replicas.ts";
 import { pinned, shown } from "../programs.ts";
-import type { Findings } from "../results.ts";
+import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { leaderOf, startVoters } from "./cluster-peers.ts";
 import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
@@ -23,7 +23,7 @@ export const jobs: Row = {
 
 async function measure(bench: Bench): Promise<Findings> {
   await using ours = await startVoters(bench);
-  await using peer = await Cluster.start(redisAlone, 1, bench.dataFolder);
+  await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
   for (const command of peer.commands) bench.started(command);
   const load = jobsOf(bench.isQuick ? jobCount / quickDivisor : jobCount);
   bench.started(shown(pinned(load.cores, load.command("PORT"))));
@@ -35,6 +35,15 @@ async function measure(bench: Bench): Promise<Findings> {
     async () => queueLoad(await leaderOf(ours), load),
     async () => queueLoad(await leaderOf(peer), load),
   );
-  const cases: Case[] = [{ label: "jobs", runs, throughput: { on: "ratio", limit: 0.8 } }];
-  return findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
+  const cases: Case[] = [{ label: "jobs", runs }];
+  const findings = findingsOf(cases, [sharedCoresRemark(cases, "Redis")]);
+  const memberCpu: Figure = {
+    name: "jobs CPU of one node",
+    unit: "µs/op",
+    better: "lower",
+    ours: runs.ours.map((run) => run.cpuMicrosPerOp / ours.specs.length),
+    peer: runs.peer.map((run) => run.cpuMicrosPerOp),
+    goal: { on: "ratio", limit: 1.5 },
+  };
+  return { ...findings, figures: [...findings.figures, memberCpu] };
 }

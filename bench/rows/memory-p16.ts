@@ -5,6 +5,6 @@ export const memoryP16: Row = throughputRow({
   name: "memory-p16",
   pipeline: 16,
   requests: 2_000_000,
-  throughput: { on: "ratio", limit: 1 },
+  throughput: { on: "ratio", limit: 1.1 },
   cpu: { on: "ratio", limit: 0.9 },
 });

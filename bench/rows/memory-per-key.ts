@@ -44,6 +44,7 @@ export const memoryPerKey: Row = {
   name: "memory-per-key",
   work: `Keys of ${keyBytes} B with values of ${valueBytes} B: resident memory per key, excluding that of the empty process; again with half of the keys carrying a TTL, and after overwriting`,
   peer: "Redis without persistence",
+  includesValkey: true,
   run: measure,
 };
 

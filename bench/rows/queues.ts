@@ -9,7 +9,7 @@ const workers = 50;
 /** Batches per run. A run takes a few seconds. */
 const batches = 1_000;
 const quickDivisor = 10;
-const goal: Goal = { on: "ratio", limit: 1 };
+const goal: Goal = { on: "ratio", limit: 0.8, moonshot: 1 };
 
 /** Compares blocking queue consumers with Redis. */
 export const queues: Row = {

@@ -1,7 +1,7 @@
 import type { Load } from "../load/redis-benchmark.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { Cluster } from "../peers/cluster.ts";
-import { redisAlone } from "../peers/redis-replicas.ts";
+import { durableRedis } from "../peers/redis-replicas.ts";
 import type { Row } from "../row.ts";
 import { leaderOf, startVoters } from "./cluster-peers.ts";
 import { measureSets } from "./cluster-sets.ts";
@@ -18,7 +18,7 @@ export const quorumP16: Row = {
   isCluster: true,
   run: async (bench) => {
     await using ours = await startVoters(bench);
-    await using peer = await Cluster.start(redisAlone, 1, bench.dataFolder);
+    await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);
     for (const command of peer.commands) bench.started(command);
     const sides = { ours: () => leaderOf(ours), peer: () => leaderOf(peer) };
     return await measureSets(bench, sides, loads, { on: "ratio", limit: 0.8, moonshot: 1 });

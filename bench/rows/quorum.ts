@@ -19,7 +19,7 @@ interface Level {
 }
 
 const levels: readonly Level[] = [
-  { connections: 50, requests: { ours: 80_000, peer: 15_000 }, goal: 6 },
+  { connections: 50, requests: { ours: 80_000, peer: 15_000 }, goal: 10 },
   { connections: 200, requests: { ours: 120_000, peer: 15_000 }, goal: 10 },
   { connections: 1_000, requests: { ours: 120_000, peer: 20_000 }, goal: 10 },
 ];

@@ -30,6 +30,7 @@ export function throughputRow(row: ThroughputRow): Row {
     name: row.name,
     work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, ${batches}; one node in memory on one core`,
     peer: "Redis without persistence",
+    includesValkey: true,
     run: (bench) => measure(bench, row),
   };
 }

@@ -4,6 +4,7 @@ import { createHistogram } from "node:perf_hooks";
 import { parseArgs } from "node:util";
 import { type EtcdCommand, etcdCalls } from "../etcd-requests.ts";
 import { readsOver } from "../reads-over.ts";
+import { type Protocol, writesOver } from "../write-lane.ts";
 
 /**
  * The equivalent of redis-benchmark for etcd and for reads from several members. Each connection sends its
@@ -56,7 +57,9 @@ async function connect(port: number): Promise<() => void> {
   const call =
     options.protocol === "etcd"
       ? etcdCalls(command, socket, onAnswer)
-      : await readsOver(socket, isStale, onAnswer);
+      : command === "put"
+        ? writesOver(options.protocol as Protocol, socket, onAnswer)
+        : await readsOver(socket, isStale, onAnswer);
   const send = (): void => {
     if (sent === requests) return;
     const index = isInSequence ? sent % keys : Math.floor(Math.random() * keys);
