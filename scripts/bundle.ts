@@ -1,9 +1,11 @@
+import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
 import { type BuildOptions, build, type OutputFile } from "esbuild";
 import { codeCachePath } from "./code-cache.ts";
+import { linkChunks } from "./link-chunks.ts";
 
 /**
  * Bundles the hundreds of modules of the `kvorum` program into one script in dist/cli, and compiles it to V8
@@ -13,51 +15,46 @@ import { codeCachePath } from "./code-cache.ts";
 const output = join(import.meta.dirname, "..");
 const folder = join(output, "cli");
 
-const program = await bundle("src/cli/main.js", {
-  entryNames: "kvorum-[hash]",
-  // Node.js 20 has a code cache only for scripts, so the bundle is a function that `launcher.ts` calls.
-  format: "cjs",
-  supported: { "dynamic-import": false },
-  define: { "import.meta.dirname": "__dirname" },
-  // Buffer and performance are getters, which V8 would otherwise call on every use.
-  banner: {
-    js: '(function (require, __dirname) { "use strict"; const { Buffer, performance } = globalThis;',
-  },
-  footer: { js: "})" },
-});
-const launcher = await bundle("scripts/launcher.js", {
+const chunks = await bundle("src/cli/main.js", {
   entryNames: "main",
-  format: "esm",
-  define: { BUNDLE_NAME: JSON.stringify(basename(program.path)) },
+  splitting: true,
+  define: { "import.meta.dirname": "__dirname" },
+});
+// Node.js 20 has a code cache only for scripts, so the bundle is a function that `launcher.ts` calls.
+const source = toAscii(await linkChunks(chunks, "main.js"));
+const program = join(folder, `kvorum-${createHash("sha256").update(source).digest("hex").slice(0, 8)}.js`);
+const [launcher] = await bundle("scripts/launcher.js", {
+  entryNames: "main",
+  define: { BUNDLE_NAME: JSON.stringify(basename(program)) },
 });
 // The liveness thread has a bundle of its own, so that it loads only the little that it needs.
-const worker = await bundle("src/peers/liveness/liveness-worker.js", { format: "esm" });
+const [worker] = await bundle("src/peers/liveness/liveness-worker.js");
 
 mkdirSync(folder, { recursive: true });
-const cache = codeCachePath(program.path);
-if (!existsSync(cache) || !existsSync(program.path)) {
-  const source = toAscii(program.text);
-  replaceFile(program.path, source);
-  replaceFile(cache, compile(source, program.path));
+const cache = codeCachePath(program);
+if (!existsSync(cache) || !existsSync(program)) {
+  replaceFile(program, source);
+  replaceFile(cache, compile(source, program));
 }
 replaceFile(worker.path, worker.text);
 replaceFile(launcher.path, launcher.text);
 
-const current = new Set([program.path, cache, worker.path, launcher.path].map((path) => basename(path)));
+const current = new Set([program, cache, worker.path, launcher.path].map((path) => basename(path)));
 for (const name of readdirSync(folder)) if (!current.has(name)) rmSync(join(folder, name));
 
-async function bundle(entry: string, options: BuildOptions): Promise<OutputFile> {
+async function bundle(entry: string, options: BuildOptions = {}): Promise<[OutputFile, ...OutputFile[]]> {
   const { outputFiles } = await build({
     entryPoints: [join(output, entry)],
     outdir: folder,
     bundle: true,
+    format: "esm",
     platform: "node",
     packages: "external",
     logLevel: "warning",
     ...options,
     write: false,
   });
-  return outputFiles[0]!;
+  return [outputFiles[0]!, ...outputFiles.slice(1)];
 }
 
 /**
