@@ -35,6 +35,11 @@ export interface Replica {
    * reads but executed by the origin: the replica calls `origin.perform` for them.
    */
   submit(request: Request): Verdict;
+  /**
+   * Prefetches the keys of the first pipelined commands in bytes [at, end), which are about to be submitted. Returns
+   * the offset at which to call it again. Only a replica that executes commands immediately has this method.
+   */
+  prefetch?(db: number, bytes: Buffer, at: number, end: number): number;
 
   /** The data that this node has applied. */
   readonly store: Store;

@@ -95,6 +95,10 @@ export class MemoryReplica implements Replica {
     return DONE;
   }
 
+  prefetch(db: number, bytes: Buffer, at: number, end: number): number {
+    return this.#engine.keyspaces[db]!.store.finder.prefetch(bytes, at, end);
+  }
+
   /** Executes a blocking command. Returns LATER if the client is now blocked. */
   #submitWaiting(entry: Arguments, db: number, origin: Origin): Verdict {
     const { waiters } = this.#engine;

@@ -484,9 +484,12 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     // Lines buffered during protocol detection can far exceed one read. Process them in chunks, so that other
     // clients are served.
     let stop = Math.min(end, from + 2 * limits.turnBytesMax);
+    let prefetchedTo = from;
     while (this.#waitsFor === "nothing" && !this.isClosing) {
       const found = decoder.next(bytes, p, stop);
       if (found === COMMAND) {
+        if (p >= prefetchedTo && decoder.position < stop && this.canUseFastPath)
+          prefetchedTo = this.server.replica.prefetch?.(this.state.db, bytes, p, stop) ?? stop;
         if (!this.#execute(decoder.args)) {
           // Unless backpressure has already paused decoding, this is a local command that must wait for the
           // outstanding replies.

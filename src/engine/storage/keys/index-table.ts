@@ -60,6 +60,15 @@ export class IndexTable {
     return this.#segments[slot >> segmentBits]![(slot & segmentMask) << 1]!;
   }
 
+  /** The memory that holds a slot, at `offsetOf(slot)`; undefined if all its slots are empty. */
+  segmentOf(slot: number): Int32Array | undefined {
+    return this.#segments[slot >> segmentBits];
+  }
+
+  offsetOf(slot: number): number {
+    return (slot & segmentMask) << 1;
+  }
+
   /** Returns the first slot at or after `slot` that holds `hash`, or -1. */
   seek(slot: number, hash: number): number {
     for (let at = slot; ; at++) {

@@ -17,10 +17,13 @@ import {
 } from "../memory/record.ts";
 import { Index } from "./index.ts";
 import type { SegmentPool } from "./index-table.ts";
+import { Prefetcher } from "./prefetcher.ts";
 
 /** Looks up the record of a key: finds its keyed hash in the index, then compares the key bytes. */
 export class KeyFinder {
   readonly index: Index;
+  /** The hash of the key of the last `find`. */
+  foundHash = 0;
   readonly #arena: Arena;
   #key0: number;
   #key1: number;
@@ -50,6 +53,32 @@ export class KeyFinder {
     const start = keyStart(this.#arena, handle);
     const page = viewOfPage(this.#arena, handle);
     return halfSipHash(this.#key0, this.#key1, page, start, start + keyLength(this.#arena, handle));
+  }
+
+  /**
+   * Prefetches the keys of the first pipelined commands in bytes [from, to). Returns the offset at which to call it
+   * again.
+   */
+  prefetch(bytes: Buffer, from: number, to: number): number {
+    if (this.index.size < prefetchedKeysMin) return to;
+    return prefetcher.prefetch(this, this.index, this.#arena, bytes, from, to);
+  }
+
+  /** The record of a key, even if it has expired; 0 if there is none. Sets `foundHash`. */
+  find(bytes: Buffer, start: number, end: number): number {
+    const slot = prefetcher.takeHint(start);
+    if (slot >= 0) {
+      const hash = prefetcher.hintedHash;
+      const table = this.index.tableOf(hash);
+      const handle = table.handleAt(slot);
+      // Compare the hash too: during a resize, the old table has stale copies of the entries with lower hashes.
+      if (handle !== 0 && table.hashAt(slot) === hash && this.#keyIs(handle, bytes, start, end)) {
+        this.foundHash = hash;
+        return handle;
+      }
+    }
+    this.foundHash = this.hash(bytes, start, end);
+    return this.locate(this.foundHash, bytes, start, end);
   }
 
   /** The record of a key with this hash, even if it has expired; 0 if there is none. */
@@ -95,3 +124,7 @@ export class KeyFinder {
 
 /** Maximum key length in bytes for which a loop compares faster than a native call. */
 const loopBytesMax = 40;
+/** With fewer keys, the index and the records are usually in the CPU cache already. */
+const prefetchedKeysMin = 4_096;
+/** One prefetcher serves all keyspaces, since only one pipeline is executed at a time. */
+const prefetcher = new Prefetcher();

@@ -135,10 +135,9 @@ export class Keyspace {
   find(bytes: Buffer, start: number, end: number): number {
     // A key over the length limit cannot exist, so skip hashing it.
     if (this.#index.size === 0 || end - start > limits.keyBytesMax) return 0;
-    const hash = this.#finder.hash(bytes, start, end);
-    const handle = this.#finder.locate(hash, bytes, start, end);
+    const handle = this.#finder.find(bytes, start, end);
     if (handle === 0 || !this.isLive(handle)) return 0;
-    if (this.#accesses.kind !== undefined) this.#accesses.used(this, hash, this.context.estimate);
+    if (this.#accesses.kind !== undefined) this.#accesses.used(this, this.#finder.foundHash, this.context.estimate);
     return handle;
   }
 
@@ -151,7 +150,7 @@ export class Keyspace {
 
   /** Returns the record of a key even if it has expired, or 0 if there is none. */
   locate(bytes: Buffer, start: number, end: number): number {
-    return this.#finder.locate(this.#finder.hash(bytes, start, end), bytes, start, end);
+    return this.#finder.find(bytes, start, end);
   }
 
   isLive(handle: number): boolean {
@@ -207,9 +206,9 @@ export class Keyspace {
     deadline: number,
   ): number {
     const { arena } = this;
-    const hash = this.#finder.hash(key, keyFrom, keyTo);
     const size = valueTo - valueFrom;
-    let handle = this.#finder.locate(hash, key, keyFrom, keyTo);
+    let handle = this.#finder.find(key, keyFrom, keyTo);
+    const hash = this.#finder.foundHash;
     if (handle !== 0 && deadline === 0 && this.#tryFastUpdate(handle, 0, size)) {
       writeBytes(arena, value, valueFrom, valueTo, handle, valueStart(arena, handle));
       return handle;
