@@ -8,8 +8,13 @@ import { type OutputFile, transform } from "esbuild";
  * esbuild can produce a single script too, but turns every top-level constant and class into a variable. V8's
  * optimizing compiler must then load and check each of them on every use, instead of folding it into the code.
  */
-export async function linkChunks(chunks: readonly Pick<OutputFile, "path" | "text">[], entry: string): Promise<string> {
-  const functions = await Promise.all(chunks.map(async ({ path, text }) => `"./${basename(path)}"() {\n${await toFunctionBody(text)}\n}`));
+export async function linkChunks(
+  chunks: readonly Pick<OutputFile, "path" | "text">[],
+  entry: string,
+): Promise<string> {
+  const functions = await Promise.all(
+    chunks.map(async ({ path, text }) => `"./${basename(path)}"() {\n${await toFunctionBody(text)}\n}`),
+  );
   // Buffer and performance are getters, which V8 would otherwise call on every use.
   return `(function (require, __dirname) {
 "use strict";

@@ -24,7 +24,8 @@ export class Lookahead {
     for (let commands = 0; commands < lookaheadMax; commands++) {
       if (p >= end || bytes[p] !== STAR) return end;
       let count = 0;
-      for (p++; p < end && bytes[p]! >= 0x30 && count <= argumentsMax; p++) count = count * 10 + bytes[p]! - 0x30;
+      for (p++; p < end && bytes[p]! >= 0x30 && count <= argumentsMax; p++)
+        count = count * 10 + bytes[p]! - 0x30;
       if (count > argumentsMax) return end;
       p += 2;
       for (let i = 0; i < count; i++) {

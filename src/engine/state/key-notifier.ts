@@ -1,5 +1,6 @@
 import type { Keyspace } from "../storage/keys/keyspace.ts";
 import type { KeyObserver } from "../storage/keys/shared.ts";
+import { bytesOf, keyLength, keyStart } from "../storage/memory/record.ts";
 import { readKeyOf } from "../storage/memory/record-key.ts";
 import { kindOf, kinds } from "../storage/trees/head.ts";
 import { Span } from "../storage/trees/item.ts";
@@ -47,7 +48,7 @@ export class KeyNotifier implements KeyObserver {
   updating(handle: number): void {
     if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
-    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle);
+    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
   }
 
   replaced(handle: number): void {
@@ -74,7 +75,14 @@ export class KeyNotifier implements KeyObserver {
 
   #detachFromLease(handle: number): void {
     const { db, arena } = this.#keyspace;
-    if (this.#leases.hasKeysIn(db)) this.#leases.detach(db, readKeyOf(arena, handle, key));
+    if (this.#mayHaveLease(handle)) this.#leases.detach(db, readKeyOf(arena, handle, key));
+  }
+
+  #mayHaveLease(handle: number): boolean {
+    const { db, arena } = this.#keyspace;
+    if (!this.#leases.hasKeysIn(db)) return false;
+    const start = keyStart(arena, handle);
+    return this.#leases.mayHave(db, bytesOf(arena, handle), start, start + keyLength(arena, handle));
   }
 
   get #hasHistory(): boolean {

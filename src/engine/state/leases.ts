@@ -233,9 +233,14 @@ export class Leases {
     return this.ownerOf(db, bytes, from, to) !== undefined;
   }
 
+  /** A quick test by the first byte of a key: returns false only if the key has no lease. */
+  mayHave(db: number, bytes: Buffer, from: number, to: number): boolean {
+    return this.hasKeysIn(db) && this.#initials[initialOf(db, bytes, from, to)] !== 0;
+  }
+
   /** Returns the lease that a key is attached to, or undefined. */
   ownerOf(db: number, bytes: Buffer, from: number, to: number): LeaseId | undefined {
-    if (!this.hasKeysIn(db) || this.#initials[initialOf(db, bytes, from, to)] === 0) return undefined;
+    if (!this.mayHave(db, bytes, from, to)) return undefined;
     const isOwned = this.#rows.seek(tables.owners, row.clear().byte(db).rest(bytes, from, to));
     return isOwned ? this.#rows.readValue(found).copy() : undefined;
   }

@@ -2,6 +2,7 @@ import { compareRanges } from "../../../base/words.ts";
 import { type Spend, stepsPerEarlierVersion, stepsPerLookup, stepsPerScannedChange } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import type { Arena } from "../../storage/memory/arena.ts";
 import type { PagePool } from "../../storage/memory/pages.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { ChangeJournal } from "./journal.ts";
@@ -54,6 +55,12 @@ export class DatabaseHistory {
     this.#beforeChange();
     if (isRemoval) this.#addRemoval(key, revision, this.journal.tail);
     return this.journal.append(revision, isRemoval, key, previousBytes);
+  }
+
+  /** Appends the overwrite of a record that holds a short string and has no lease. */
+  appendOverwrite(revision: number, arena: Arena, handle: number): void {
+    this.#beforeChange();
+    this.journal.appendOverwrite(revision, arena, handle);
   }
 
   /** Records the creation of a key. If the same revision has removed the key, the two count as one change. */

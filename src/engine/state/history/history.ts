@@ -10,7 +10,7 @@ import { introducedIn } from "../../version.ts";
 import { RowKey, readNumber } from "../tables/row-key.ts";
 import { Rows, type Tables, tables } from "../tables/tables.ts";
 import { DatabaseHistory } from "./database-history.ts";
-import { KeyVersion } from "./key-version.ts";
+import { KeyVersion, metadataBytes } from "./key-version.ts";
 
 /** The parts of the state that the history uses. */
 interface Parts {
@@ -178,10 +178,20 @@ export class History {
     this.#recorded(key.length);
   }
 
-  /** Saves the version of a record that is about to change. */
-  replaces(keyspace: Keyspace, handle: number): void {
+  /** Saves the version of a record that is about to change. `mayHaveLease` is false only if its key has no lease. */
+  replaces(keyspace: Keyspace, handle: number, mayHaveLease: boolean): void {
+    const { arena, db } = keyspace;
+    const { revision } = this.#context;
     // Readers never see intermediate states of a revision, so skip versions written by this revision.
-    if (modifiedOf(keyspace.arena, handle) !== this.#context.revision) this.#save(keyspace, handle, false);
+    if (modifiedOf(arena, handle) === revision) return;
+    const valueBytes = valueLength(arena, handle);
+    if (mayHaveLease || valueBytes > smallValueBytesMax || isCollection(arena, handle)) {
+      this.#save(keyspace, handle, false);
+      return;
+    }
+    this.of(db).appendOverwrite(revision, arena, handle);
+    this.#savedValue(valueBytes);
+    this.#recorded(keyLength(arena, handle) + metadataBytes + valueBytes);
   }
 
   /** Saves the version of a record that is about to be removed. */
@@ -219,8 +229,7 @@ export class History {
       before.value.to = before.value.from;
       before.isValueOmitted = true;
     }
-    this.#entryBytes += before.value.length;
-    if (this.#context.isUndoable) this.#undoableBytes += before.value.length;
+    this.#savedValue(before.value.length);
     const { length } = before;
     before.write(this.of(db).append(revision, isRemoval, readKeyOf(arena, handle, key), length));
     this.#recorded(key.length + length);
@@ -230,6 +239,11 @@ export class History {
   #mayOmit({ arena }: Keyspace, handle: number): boolean {
     const isLarge = before.value.length > smallValueBytesMax;
     return isLarge && this.#parts.version >= introducedIn.historyJournal && !isEtcdKey(arena, handle);
+  }
+
+  #savedValue(bytes: number): void {
+    this.#entryBytes += bytes;
+    if (this.#context.isUndoable) this.#undoableBytes += bytes;
   }
 
   #recorded(bytes: number): void {

@@ -49,10 +49,22 @@ export function writeEntryHead(
   key: Span,
   previousBytes: number,
 ): number {
-  writeNumberAt(view, at, revision);
-  bytes[at + removalOffset] = isRemoval ? 1 : 0;
-  view.setUint16(at + 7, key.length);
-  view.setUint32(at + 9, previousBytes);
+  writeEntryFields(view, at, revision, isRemoval, key.length, previousBytes);
   copyRange(key.bytes, key.view, key.from, key.to, bytes, view, at + entryHeadBytes);
   return at + entryHeadBytes + key.length;
+}
+
+/** Writes the first `entryHeadBytes` bytes of an entry. */
+export function writeEntryFields(
+  view: DataView,
+  at: number,
+  revision: number,
+  isRemoval: boolean,
+  keyBytes: number,
+  previousBytes: number,
+): void {
+  writeNumberAt(view, at, revision);
+  view.setUint8(at + removalOffset, isRemoval ? 1 : 0);
+  view.setUint16(at + 7, keyBytes);
+  view.setUint32(at + 9, previousBytes);
 }

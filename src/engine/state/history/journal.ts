@@ -1,8 +1,26 @@
+import { copyRange } from "../../../base/words.ts";
+import type { Arena } from "../../storage/memory/arena.ts";
 import { type PagePool, pageBytes } from "../../storage/memory/pages.ts";
+import {
+  bytesOf,
+  createdOf,
+  keyLength,
+  keyStart,
+  modifiedOf,
+  valueLength,
+  versionOf,
+  viewOfPage,
+} from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
-import { entryHeadBytes, JournalEntry, removalOffset, writeEntryHead } from "./journal-entry.ts";
+import {
+  entryHeadBytes,
+  JournalEntry,
+  removalOffset,
+  writeEntryFields,
+  writeEntryHead,
+} from "./journal-entry.ts";
 import { inlineBytesMax, JournalPage, JournalReader, slotBytes } from "./journal-reader.ts";
-import { copyWithoutValue, headerBytesMax } from "./key-version.ts";
+import { copyWithoutValue, headerBytesMax, metadataBytes, writeMetadata } from "./key-version.ts";
 
 /** An append-only sequence of changes in revision order. Compaction drops its front, and an undo its end. */
 export class ChangeJournal extends JournalReader {
@@ -30,30 +48,66 @@ export class ChangeJournal extends JournalReader {
   /** Appends an entry. Returns the `previousBytes` bytes to which the caller must write its previous version. */
   append(revision: number, isRemoval: boolean, key: Span, previousBytes: number): Span {
     const isLarge = previousBytes > inlineBytesMax;
-    const footprint = slotBytes + entryHeadBytes + key.length + previousBytes;
-    let page = this.#last;
-    const needed = isLarge ? footprint - previousBytes + headerBytesMax : footprint;
-    if (page === undefined || page.end + needed + slotBytes * page.count > pageBytes) {
-      page = new JournalPage(this.#pool.take(), this.tail, revision);
-      this.pages.push(page);
-      this.#last = page;
-    }
-    const { bytes, view, words } = page.memory;
-    const position = this.tail++;
-    const slot = page.slotOf(position);
-    words[slot] = page.end;
-    words[slot + 1] = 0;
-    page.count++;
-    page.bytes += footprint;
-    this.bytes += footprint;
+    const position = this.tail;
+    const headBytes = entryHeadBytes + key.length;
+    const inlineBytes = headBytes + (isLarge ? headerBytesMax : previousBytes);
+    const page = this.#addEntry(revision, headBytes + previousBytes, inlineBytes);
+    const { bytes, view } = page.memory;
     if (isRemoval || isLarge) page.isPlain = false;
-    const at = writeEntryHead(bytes, view, page.end, revision, isRemoval, key, previousBytes);
-    page.end = at + (isLarge ? headerBytesMax : previousBytes);
+    const at = writeEntryHead(bytes, view, page.end - inlineBytes, revision, isRemoval, key, previousBytes);
     if (!isLarge) return this.#reserved.set(bytes, at, page.end, view);
     const large = Buffer.allocUnsafeSlow(previousBytes);
     this.largeVersions.set(position, large);
     this.largeBytes += previousBytes;
     return this.#reserved.set(large, 0, previousBytes);
+  }
+
+  /**
+   * Appends the most frequent kind of entry directly from its record: the overwrite of a short string that has no
+   * lease. The bytes are the same as with `append` and `KeyVersion.write`.
+   */
+  appendOverwrite(revision: number, arena: Arena, handle: number): void {
+    const source = bytesOf(arena, handle);
+    const sourceView = viewOfPage(arena, handle);
+    const keyFrom = keyStart(arena, handle);
+    const keyBytes = keyLength(arena, handle);
+    const valueFrom = keyFrom + keyBytes;
+    const valueBytes = valueLength(arena, handle);
+    const entryBytes = entryHeadBytes + keyBytes + metadataBytes + valueBytes;
+    const page = this.#addEntry(revision, entryBytes, entryBytes);
+    const { bytes, view } = page.memory;
+    const at = page.end - entryBytes;
+    const previousAt = at + entryHeadBytes + keyBytes;
+    writeEntryFields(view, at, revision, false, keyBytes, metadataBytes + valueBytes);
+    writeMetadata(
+      view,
+      previousAt,
+      0,
+      createdOf(arena, handle),
+      modifiedOf(arena, handle),
+      versionOf(arena, handle),
+    );
+    copyRange(source, sourceView, keyFrom, valueFrom, bytes, view, at + entryHeadBytes);
+    copyRange(source, sourceView, valueFrom, valueFrom + valueBytes, bytes, view, previousAt + metadataBytes);
+  }
+
+  /** Adds an entry of `entryBytes` bytes, of which its page stores `inlineBytes`. They end at the returned page's `end`. */
+  #addEntry(revision: number, entryBytes: number, inlineBytes: number): JournalPage {
+    let page = this.#last;
+    if (page === undefined || page.end + inlineBytes + slotBytes * (page.count + 1) > pageBytes) {
+      page = new JournalPage(this.#pool.take(), this.tail, revision);
+      this.pages.push(page);
+      this.#last = page;
+    }
+    const { words } = page.memory;
+    const slot = page.slotOf(this.tail++);
+    words[slot] = page.end;
+    words[slot + 1] = 0;
+    page.count++;
+    page.end += inlineBytes;
+    page.bytes += slotBytes + entryBytes;
+    this.bytes += slotBytes + entryBytes;
+    return page;
   }
 
   /** Changes whether an entry of the running revision leaves its key deleted. */

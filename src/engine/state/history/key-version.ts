@@ -68,10 +68,8 @@ export class KeyVersion {
    */
   write({ bytes, view, from }: Span): void {
     const { value, lease } = this;
-    bytes[from] = this.kind | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
-    writeNumberAt(view, from + 1, this.created);
-    writeNumberAt(view, from + 7, this.modified);
-    writeNumberAt(view, from + 13, this.version);
+    const form = this.kind | (lease === undefined ? 0 : leaseBit) | (this.isValueOmitted ? omittedBit : 0);
+    writeMetadata(view, from, form, this.created, this.modified, this.version);
     const at = from + metadataBytes + (lease?.copy(bytes, from + metadataBytes) ?? 0);
     copyRange(value.bytes, value.view, value.from, value.to, bytes, view, at);
   }
@@ -98,7 +96,22 @@ const leaseBit = 8;
 const omittedBit = 16;
 const compactedBit = 32;
 const leaseBytes = 8;
-const metadataBytes = 19;
+export const metadataBytes = 19;
+
+/** Writes the first `metadataBytes` bytes of a serialized version. `form` is 0 for a string without a lease. */
+export function writeMetadata(
+  view: DataView,
+  at: number,
+  form: number,
+  created: number,
+  modified: number,
+  version: number,
+): void {
+  view.setUint8(at, form);
+  writeNumberAt(view, at + 1, created);
+  writeNumberAt(view, at + 7, modified);
+  writeNumberAt(view, at + 13, version);
+}
 
 /** The maximum size of a serialized version without its value. */
 export const headerBytesMax: number = metadataBytes + leaseBytes;

@@ -4,6 +4,7 @@ import type { Arena } from "../memory/arena.ts";
 import {
   bumpVersion,
   bytesOf,
+  canBumpVersion,
   collectionFlag,
   deadlineFlag,
   deadlineOf,
@@ -137,7 +138,8 @@ export class Keyspace {
     if (this.#index.size === 0 || end - start > limits.keyBytesMax) return 0;
     const handle = this.#finder.find(bytes, start, end);
     if (handle === 0 || !this.isLive(handle)) return 0;
-    if (this.#accesses.kind !== undefined) this.#accesses.used(this, this.#finder.foundHash, this.context.estimate);
+    if (this.#accesses.kind !== undefined)
+      this.#accesses.used(this, this.#finder.foundHash, this.context.estimate);
     return handle;
   }
 
@@ -210,6 +212,7 @@ export class Keyspace {
     let handle = this.#finder.find(key, keyFrom, keyTo);
     const hash = this.#finder.foundHash;
     if (handle !== 0 && deadline === 0 && this.#tryFastUpdate(handle, 0, size)) {
+      this.observer.replaced(handle);
       writeBytes(arena, value, valueFrom, valueTo, handle, valueStart(arena, handle));
       return handle;
     }
@@ -423,8 +426,8 @@ export class Keyspace {
 
   /**
    * The fast path of a write: gives a record its next version in place, for a value of `size` bytes. `kind` is `collectionFlag` or
-   * 0. It applies to a record of that kind that has no deadline and was written at least twice, while nothing needs the old value
-   * or a notification. Otherwise it changes nothing and returns false.
+   * 0. It applies to a record of that kind that has no deadline and was written at least twice, while nothing needs the old
+   * record. Otherwise it changes nothing and returns false.
    */
   #tryFastUpdate(handle: number, kind: number, size: number): boolean {
     const { arena } = this;
@@ -434,19 +437,20 @@ export class Keyspace {
     if ((word0 & (historyFlag | deadlineFlag | collectionFlag)) !== (historyFlag | kind)) return false;
     if (this.#isObserved) return false;
     const bytes = recordBytes(word0, keyLengthAt(words, at), size);
-    if (!fitsInPlace(arena, handle, bytes, bytes) || !bumpVersion(words, at, this.context.revision))
+    if (!fitsInPlace(arena, handle, bytes, bytes) || !canBumpVersion(words, at, this.context.revision))
       return false;
+    if (this.observer.isActive) this.observer.updating(handle);
+    bumpVersion(words, at, this.context.revision);
     words[at] = (word0 & ~(rawFlag | lengthMask)) | size;
     return true;
   }
 
-  /** Whether a transaction, a snapshot, a zero-copy reply, the observer or eviction must see each write. */
+  /** Whether a transaction, a snapshot, a zero-copy reply or eviction must see each write. */
   get #isObserved(): boolean {
     return (
       this.context.isUndoable ||
       this.saver !== undefined ||
       this.arena.hasLent ||
-      this.observer.isActive ||
       this.#accesses.kind !== undefined
     );
   }
@@ -479,7 +483,8 @@ export class Keyspace {
     if (!mustMove && ((word0 & deadlineFlag) === 0) === (deadline === 0)) {
       const valueAt = recordBytes(word0, keyLengthAt(words, at), 0);
       const fits = fitsInPlace(arena, handle, valueAt + size, valueAt + Math.max(capacity, size));
-      if (fits && bumpVersion(words, at, this.context.revision)) {
+      if (fits && canBumpVersion(words, at, this.context.revision)) {
+        bumpVersion(words, at, this.context.revision);
         setFlagsAndLength(arena, handle, newFlags, size);
         if (deadline !== 0) this.deadlines.change(handle, deadline);
         return handle;

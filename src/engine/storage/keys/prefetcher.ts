@@ -1,6 +1,6 @@
 import { Lookahead, lookaheadMax } from "../../../protocol/lookahead.ts";
-import { firstWord, wordsOf } from "../memory/record.ts";
 import type { Arena } from "../memory/arena.ts";
+import { firstWord, wordsOf } from "../memory/record.ts";
 import type { Index } from "./index.ts";
 
 /** The part of a `KeyFinder` that the prefetcher needs. */
@@ -86,7 +86,8 @@ export class Prefetcher {
     for (let i = 0; i < count; i++) {
       const array = arrays[i]!;
       const at = offsets[i]!;
-      if (at + words <= array.length) loaded ^= array[at]! ^ array[at + (words >> 1)]! ^ array[at + words - 1]!;
+      if (at + words <= array.length)
+        loaded ^= array[at]! ^ array[at + (words >> 1)]! ^ array[at + words - 1]!;
     }
     // Store the result, or the compiler would remove the reads.
     offsets[0] = loaded;

@@ -237,30 +237,35 @@ export function writeHistory(words: Int32Array, at: number, created: number, ver
   }
 }
 
-/**
- * Increments a record's version and sets its modified revision in place. Returns false, and changes nothing,
- * if that needs a larger header.
- */
-export function bumpVersion(words: Int32Array, at: number, revision: number): boolean {
+/** Whether a record's header can store its next version, modified at `revision`. */
+export function canBumpVersion(words: Int32Array, at: number, revision: number): boolean {
   const word0 = words[at]!;
   const word1 = words[at + 1]!;
   if (word0 >= 0) return false;
+  return (
+    (word0 & shortFormFlag) === 0 ||
+    (word1 >>> 24 !== shortFormMax && (word1 & 0xffff) === highBits(revision))
+  );
+}
+
+/** Increments a record's version and sets its modified revision in place. Requires `canBumpVersion`. */
+export function bumpVersion(words: Int32Array, at: number, revision: number): void {
+  const word0 = words[at]!;
+  const word1 = words[at + 1]!;
   if ((word0 & shortFormFlag) !== 0) {
-    if (word1 >>> 24 === shortFormMax || (word1 & 0xffff) !== highBits(revision)) return false;
     words[at + 1] = word1 + (1 << 24);
     words[at + 2] = revision | 0;
-    return true;
+    return;
   }
   writeModified(words, at, word1 >>> 16, revision);
   const history = historyAt(word0, at);
   const low = (words[history + 2]! + 1) | 0;
   words[history + 2] = low;
   if (low === 0) words[history + 1] = words[history + 1]! + 0x10000;
-  return true;
 }
 
 function highBits(number: number): number {
-  return Math.floor(number / 2 ** 32);
+  return number < 2 ** 32 ? 0 : Math.floor(number / 2 ** 32);
 }
 
 function historyAt(word0: number, at: number): number {
