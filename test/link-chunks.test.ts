@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+import { test } from "node:test";
+import { runInThisContext } from "node:vm";
+import { linkChunks } from "../scripts/link-chunks.ts";
+
+function link(chunks: Readonly<Record<string, string>>): Promise<string> {
+  return linkChunks(
+    Object.entries(chunks).map(([name, text]) => ({ path: `/out/${name}`, text })),
+    "main.js",
+  );
+}
+
+test("a linked chunk runs once, when it is first imported", async () => {
+  const source = await link({
+    "main.js": [
+      'import {\n  note as log\n} from "./shared.js";',
+      'import path, { sep } from "node:path";',
+      'log(path.join("a", "b") === `a` + sep + `b`);',
+      'import("./lazy.js").then(({ finish }) => finish());',
+    ].join("\n"),
+    "shared.js": "var notes = [];\nvar add = (x) => notes.push(x);\nexport {\n  add as note,\n  notes\n};",
+    "lazy.js": [
+      'import { note, notes } from "./shared.js";',
+      'import { report } from "test";',
+      'note("lazy");',
+      "var finish = () => report(notes);",
+      "export {\n  finish\n};",
+    ].join("\n"),
+    "unused.js": 'throw new Error("evaluated");',
+  });
+  const require = createRequire(import.meta.url);
+  const notes = await new Promise((report) => {
+    runInThisContext(source)((name: string) => (name === "test" ? { report } : require(name)));
+  });
+  assert.deepEqual(notes, [true, "lazy"]);
+});
+
+test("only variables that are never reassigned become constants", async () => {
+  const source = await link({ "main.js": "var max = 3;\nvar count = 0;\nfunction add() {\n  count++;\n}" });
+  assert.match(source, /^const max = 3;\nvar count = 0;$/m);
+});
+
+test("an exported variable that is reassigned fails the build, since importers would miss the change", async () => {
+  const text = "var count = 0;\nfunction add() {\n  count++;\n}\nexport {\n  add,\n  count\n};";
+  await assert.rejects(link({ "main.js": text }), /variable count is reassigned/);
+});
