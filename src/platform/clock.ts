@@ -18,8 +18,8 @@ export interface Clock {
    * suggests.
    */
   readonly movedMs?: number;
-  /** Runs `task` once after `delayMs`. The timer does not keep the process alive. */
-  after(delayMs: number, task: () => void): Timer;
+  /** Runs `task` once after `delayMs`. The timer keeps the process alive only if `keepsAlive` is true. */
+  after(delayMs: number, task: () => void, keepsAlive?: boolean): Timer;
   /** Runs `task` every `intervalMs`. The timer does not keep the process alive. */
   every(intervalMs: number, task: () => void): Timer;
   /** Runs `task` in the next event loop iteration, after pending I/O. */
@@ -42,9 +42,9 @@ export const systemClock: Clock = {
   get movedMs() {
     return time.movedMs();
   },
-  after(delayMs, task) {
+  after(delayMs, task, keepsAlive = false) {
     const timer = setTimeout(task, delayMs);
-    timer.unref();
+    if (!keepsAlive) timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
   every(intervalMs, task) {

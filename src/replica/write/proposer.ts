@@ -138,7 +138,7 @@ export class Proposer {
     if (this.#isDelayScheduled) return true;
     this.#isDelayScheduled = true;
     if (delayMs === 0) clock.nextTurn(this.#endDelay);
-    else clock.after(delayMs, this.#endDelay);
+    else clock.after(delayMs, this.#endDelay, true);
     return true;
   }
 
