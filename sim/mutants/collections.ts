@@ -17,8 +17,9 @@ export const collections: readonly Mutant[] = [
     rule: "Fields expire according to the timestamps of log entries (src/engine/README.md).",
     foundBy: ["simulator"],
     file: "replica/pipeline.js",
-    right: "this.#engine.maintain();",
-    wrong: `for (const keyspace of this.#engine.keyspaces) {
+    right: "const isMaintaining = this.#engine.maintain();",
+    wrong: `const isMaintaining = true;
+        for (const keyspace of this.#engine.keyspaces) {
             const before = { ...keyspace.context };
             keyspace.context.now = keyspace.context.estimate = this.#clock.wallMs();
             this.#engine.expiry.removeFields(keyspace, 1);

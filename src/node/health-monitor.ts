@@ -8,7 +8,7 @@ import type { NodeId } from "../raft/types.ts";
 import type { HealthView, ServerContext } from "../server/context.ts";
 import { LocalAlarms } from "./alarms.ts";
 
-const checkMs = 250;
+const checkMs = 200;
 /** Active alarms are sent again at this interval, so that a member that has restarted learns of them. */
 const repeatMs = 2_000;
 /** Received alarms expire if their member has not resent them within this time. */

@@ -1,5 +1,6 @@
 import { uptime } from "node:os";
 import { SteadyTime } from "./steady-time.ts";
+import { repeat } from "./system-timers.ts";
 
 /**
  * Abstraction of clocks, timers and event loop scheduling, so that tests and the simulator can replace them.
@@ -20,7 +21,7 @@ export interface Clock {
   readonly movedMs?: number;
   /** Runs `task` once after `delayMs`. The timer keeps the process alive only if `keepsAlive` is true. */
   after(delayMs: number, task: () => void, keepsAlive?: boolean): Timer;
-  /** Runs `task` every `intervalMs`. The timer does not keep the process alive. */
+  /** Runs `task` every `intervalMs`, give or take 50 ms for a multiple of 100. The timer does not keep the process alive. */
   every(intervalMs: number, task: () => void): Timer;
   /** Runs `task` in the next event loop iteration, after pending I/O. */
   nextTurn(task: () => void): void;
@@ -47,11 +48,7 @@ export const systemClock: Clock = {
     if (!keepsAlive) timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
-  every(intervalMs, task) {
-    const timer = setInterval(task, intervalMs);
-    timer.unref();
-    return { cancel: () => clearInterval(timer) };
-  },
+  every: repeat,
   nextTurn(task) {
     setImmediate(task);
   },

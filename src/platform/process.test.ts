@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { systemClock } from "./clock.ts";
 import { type LoopWatch, systemProcess } from "./process.ts";
 
 function block(ms: number): void {
@@ -9,10 +10,12 @@ function block(ms: number): void {
 
 /** Blocks the loop until the watch has seen it. */
 async function blockSeenBy(watch: LoopWatch): Promise<void> {
+  const timer = systemClock.every(10, () => {});
   while (watch.delayMsMax < 60) {
     block(80);
     await new Promise((resolve) => setTimeout(resolve, 15));
   }
+  timer.cancel();
 }
 
 test("a loop watch measures how long the event loop was blocked, until it is reset or stopped", async () => {

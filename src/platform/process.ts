@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { machine, release, totalmem, type } from "node:os";
-import { monitorEventLoopDelay } from "node:perf_hooks";
+import { timerObservers } from "./system-timers.ts";
 
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
 export interface HostProcess {
@@ -68,41 +68,40 @@ function readOpenFilesMax(): number {
   return typeof limit === "number" ? limit : Number.POSITIVE_INFINITY;
 }
 
-/**
- * Sampling interval of the event loop delay monitor. Each sample includes this interval, so it must be
- * subtracted.
- */
-const sampleIntervalMs = 10;
-
 /** Length of one measurement period. `recentDelayMsMax` covers the current period and the previous two. */
 const periodMs = 30_000;
 
+/** Measures how late the node's periodic timers fire. A timer of its own would wake up an idle node. */
 function watchLoop(): LoopWatch {
-  const histogram = monitorEventLoopDelay({ resolution: sampleIntervalMs });
-  histogram.enable();
-  const currentDelayMs = (): number => Math.max(0, histogram.max / 1e6 - sampleIntervalMs);
+  let resetMs = performance.now();
+  let currentMs = 0;
   let earlierMs = 0;
   let periodsMs: number[] = [];
+  const observe = (dueMs: number): void => {
+    currentMs = Math.max(currentMs, performance.now() - Math.max(dueMs, resetMs));
+  };
+  timerObservers.add(observe);
   const periods = setInterval(() => {
-    earlierMs = Math.max(earlierMs, currentDelayMs());
-    periodsMs = [...periodsMs.slice(-1), currentDelayMs()];
-    histogram.reset();
+    earlierMs = Math.max(earlierMs, currentMs);
+    periodsMs = [...periodsMs.slice(-1), currentMs];
+    currentMs = 0;
   }, periodMs).unref();
   return {
     get delayMsMax() {
-      return Math.max(earlierMs, currentDelayMs());
+      return Math.max(earlierMs, currentMs);
     },
     get recentDelayMsMax() {
-      return Math.max(...periodsMs, currentDelayMs());
+      return Math.max(...periodsMs, currentMs);
     },
     reset() {
+      resetMs = performance.now();
+      currentMs = 0;
       earlierMs = 0;
       periodsMs = [];
-      histogram.reset();
     },
     stop() {
       clearInterval(periods);
-      histogram.disable();
+      timerObservers.delete(observe);
     },
   };
 }

@@ -153,6 +153,10 @@ export class Leader implements RoleState {
     return this.#transfer?.to;
   }
 
+  get ticksToHeartbeat(): number {
+    return this.#ticksToHeartbeat;
+  }
+
   transfer(to: NodeId): Refusal | undefined {
     if (to === this.#raft.id) return "alreadySo";
     if (this.#transfer !== undefined) return "transferring";

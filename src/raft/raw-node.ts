@@ -114,6 +114,11 @@ export class RawNode {
     return this.#raft.leader?.successor;
   }
 
+  /** The ticks until this leader sends its next heartbeats; undefined if this member is not the leader. */
+  get ticksToHeartbeat(): number | undefined {
+    return this.#raft.leader?.ticksToHeartbeat;
+  }
+
   /** Starts an election now, beginning with the pre-vote phase. */
   campaign(): void {
     this.#raft.campaign();

@@ -4,7 +4,7 @@ import type { Engine } from "../engine/engine.ts";
 import { routedScript } from "../engine/scripts/route.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import { activity } from "../platform/activity.ts";
-import type { Clock, Timer } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
 import { mayWait } from "../protocol/commands/table.ts";
 import type { Change } from "../raft/configuration.ts";
 import type { NodeStatus } from "../raft/raw-node.ts";
@@ -28,7 +28,7 @@ import { type Lag, LagHistory } from "./members/lag.ts";
 import { Pipeline, type PipelineParts } from "./pipeline.ts";
 import type { Reads } from "./read/reads.ts";
 import type { EngineStore } from "./store.ts";
-import { tickMs } from "./tick.ts";
+import { Ticker } from "./tick.ts";
 import type { WaitingClients } from "./waiting/waiting-clients.ts";
 import type { Writes } from "./write/writes.ts";
 
@@ -60,11 +60,16 @@ export class Member implements Replica, Administration {
   readonly #reads: Reads;
   readonly #writes: Writes;
   readonly #lagHistory = new LagHistory();
-  readonly #ticks: Timer;
+  readonly #ticker: Ticker;
 
   constructor(parts: MemberParts) {
     const { engine, clock, condition, settings, consensus } = parts.pipeline;
-    const pipeline = new Pipeline(parts.pipeline);
+    this.#ticker = new Ticker({
+      clock,
+      tick: () => this.#tick(),
+      onSleep: (ms) => this.consensus.pauses.sleep(ms),
+    });
+    const pipeline = new Pipeline(parts.pipeline, () => this.#ticker.wake());
     pipeline.queue.tracer = parts.writeTracer;
     this.store = parts.store;
     this.persistence = parts.persistence;
@@ -79,7 +84,6 @@ export class Member implements Replica, Administration {
     this.#pipeline = pipeline;
     this.#reads = pipeline.reads;
     this.#writes = pipeline.writes;
-    this.#ticks = clock.every(tickMs, () => this.#tick());
   }
 
   /**
@@ -90,17 +94,18 @@ export class Member implements Replica, Administration {
     return this.#pipeline.start();
   }
 
-  #tick(): void {
+  #tick(): number {
     this.store.tick();
     this.consensus.tick();
     this.#lagHistory.sample(this.#clock.monotonicMs(), this.#log.lastIndex, this.#log.appendedBytes);
-    this.#pipeline.tick();
+    return this.#pipeline.tick() ? this.consensus.idleMs : 0;
   }
 
   // Implementation of Replica
 
   submit(request: Request): Verdict {
     const { args, origin } = request;
+    this.#ticker.wake();
     request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
     if (this.#reads.isBusyWith(origin) || this.#writes.refuses(origin)) return FULL;
@@ -138,6 +143,7 @@ export class Member implements Replica, Administration {
   }
 
   countHolders(onCount: (others: number) => void): Count {
+    this.#ticker.wake();
     return this.#pipeline.holders.count(onCount);
   }
 
@@ -148,7 +154,7 @@ export class Member implements Replica, Administration {
 
   async close(): Promise<void> {
     await this.#pipeline.close();
-    this.#ticks.cancel();
+    this.#ticker.stop();
   }
 
   // Implementation of Administration

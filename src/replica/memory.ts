@@ -3,7 +3,7 @@ import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
 import type { Engine } from "../engine/engine.ts";
 import { applyTransaction } from "../engine/executor/apply-transaction.ts";
 import { engineVersionMax } from "../engine/version.ts";
-import type { Clock, Timer } from "../platform/clock.ts";
+import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import { commandOf, mayWait } from "../protocol/commands/table.ts";
 import { ReplyWriter } from "../protocol/reply-writer.ts";
@@ -23,7 +23,7 @@ import {
 import { outOfMemory } from "./errors.ts";
 import { LongReads } from "./read/long-reads.ts";
 import { EngineStore } from "./store.ts";
-import { tickMs } from "./tick.ts";
+import { hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
 import { WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
 
@@ -45,7 +45,7 @@ export class MemoryReplica implements Replica {
   readonly #engine: Engine;
   readonly #clock: Clock;
   readonly #time: ClusterTime;
-  readonly #ticks: Timer;
+  readonly #ticker: Ticker;
   readonly #longReads: LongReads;
   readonly #longWrite: WriteInSlices;
   #isOpen = true;
@@ -66,11 +66,12 @@ export class MemoryReplica implements Replica {
       offer: (args, db, origin) => this.#offer(args, db, origin),
     });
     this.store = new EngineStore(engine, () => this.#refreshTime());
-    this.#ticks = clock.every(tickMs, () => this.#tick());
+    this.#ticker = new Ticker({ clock, tick: () => this.#tick(), onSleep: (ms) => this.pauses.sleep(ms) });
   }
 
   submit(request: Request): Verdict {
     const { command, args, db, origin } = request;
+    this.#ticker.wake();
     if (this.#longReads.has(origin)) return FULL;
     if (this.#longWrite.isRunning) return this.#submitDuringLongWrite(request);
     if (!this.#isTimeFresh) this.#refreshTime();
@@ -157,7 +158,7 @@ export class MemoryReplica implements Replica {
     await this.#longWrite.ended;
     this.#isOpen = false;
     this.#longReads.close();
-    this.#ticks.cancel();
+    this.#ticker.stop();
   }
 
   /**
@@ -189,10 +190,10 @@ export class MemoryReplica implements Replica {
     return timeMs;
   }
 
-  #tick(): void {
+  #tick(): number {
     this.store.tick();
-    if (!this.#isOpen || this.#longWrite.isRunning) return;
-    this.#engine.maintain();
+    if (!this.#isOpen || this.#longWrite.isRunning) return 0;
+    const isMaintaining = this.#engine.maintain();
     this.waiting.tick();
     const now = this.#timeAfterPauses();
     const wallAheadMs = this.#time.correctedWallAheadMs([]);
@@ -200,8 +201,10 @@ export class MemoryReplica implements Replica {
       this.#engine.advance(now, limits.expiredPerTick);
       this.#engine.setWallAhead(wallAheadMs);
     }
-    if (!this.#engine.isDue(now) && this.#engine.waiters.earliest > now) return;
+    if (!hasDeadline(this.#engine, now))
+      return isMaintaining || hasDeadline(this.#engine, now + sleepMsMax) ? 0 : sleepMsMax;
     const removed = this.#engine.advance(now, limits.expiredPerTick);
     if (removed >= limits.expiredPerTick) this.#clock.nextTurn(() => this.#tick());
+    return 0;
   }
 }

@@ -18,6 +18,7 @@ import { MembershipChanges } from "./members/changes.ts";
 import { Holders, noRound } from "./members/holders.ts";
 import { Quorums } from "./read/quorums.ts";
 import { Reads } from "./read/reads.ts";
+import { hasDeadline, sleepMsMax } from "./tick.ts";
 import { KeptReplies } from "./waiting/kept-replies.ts";
 import { pagesPerWait, WaitingClients } from "./waiting/waiting-clients.ts";
 import type { Batch } from "./write/batch.ts";
@@ -72,6 +73,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly loop: ApplyLoop;
   readonly holders: Holders;
   readonly changes: MembershipChanges;
+  readonly wake: () => void;
   /** Whether the node is shutting down. Commands then do not wait for a quorum that has exited. */
   isStopping = false;
 
@@ -101,12 +103,14 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   /** Called when a sole voter becomes ready to serve clients. */
   #onServing: (() => void) | undefined;
 
-  constructor(parts: PipelineParts) {
+  /** `wake` is called when regular ticks are needed again. */
+  constructor(parts: PipelineParts, wake: () => void) {
     const { engine, clock, settings, condition } = parts;
     const { writeQuorum, writeTimeoutMs, nodeSessionMs } = settings;
     const { directory, log, failures } = parts.consensus;
     const { nodeId: id, incarnation, boot } = directory.identity;
     const label = `${id}:${incarnation}:${boot}`;
+    this.wake = wake;
     this.#engine = engine;
     this.#clock = clock;
     this.#log = log;
@@ -236,14 +240,14 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.reads.close();
   }
 
-  /** Runs the timeouts and periodic work of all stages. */
-  tick(): void {
+  /** Runs the timeouts and periodic work of all stages. Returns whether none has work within `sleepMsMax`. */
+  tick(): boolean {
     const engine = this.#engine;
     const { pauses } = this.consensus;
-    if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return;
+    if (!this.#isOpen || this.#condition.hasFailed || this.#condition.isLoading) return false;
     this.#observeLongEntry();
     const writeTimeoutMs = pauses.extend(this.#settings.writeTimeoutMs);
-    this.#engine.maintain();
+    const isMaintaining = this.#engine.maintain();
     this.changes.tick(writeTimeoutMs);
     this.holders.tick();
     this.ownEntries.tick();
@@ -256,10 +260,11 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.waiting.tick();
     const timeMs = this.time.estimate();
     this.waiting.expire(timeMs - writeTimeoutMs);
-    const isDue = engine.isDue(timeMs) || engine.waiters.earliest <= timeMs;
-    if (this.consensus.leads && isDue) this.queue.addTick();
+    if (this.consensus.leads && hasDeadline(engine, timeMs)) this.queue.addTick();
     this.#proposer.run();
     this.turned();
+    const isAwaited = !this.queue.isIdle || this.#kept.hasReplies || this.holders.isCounting;
+    return !isAwaited && !isMaintaining && !this.loop.isBehind && !hasDeadline(engine, timeMs + sleepMsMax);
   }
 
   /** Counts the time since the last tick as a pause, if one entry was being applied in slices throughout. */
@@ -275,7 +280,9 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
 
   mayApply(index: LogIndex): void {
     this.loop.mayApply(index);
-    if (this.loop.isBehind) this.#wantsRun = true;
+    if (!this.loop.isBehind) return;
+    this.#wantsRun = true;
+    this.wake();
   }
 
   mayRead(token: ReadToken, index: LogIndex): void {
@@ -288,6 +295,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   }
 
   statusChanged({ role, leaderId }: Status): void {
+    this.wake();
     this.time.leads = role === "leader";
     if (leaderId !== undefined) this.#leaderlessSinceMs = Number.POSITIVE_INFINITY;
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#clock.monotonicMs());

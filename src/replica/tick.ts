@@ -1,2 +1,70 @@
+import type { Engine } from "../engine/engine.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+
 /** Interval at which a node checks for expired keys and timeouts. It is also the length of a Raft tick. */
 export const tickMs = 10;
+
+/** The longest interval between the ticks of an idle node. */
+export const sleepMsMax = 100;
+
+/** Consecutive idle ticks before the first sleep. The engine checks one database for work in each tick. */
+const idleTicksMin = 20;
+
+/** Whether anything expires, or a blocked command times out, by the cluster time `timeMs`. */
+export function hasDeadline(engine: Engine, timeMs: number): boolean {
+  return engine.isDue(timeMs) || engine.waiters.earliest <= timeMs;
+}
+
+export interface TickerParts {
+  readonly clock: Clock;
+  /** Does the periodic work. Returns how long the next tick may be deferred, or 0 if the node is not idle. */
+  tick(): number;
+  /** Called with the duration when a sleep begins, and with 0 when one is cut short. */
+  onSleep(ms: number): void;
+}
+
+/** Ticks every `tickMs`, and less often while the node is idle, because each wakeup costs CPU time. */
+export class Ticker {
+  readonly #parts: TickerParts;
+  #timer: Timer;
+  #idleTicks = 0;
+  #isAsleep = false;
+  #isStopped = false;
+
+  constructor(parts: TickerParts) {
+    this.#parts = parts;
+    this.#timer = parts.clock.every(tickMs, this.#tick);
+  }
+
+  /** Returns to regular ticks, because something happened that may need them. */
+  wake(): void {
+    this.#idleTicks = 0;
+    if (this.#isAsleep) this.#endSleep();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#isAsleep = false;
+    this.#timer.cancel();
+  }
+
+  #endSleep(): void {
+    this.#isAsleep = false;
+    this.#parts.onSleep(0);
+    this.#timer.cancel();
+    this.#timer = this.#parts.clock.every(tickMs, this.#tick);
+  }
+
+  readonly #tick = (): void => {
+    const sleepMs = Math.min(this.#parts.tick(), sleepMsMax);
+    if (sleepMs <= 0) this.wake();
+    else if (++this.#idleTicks >= idleTicksMin && !this.#isStopped) this.#sleep(sleepMs);
+  };
+
+  #sleep(ms: number): void {
+    this.#isAsleep = true;
+    this.#parts.onSleep(ms);
+    this.#timer.cancel();
+    this.#timer = this.#parts.clock.after(ms, this.#tick);
+  }
+}

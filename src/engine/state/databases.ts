@@ -82,11 +82,12 @@ export class Databases {
     for (const keyspace of this.keyspaces) this.#empty(keyspace, false);
   }
 
-  /** Does background work in the next database (round robin), or, if that has none, in the last busy one. */
-  maintain(): void {
+  /** Does background work in the next database (round robin), or, if that has none, in the last busy one. Returns whether there was any. */
+  maintain(): boolean {
     this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
-    if (this.keyspaces[this.#lastChecked]!.maintain()) this.#lastBusy = this.#lastChecked;
-    else this.keyspaces[this.#lastBusy]!.maintain();
+    if (!this.keyspaces[this.#lastChecked]!.maintain()) return this.keyspaces[this.#lastBusy]!.maintain();
+    this.#lastBusy = this.#lastChecked;
+    return true;
   }
 
   /** Commits the running transaction. */

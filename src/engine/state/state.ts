@@ -290,13 +290,13 @@ export class State {
   /**
    * Does a few microseconds of background work in one keyspace: defragments its memory or builds its ordered
    * index. No reply depends on it. It runs with each write, and on the replication layer's timer tick in case
-   * there are no writes.
+   * there are no writes. Returns whether it found any work.
    */
-  maintain(): void {
-    if (this.isWritingInSlices) return;
-    this.tables.collectGarbage();
-    this.history.maintain();
-    this.databases.maintain();
+  maintain(): boolean {
+    if (this.isWritingInSlices) return true;
+    const hadGarbage = this.tables.collectGarbage();
+    const hadCompacted = this.history.maintain();
+    return this.databases.maintain() || hadGarbage || hadCompacted;
   }
 
   /** Makes the changes of the running transaction permanent. */

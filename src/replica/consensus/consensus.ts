@@ -149,12 +149,14 @@ export class Consensus {
     peers.listen({
       received: (message) => {
         this.#margin.observe(this.roster.recordContact(message.from));
+        if (endsIdleness(message)) host.wake();
         if (isReplication(message)) this.#gather(() => this.#received(message));
         else this.#input(() => this.#received(message));
       },
       unreachable: (id) => this.#input(() => this.#node.reportUnreachable(id)),
       refused: (id) => {
         this.roster.refused(id);
+        if (id === this.leaderId) host.wake();
         this.#input(() => this.#node.reportRefused(id));
       },
     });
@@ -167,11 +169,24 @@ export class Consensus {
     });
   }
 
-  /** Advances the core's clock. Must be called every `tickMs`. */
+  /** Advances the core's clock. Must be called every `tickMs`, or after `idleMs` if that is not 0. */
   tick(): void {
     // The event loop is still observed after a failure, which would otherwise look like one long block.
     if (this.#isStopped) this.pauses.awakeMs();
     this.#input(noInput);
+  }
+
+  /** How long the core needs no tick: until the next heartbeat is due, if they arrive on time. Otherwise 0. */
+  get idleMs(): number {
+    const { leaderId, ticksToHeartbeat } = this.#node;
+    const heartbeatMs = this.#parts.config.heartbeatTicks * tickMs;
+    if (this.#isStopped || leaderId === undefined || !this.isLogIdle || this.successor !== undefined)
+      return 0;
+    if (ticksToHeartbeat === undefined)
+      return this.roster.silentMs(leaderId) < 2 * heartbeatMs ? heartbeatMs : 0;
+    if (this.roster.quorumSilentMs > 0) return 0;
+    // A timer may fire a millisecond early.
+    return Math.max(1, Math.ceil(this.roster.nowMs + ticksToHeartbeat * tickMs - this.pauses.awakeMs()) + 1);
   }
 
   /** Executes the Raft output that was deferred to the end of this event loop iteration. */
@@ -507,6 +522,11 @@ export class Consensus {
 function noInput(): void {}
 
 /** Whether a message carries entries or acknowledges them. */
+function endsIdleness(message: PeerMessage): boolean {
+  if (message.type !== "consensus") return message.type !== "logEndRequest";
+  return message.message.type !== "heartbeat" && message.message.type !== "heartbeatReply";
+}
+
 function isReplication(message: PeerMessage): boolean {
   if (message.type !== "consensus") return message.type === "forward";
   return message.message.type === "appendEntries" || message.message.type === "appendReply";

@@ -72,3 +72,18 @@ test("no series of pauses suspends a timeout forever", () => {
   block(3_600_000);
   assert.equal(pauses.extend(5_000), 125_000);
 });
+
+test("an announced sleep is no pause, but a block that follows it or cuts it short is", () => {
+  const { pauses, block } = setUp();
+  pauses.sleep(100);
+  block(120);
+  assert.equal(pauses.awakeMs(), 120);
+  pauses.sleep(100);
+  block(100 + 1_050);
+  assert.equal(pauses.recentMs, 1_000);
+  pauses.sleep(100);
+  block(30);
+  pauses.sleep(0);
+  block(550);
+  assert.equal(pauses.recentMs, 1_500);
+});

@@ -40,6 +40,8 @@ export class Pauses implements PauseStats {
   readonly #periods: Period[] = [];
   #observedMs: number;
   #blockedMs = 0;
+  /** The end of the last interval in which no call of `awakeMs` was expected. */
+  #sleepEndMs = Number.NEGATIVE_INFINITY;
   /** The end of the last pause that `longMs` includes. */
   #countedToMs = Number.NEGATIVE_INFINITY;
   /** The value of `longMs` at the last call of `compensated`. */
@@ -56,7 +58,7 @@ export class Pauses implements PauseStats {
    */
   awakeMs(): number {
     const nowMs = this.#parts.clock.monotonicMs();
-    const gapMs = nowMs - this.#observedMs;
+    const gapMs = nowMs - Math.max(this.#observedMs, Math.min(this.#sleepEndMs, nowMs));
     const blockedMs = gapMs - this.#parts.toleranceMs;
     this.#observedMs = nowMs;
     if (blockedMs > 0) {
@@ -66,6 +68,12 @@ export class Pauses implements PauseStats {
       this.#parts.onBlocked?.(gapMs);
     }
     return nowMs - this.#blockedMs;
+  }
+
+  /** Announces that `awakeMs` may not be called for `ms`, because the member is idle. 0 ends that interval. */
+  sleep(ms: number): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#sleepEndMs = ms > 0 ? nowMs + ms : Math.min(this.#sleepEndMs, nowMs);
   }
 
   /** Records that this member has been waiting for a long command for the last `ms` milliseconds. */

@@ -43,6 +43,11 @@ export class Roster {
     return !hasRestarted && (leaderId === id || leaderId === this.#config.id) ? silentMs : 0;
   }
 
+  /** The time since the last message from a member; Infinity if there was none. */
+  silentMs(id: NodeId): number {
+    return this.nowMs - (this.#lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY);
+  }
+
   refused(id: NodeId): void {
     this.#refused.add(id);
   }
@@ -62,10 +67,9 @@ export class Roster {
    */
   isAbsent(id: NodeId): boolean {
     if (id === this.#config.id) return false;
-    const idleMs = this.nowMs - (this.#lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY);
     return (
       this.#refused.has(id) ||
-      idleMs >= this.#silentTicksMax * tickMs ||
+      this.silentMs(id) >= this.#silentTicksMax * tickMs ||
       !this.#node.configuration.members.some((member) => member.id === id)
     );
   }

@@ -54,6 +54,10 @@ export class Holders {
     return { end: () => void this.#waiting.delete(waiting) };
   }
 
+  get isCounting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Reports counts that have grown. */
   report(): void {
     for (const waiting of this.#waiting) {

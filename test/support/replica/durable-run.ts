@@ -176,8 +176,8 @@ export class MortalClock implements Clock {
     return systemClock.monotonicMs();
   }
 
-  after(delayMs: number, task: () => void): Timer {
-    return this.#keep(systemClock.after(delayMs, () => this.#isAlive && task()));
+  after(delayMs: number, task: () => void, keepsAlive?: boolean): Timer {
+    return this.#keep(systemClock.after(delayMs, () => this.#isAlive && task(), keepsAlive));
   }
 
   every(intervalMs: number, task: () => void): Timer {

@@ -36,8 +36,12 @@ export class TurnClock implements Clock {
     return 0;
   }
 
-  after(): Timer {
-    throw new Error("nothing under test sets a single timer");
+  after(delayMs: number, task: () => void): Timer {
+    const timer = this.every(delayMs, () => {
+      timer.cancel();
+      task();
+    });
+    return timer;
   }
 
   every(_intervalMs: number, task: () => void): Timer {
@@ -49,10 +53,10 @@ export class TurnClock implements Clock {
     this.#tasks.push(task);
   }
 
-  /** Advances the time, and runs each repeating task once. */
+  /** Advances the time, and runs the task of each timer once, whatever its delay. */
   advance(ms: number): void {
     this.#ms += ms;
-    for (const task of this.#repeating) task();
+    for (const task of [...this.#repeating]) if (this.#repeating.has(task)) task();
   }
 
   /**

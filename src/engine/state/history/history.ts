@@ -280,11 +280,12 @@ export class History {
     return journal.at(journal.positionOfShare(share)).revision;
   }
 
-  /** Frees a few compacted changes, and two more for each recent change, so that they go faster than new ones arrive. */
-  maintain(): void {
+  /** Frees a few compacted changes, and two more for each recent change, so that they go faster than new ones arrive. Returns whether more are left. */
+  maintain(): boolean {
     const backlog = Math.min(this.#backlog, backlogPerStep);
     this.#backlog = this.#hasCompacted === 0 ? 0 : this.#backlog - backlog;
     this.removeCompacted(freedPerStep + 2 * backlog);
+    return this.#hasCompacted !== 0;
   }
 
   /** Frees compacted changes, including up to `limit` removals per database. Other changes cost far less. */

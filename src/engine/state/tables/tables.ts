@@ -126,9 +126,9 @@ export class Tables {
     return this.#side.undo();
   }
 
-  /** Frees a few tree nodes that are no longer needed. */
-  collectGarbage(): void {
-    this.#side.collectGarbage(limits.nodesFreedPerWrite);
+  /** Frees a few tree nodes that are no longer needed. Returns whether there were any. */
+  collectGarbage(): boolean {
+    return this.#side.collectGarbage(limits.nodesFreedPerWrite);
   }
 
   clear(): void {

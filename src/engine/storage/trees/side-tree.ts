@@ -85,9 +85,11 @@ export class SideTree implements Readers {
     this.#nodes.imageEnded();
   }
 
-  /** Frees up to `limit` nodes that are no longer needed. */
-  collectGarbage(limit: number): void {
-    if (this.#nodes.hasGarbage) this.#nodes.collectGarbage(limit);
+  /** Frees up to `limit` nodes that are no longer needed. Returns whether there were any. */
+  collectGarbage(limit: number): boolean {
+    if (!this.#nodes.hasGarbage) return false;
+    this.#nodes.collectGarbage(limit);
+    return true;
   }
 
   clear(): void {
