@@ -33,6 +33,16 @@ test("continues a long pipeline in the next call", () => {
   assert.deepEqual(scan(input, next).keys, ["last"]);
 });
 
+test("skips the database byte between the commands of a log entry", () => {
+  const input = Buffer.from(`${encode("GET", "a")}\0${encode("GET", "b")}`);
+  const lookahead = new Lookahead();
+  assert.equal(lookahead.scan(input, 0, input.length, 1), input.length);
+  assert.deepEqual(
+    [lookahead.count, input.toString("latin1", lookahead.start[1], lookahead.end[1])],
+    [2, "b"],
+  );
+});
+
 test("stays within its range and makes progress, whatever the input", () => {
   const piece = fc.constantFrom(
     "*2\r\n",

@@ -16,9 +16,10 @@ export class Lookahead {
 
   /**
    * Scans some of the commands in bytes [at, end). Returns the offset of the first command that it left for the
-   * next call, or `end` if the rest is incomplete, not RESP, or not worth scanning.
+   * next call, or `end` if the rest is incomplete, not RESP, or not worth scanning. `gapBytes` is the number of
+   * other bytes between two commands.
    */
-  scan(bytes: Buffer, at: number, end: number): number {
+  scan(bytes: Buffer, at: number, end: number, gapBytes: number = 0): number {
     let p = at;
     this.count = 0;
     for (let commands = 0; commands < lookaheadMax; commands++) {
@@ -39,8 +40,9 @@ export class Lookahead {
           this.end[this.count++] = p - 2;
         }
       }
+      p += gapBytes;
     }
-    return p;
+    return Math.min(p, end);
   }
 }
 

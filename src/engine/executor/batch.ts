@@ -4,6 +4,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
+import type { Keyspace } from "../storage/keys/keyspace.ts";
 import { encodeArguments } from "./transaction.ts";
 
 /**
@@ -69,12 +70,15 @@ export class BatchReader {
 
   #payload: Buffer = none;
   #at = 0;
+  /** The offset of the first command whose key has not been prefetched. */
+  #prefetchedTo = 0;
 
   begin(payload: Buffer): void {
     assert(payload.length >= batchHeaderBytes, "an entry of commands begins with its time");
     this.timeMs = payload.readDoubleLE(0);
     this.#payload = payload;
     this.#at = batchHeaderBytes;
+    this.#prefetchedTo = 0;
     this.session = 0;
     if (isNumbered(payload)) this.#readNumber();
   }
@@ -92,6 +96,14 @@ export class BatchReader {
     this.#at = readWholeCommand(this.#payload, this.#at + 1, this.args);
     this.command = commandOf(this.args);
     return true;
+  }
+
+  /** Prefetches the keys of the current command and the next few, unless that is done. Call this after `next`. */
+  prefetch(keyspaces: readonly Keyspace[]): void {
+    const payload = this.#payload;
+    const { from } = this.args;
+    if (from < this.#prefetchedTo || this.#at >= payload.length) return;
+    this.#prefetchedTo = keyspaces[this.db]!.store.finder.prefetch(payload, from, payload.length, 1);
   }
 
   #readNumber(): void {

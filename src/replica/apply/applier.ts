@@ -263,7 +263,9 @@ export class Applier {
   /** Reads the next command of the entry. Returns false after the last one. */
   #readNext(): boolean {
     try {
-      return this.#reader.next();
+      if (!this.#reader.next()) return false;
+      this.#reader.prefetch(this.#engine.keyspaces);
+      return true;
     } catch (error) {
       throw new ApplyError(error);
     }

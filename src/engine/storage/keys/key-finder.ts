@@ -57,11 +57,13 @@ export class KeyFinder {
 
   /**
    * Prefetches the keys of the first pipelined commands in bytes [from, to). Returns the offset at which to call it
-   * again.
+   * again. `gapBytes` is the number of other bytes between two commands.
    */
-  prefetch(bytes: Buffer, from: number, to: number): number {
+  prefetch(bytes: Buffer, from: number, to: number, gapBytes: number = 0): number {
     if (this.index.size < prefetchedKeysMin) return to;
-    return prefetcher.prefetch(this, this.index, this.#arena, bytes, from, to);
+    const next = prefetcher.keys.scan(bytes, from, to, gapBytes);
+    prefetcher.prefetch(this, this.index, this.#arena, bytes);
+    return next;
   }
 
   /** The record of a key, even if it has expired; 0 if there is none. Sets `foundHash`. */
@@ -126,5 +128,5 @@ export class KeyFinder {
 const loopBytesMax = 40;
 /** With fewer keys, the index and the records are usually in the CPU cache already. */
 const prefetchedKeysMin = 4_096;
-/** One prefetcher serves all keyspaces, since only one pipeline is executed at a time. */
+/** One prefetcher serves all keyspaces, since only one pipeline or log entry is executed at a time. */
 const prefetcher = new Prefetcher();

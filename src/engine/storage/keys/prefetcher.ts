@@ -19,7 +19,7 @@ interface KeyHasher {
 export class Prefetcher {
   /** The hash of the key in the slot that `takeHint` has returned. */
   hintedHash = 0;
-  readonly #keys = new Lookahead();
+  readonly keys: Lookahead = new Lookahead();
   readonly #hashes = new Int32Array(lookaheadMax);
   /** The index slot of each key; -1 for a missing key. */
   readonly #slots = new Int32Array(lookaheadMax);
@@ -29,20 +29,18 @@ export class Prefetcher {
   readonly #arrays: Int32Array[] = Array.from({ length: lookaheadMax }, () => noWords);
   readonly #offsets = new Int32Array(lookaheadMax);
 
-  /** Prefetches the keys of the first commands in bytes [from, to). Returns the offset at which to call it again. */
-  prefetch(hasher: KeyHasher, index: Index, arena: Arena, bytes: Buffer, from: number, to: number): number {
-    const next = this.#keys.scan(bytes, from, to);
-    const { count, start, end } = this.#keys;
+  /** Prefetches the keys that `keys` has found in `bytes`. */
+  prefetch(hasher: KeyHasher, index: Index, arena: Arena, bytes: Buffer): void {
+    const { count, start, end } = this.keys;
     for (let i = 0; i < count; i++) this.#hashes[i] = hasher.hash(bytes, start[i]!, end[i]!);
     this.#loadSlots(index, count);
     this.#loadRecords(index, arena, count);
     this.#next = 0;
-    return next;
   }
 
   /** Returns the index slot that probably holds the key at offset `start` of the input, or -1. */
   takeHint(start: number): number {
-    const keys = this.#keys;
+    const { keys } = this;
     while (this.#next < keys.count && keys.start[this.#next]! <= start) {
       const i = this.#next++;
       if (keys.start[i] !== start) continue;
