@@ -172,7 +172,8 @@ export class Peers {
 
   #sendAppend(peer: Progress, previous: EntryId, entries: readonly Entry[]): void {
     const { id, term, log } = this.#raft;
-    const { commitIndex } = log;
+    // A probe needs a reply, and a follower sends none for an empty append that advances its commit index.
+    const commitIndex = peer.state === "probe" && entries.length === 0 ? 0 : log.commitIndex;
     this.#raft.send({ type: "appendEntries", from: id, to: peer.id, term, previous, entries, commitIndex });
     peer.sentCommit = commitIndex;
     peer.sent(previous.index + entries.length, entries.length, sizeOf(entries));

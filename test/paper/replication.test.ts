@@ -468,3 +468,16 @@ test("an append that only advances the commit index is not acknowledged, unless 
   assert.equal(cluster.node("n2").commitIndex, 2);
   assert.deepEqual(cluster.hand(leader.append("2/1", [], 2)), [say("n2", "n1", 1).ack(2)]);
 });
+
+test("a follower that missed a commit answers the probe after a lost connection without a heartbeat", () => {
+  const cluster = led(3);
+  cluster.propose("n1", "x");
+  cluster.deliver(({ type }) => type === "appendEntries");
+  cluster.deliver(({ type }) => type === "appendReply");
+  cluster.lose();
+  cluster.act("n1", (node) => node.reportUnreachable("n2"));
+  cluster.settle();
+  cluster.propose("n1", "y");
+  cluster.settle();
+  assert.deepEqual(cluster.applied.get("n2"), ["x", "y"]);
+});
