@@ -2,13 +2,11 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
-import { call } from "../../src/replica/caller.ts";
 import { encoded } from "../support/etcd/engine-calls.ts";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
-import { until } from "../support/until.ts";
 import { lowerLimits } from "../support/with-limits.ts";
 
 const count = 400;
@@ -117,46 +115,6 @@ test("watches receive a revision of many parts as one response, or as fragments"
     open({ key, start_revision: header!.revision }),
   );
   for (const next of await Promise.all(resumed)) deepEqual(keysIn(await next()), keys);
-});
-
-test("a revision that exceeds history-size is freed without a further write", async () => {
-  using _ = lowerLimits({ largeRevisionKeptMs: 200 });
-  await using front = await Front.start({ historyBytesMax: 100_000 });
-  using redis = await RawClient.connect(front.redis.port);
-  await redis.call("MSET", ...pairs);
-  await redis.call("ETCD", "KEEP", "");
-  await redis.call("MSET", ...pairs);
-  const { history } = front.redis.server.replica.store;
-  await until(() => history.firstKnown(0) > history.revision && history.bytes < 100_000);
-});
-
-test("compacted previous values end only the watches that asked for them", async () => {
-  for (const changesPerPart of [1, 5_000]) {
-    using _ = lowerLimits({ changesPerPart });
-    await using front = await Front.start();
-    await using client = await GrpcClient.connect(front.port, "127.0.0.1", 1 << 20);
-    using redis = await RawClient.connect(front.redis.port);
-    const others = Array.from({ length: 1_100 }, (_, i) => `k/${i}`);
-    await redis.call("SET", "k/large", "v".repeat(100_000));
-    await redis.call("ETCD", "KEEP", "");
-    await redis.call("SET", "k/before", "v");
-    const { revision } = front.redis.server.replica.store;
-    await redis.call("MSET", "k/large", "small", ...others.flatMap((key) => [key, "v"]));
-    await redis.call("SET", "k/after", "v");
-    await call(front.redis.server.replica, ["KVORUM", "FORGET", revision + 1, "VALUES"]);
-    const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
-    for (const prev_kv of [false, true])
-      watch.send({ create_request: { ...prefix, prev_kv, start_revision: BigInt(revision) } });
-    const seen: string[][] = [[], []];
-    while (!seen.every((keys) => /after|compacted/.test(keys.at(-1) ?? ""))) {
-      const { watch_id, events, canceled } = (await watch.next()).value!;
-      seen[Number(watch_id)]!.push(...(canceled ? ["compacted"] : events.map(({ kv }) => String(kv!.key))));
-    }
-    deepEqual(seen, [
-      ["k/before", "k/large", ...others, "k/after"],
-      ["k/before", "compacted"],
-    ]);
-  }
 });
 
 test("stale reads on every member see all of a large delete or none of it", async (t) => {

@@ -167,6 +167,16 @@ test("a transaction that writes reads a large range in slices, with the same eff
   }
 });
 
+test("a transaction that writes is rolled back if the values of its large range exceed the work limit", () => {
+  using _ = lowerLimits({ ...small, etcdWorkMin: 0 });
+  const c = etcdEngine(engineVersionMax);
+  for (let i = 0; i < count; i++) c.run("SET", keyOf(i), "v".repeat(100_000));
+  c.engine.scriptTime.setLimit(5);
+  const request = { success: [{ request_put: { key: Buffer.from("done") } }, { request_range: prefix }] };
+  assert.throws(() => etcdTxn(c, request), /was not applied/);
+  assert.equal(c.reply("EXISTS", "done"), 0);
+});
+
 test("a large delete has one revision, and a snapshot in progress does not see it", () => {
   using _ = lowerLimits(small);
   const c = filled();

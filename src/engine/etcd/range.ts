@@ -120,20 +120,22 @@ function* writeKeys(
  * ones.
  */
 export function isLongRange(state: State, request: RangeRequest): boolean {
-  const { key, rangeEnd } = request;
-  if (rangeEnd === undefined) return false;
-  const keyspace = state.etcdKeyspace;
-  if (keyspace.order?.isComplete !== true) return true;
+  if (request.rangeEnd === undefined) return false;
+  if (state.etcdKeyspace.order?.isComplete !== true) return true;
   if (request.countOnly) return false;
-  const range = keyRangeOf(key, rangeEnd);
   const keys = countKeysToRead(state, request);
+  return isLarge(keys, 0) || keys * sampleValueBytes(state, request) > limits.etcdSpareBytesMax;
+}
+
+/** Returns the average size of the first values of a range. The ordered index must be complete. */
+export function sampleValueBytes({ etcdKeyspace }: State, { key, rangeEnd }: RangeRequest): number {
   let sampled = 0;
   let bytes = 0;
-  forEachRecord(keyspace, range, false, true, (_, { value }) => {
+  forEachRecord(etcdKeyspace, keyRangeOf(key, rangeEnd), false, true, (_, { value }) => {
     bytes += value.length;
     return ++sampled < sampledKeys;
   });
-  return isLarge(keys, 0) || (keys * bytes) / sampled > limits.etcdSpareBytesMax;
+  return bytes / Math.max(1, sampled);
 }
 
 /** Estimates how many keys a range reads, from the current keys. The ordered index must be complete. */

@@ -10,7 +10,7 @@ import { introducedIn } from "../version.ts";
 import { AppliedFault, EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { partlyWriting } from "./partly-writing.ts";
-import { countKeysToRead, keyRangeOf } from "./range.ts";
+import { countKeysToRead, keyRangeOf, sampleValueBytes } from "./range.ts";
 import type { DeleteRequest, PutRequest, RangeRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { WorkMeter } from "./work-meter.ts";
@@ -156,7 +156,9 @@ export class EtcdWrites {
     for (const request of ranges) {
       const count = countKeysToRead(this.#state, request);
       keys += count;
-      steps += count * (request.sortTarget === 0 ? stepsPerListedKey : stepsPerSortedKey);
+      const bytes = sampleValueBytes(this.#state, request);
+      steps +=
+        count * (request.sortTarget === 0 ? stepsPerListedKey + bytes / 2 : stepsPerSortedKey + 1.5 * bytes);
     }
     this.#isLarge ||= keys > limits.elementsAtOnce && this.meter.allows(steps);
   }
@@ -243,7 +245,7 @@ const oldDeletedMax = 100_000;
 const deletedBytesAtOnce = 16_777_216;
 /** The number of keys that a large delete takes from the ordered index at a time. */
 const keysPerLookup = 256;
-/** Estimates of the steps to return a key with a value of up to about 1 KB, without and with sorting. */
+/** Estimates of the steps to return a key apart from the bytes of its value, without and with sorting. */
 const stepsPerListedKey = 1_500;
 const stepsPerSortedKey = 4_500;
 const named: Span = new Span();
