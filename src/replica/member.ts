@@ -160,10 +160,12 @@ export class Member implements Replica, Administration {
   // Implementation of Administration
 
   changeMembers(change: Change): Promise<void> {
+    this.#ticker.wake();
     return this.#pipeline.changes.change(change);
   }
 
   transferLeadership(to?: NodeId): Promise<void> {
+    this.#ticker.wake();
     return this.#pipeline.changes.transfer(to);
   }
 

@@ -385,8 +385,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.changes.placed(entry);
   }
 
-  batchApplied(writes: number): void {
-    this.#proposer.answered(writes);
+  batchApplied(batch: Batch): void {
+    this.#proposer.answered(batch);
   }
 
   progressed(): void {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { sleepMsMax, tickMs } from "../../src/replica/tick.ts";
 import { TestClient } from "../support/replica/durable-run.ts";
 import { openDurably } from "../support/server/conversation.ts";
 
@@ -10,7 +11,11 @@ test("ten thousand blocked clients need no timers and no log entries, and are se
   const { conversation, member } = await openDurably(count, 1, { maxclients: count });
   const { clock, clients } = conversation;
   const spies = [t.mock.method(clock, "after"), t.mock.method(clock, "every")];
-  const timers = (): number => spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
+  // Ticks do not count: a node sets their timer again whenever it becomes idle or busy.
+  const timers = (): number =>
+    spies
+      .flatMap(({ mock }) => mock.calls)
+      .filter((call) => ![tickMs, sleepMsMax].includes(call.arguments[0])).length;
   const idleCosts = (): object => {
     const before = { entries: member.status.lastIndex, timers: timers(), turns: clock.turns };
     for (let i = 0; i < 10; i++) conversation.take({ passesMs: 1_000 });

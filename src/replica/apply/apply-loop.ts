@@ -25,8 +25,8 @@ import type { AppliedState, ApplyProgress } from "./progress.ts";
 export interface ApplyListener {
   /** Called when a configuration entry has been applied. */
   configurationApplied(entry: EntryId): void;
-  /** Called when a batch of this node has been applied, with its number of writes. */
-  batchApplied(writes: number): void;
+  /** Called when a batch of this node has been applied. */
+  batchApplied(batch: Batch): void;
   /** Called after each run of the loop, which may have applied entries or answered commands. */
   progressed(): void;
 }
@@ -213,7 +213,7 @@ export class ApplyLoop {
       if (!this.#execute(batch)) return false;
     }
     this.#begun = undefined;
-    this.#parts.listener.batchApplied(batch.writes);
+    this.#parts.listener.batchApplied(batch);
     return true;
   }
 

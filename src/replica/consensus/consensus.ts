@@ -148,6 +148,7 @@ export class Consensus {
     });
     peers.listen({
       received: (message) => {
+        if (!this.#isStopped) this.#advanceTicks();
         this.#margin.observe(this.roster.recordContact(message.from));
         if (endsIdleness(message)) host.wake();
         if (isReplication(message)) this.#gather(() => this.#received(message));
@@ -521,12 +522,13 @@ export class Consensus {
 
 function noInput(): void {}
 
-/** Whether a message carries entries or acknowledges them. */
+/** Whether a message is anything but a heartbeat, its reply or a round-trip probe. */
 function endsIdleness(message: PeerMessage): boolean {
   if (message.type !== "consensus") return message.type !== "logEndRequest";
   return message.message.type !== "heartbeat" && message.message.type !== "heartbeatReply";
 }
 
+/** Whether a message carries entries or acknowledges them. */
 function isReplication(message: PeerMessage): boolean {
   if (message.type !== "consensus") return message.type === "forward";
   return message.message.type === "appendEntries" || message.message.type === "appendReply";

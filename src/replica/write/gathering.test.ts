@@ -87,6 +87,12 @@ test("with slow commits, an entry waits for half the commit time after the repli
   }
 });
 
+test("a single connection never waits for a timer, even if its pipelines become shorter", () => {
+  const gathering = afterCommitsOf(8);
+  gathering.answered(16, 0, 8, true);
+  assert.equal(gathering.delayMs(1, 8), 0);
+});
+
 test("clients that write at a fixed rate are rarely delayed by a timer", () => {
   const gathering = afterCommitsOf(6);
   let delayed = 0;

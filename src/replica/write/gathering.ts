@@ -19,7 +19,7 @@ const backoffMax = 64;
  *
  * An entry is proposed as soon as it has all expected writes. It waits for half of the usual commit time at
  * most, or for a few event loop iterations if that is too short for a timer. If a delay collected few writes,
- * the next entries are not delayed. A single client is never delayed.
+ * the next entries are not delayed. A single connection never waits for a timer.
  */
 export class Gathering {
   /**
@@ -32,6 +32,7 @@ export class Gathering {
   #answeredMs = 0;
   /** The longest delay: a moving average of half the commit time. */
   #delayMsMax = 0;
+  #isOneClient = false;
   #isDelayed = false;
   #delayIterations = 0;
   /**
@@ -42,7 +43,8 @@ export class Gathering {
   #backoff = 1;
 
   /** Records that `writes` writes were just answered while `waiting` others are in the open batch. */
-  answered(writes: number, waiting: number, nowMs: number): void {
+  answered(writes: number, waiting: number, nowMs: number, isOneClient: boolean = false): void {
+    this.#isOneClient = isOneClient;
     this.#answered += writes;
     this.#expected = waiting + this.#answered;
     this.#answeredMs = nowMs;
@@ -78,7 +80,7 @@ export class Gathering {
   }
 
   get #usesTimer(): boolean {
-    return this.#delayMsMax >= timerMsMin;
+    return this.#delayMsMax >= timerMsMin && !this.#isOneClient;
   }
 
   /**

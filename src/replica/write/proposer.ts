@@ -53,7 +53,7 @@ const forwardAtOnceBytes = 16_384;
  *
  * The open batch collects writes while the previous batch cannot be proposed. On the leader it also does so
  * while the disk is busy, and on a follower while the previous batch is being committed. Both then wait a little
- * longer if that makes entries larger (gathering.ts). A lone write therefore never waits.
+ * longer if that makes entries larger (gathering.ts).
  */
 export class Proposer {
   /** Set when consensus has stopped. Nothing is proposed afterwards. */
@@ -104,9 +104,11 @@ export class Proposer {
     else if (!this.#waitsForWrites(open)) this.#seal();
   }
 
-  /** Records that a batch with `writes` writes was answered. */
-  answered(writes: number): void {
-    this.#gathering.answered(writes, this.#parts.queue.open.writes, this.#parts.clock.monotonicMs());
+  /** Records that a batch was answered. */
+  answered({ writes, origins }: Batch): void {
+    const { queue, clock } = this.#parts;
+    const isOneClient = origins[0] === origins.at(-1);
+    this.#gathering.answered(writes, queue.open.writes, clock.monotonicMs(), isOneClient);
   }
 
   /** Appends an entry that another member has forwarded, if this node leads. */
