@@ -28,7 +28,7 @@ function __load(name) {
 }
 async function __import(name) {
   const loaded = __load(name);
-  return Object.hasOwn(__chunks, name) ? loaded : { ...loaded, default: loaded };
+  return Object.hasOwn(__chunks, name) ? loaded : Object.create(loaded, { default: { value: loaded } });
 }
 __load("./${entry}");
 })`;

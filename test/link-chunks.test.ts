@@ -36,6 +36,22 @@ test("a linked chunk runs once, when it is first imported", async () => {
   assert.deepEqual(notes, [true, "lazy"]);
 });
 
+test("a dynamic import of a package has a default export, and evaluates none of its lazy getters", async () => {
+  const source = await link({
+    "main.js": 'import("lazy").then((lazy) => lazy.report([lazy.name, lazy.default.name]));',
+  });
+  const names = await new Promise((report) => {
+    runInThisContext(source)(() => ({
+      name: "lazy",
+      report,
+      get costly() {
+        return report("evaluated");
+      },
+    }));
+  });
+  assert.deepEqual(names, ["lazy", "lazy"]);
+});
+
 test("only variables that are never reassigned become constants", async () => {
   const source = await link({ "main.js": "var max = 3;\nvar count = 0;\nfunction add() {\n  count++;\n}" });
   assert.match(source, /^const max = 3;\nvar count = 0;$/m);
