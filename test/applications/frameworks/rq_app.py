@@ -10,6 +10,13 @@ store = redis.Redis.from_url(os.environ["REDIS_URL"])
 queue = Queue(connection=store)
 
 
+class DrainingWorker(SimpleWorker):
+    """Stops only between jobs. By default, RQ loses a job that it has popped but not started when SIGTERM arrives."""
+
+    def request_stop(self, signum, frame):
+        self._stop_requested = True
+
+
 def mail(attachment=""):
     store.hset("done", get_current_job().id, len(attachment))
 
@@ -30,7 +37,7 @@ if __name__ == "__main__":
         case ["fill", jobs]:
             fill(int(jobs))
         case ["work"]:
-            SimpleWorker([queue], connection=store).work(logging_level="WARNING")
+            DrainingWorker([queue], connection=store).work(logging_level="WARNING")
         case ["count"]:
             print(len(queue.job_ids))
         case ["clear"]:
