@@ -152,13 +152,14 @@ export class EtcdWrites {
    */
   checkRanges(ranges: readonly RangeRequest[]): void {
     if (ranges.length === 0 || this.#state.version < introducedIn.largeEtcdRequests) return;
-    let [keys, steps] = [0, 0];
+    let [keys, steps, largestCount, valueBytes] = [0, 0, 0, 0];
     for (const request of ranges) {
       const count = countKeysToRead(this.#state, request);
+      // The values of the largest range so far stand for those of smaller ones.
+      if (count > largestCount) [largestCount, valueBytes] = [count, sampleValueBytes(this.#state, request)];
+      const isSorted = request.sortTarget !== 0;
       keys += count;
-      const bytes = sampleValueBytes(this.#state, request);
-      steps +=
-        count * (request.sortTarget === 0 ? stepsPerListedKey + bytes / 2 : stepsPerSortedKey + 1.5 * bytes);
+      steps += count * (isSorted ? stepsPerSortedKey + 1.5 * valueBytes : stepsPerListedKey + valueBytes / 2);
     }
     this.#isLarge ||= keys > limits.elementsAtOnce && this.meter.allows(steps);
   }
