@@ -63,11 +63,11 @@ test("a failure is reported once, with file, name and error", () => {
 });
 
 test("a stack trace shows the locations in the TypeScript sources", () => {
-  const helper = join(import.meta.dirname, "support/server/turn-clock.js");
+  const helper = join(import.meta.dirname, "support/log/harness.js");
   const { lines } = runOn({
-    fails: `test("a", async () => new (await import("${helper}")).TurnClock().after());`,
+    fails: `test("a", async () => new (await import("${helper}")).HandClock().every());`,
   });
-  const [, path, line] = /at TurnClock\.after \((.+\.ts):(\d+):\d+\)/.exec(lines.join("\n")) ?? [];
+  const [, path, line] = /at HandClock\.every \((.+\.ts):(\d+):\d+\)/.exec(lines.join("\n")) ?? [];
   assert.ok(path !== undefined, lines.join("\n"));
   assert.match(readFileSync(path, "utf8").split("\n")[Number(line) - 1]!, /throw new Error/);
 });
