@@ -9,13 +9,22 @@ export class PushMessage {
   /** The RESP-encoded message without its leading type byte. */
   readonly body: Buffer;
 
-  private constructor(body: Buffer) {
+  /** The parts that follow `body` in a very large message, which would take too long to join. */
+  readonly rest: readonly Buffer[];
+
+  private constructor(body: Buffer, rest: readonly Buffer[] = noParts) {
     this.body = body;
+    this.rest = rest;
   }
 
-  /** Creates a message from a RESP-encoded array, without copying. */
-  static fromArray(array: Buffer): PushMessage {
-    return new PushMessage(array.subarray(1));
+  /** The size in bytes. */
+  get length(): number {
+    return this.rest.reduce((bytes, { length }) => bytes + length, this.body.length);
+  }
+
+  /** Creates a message from a RESP-encoded array, which may continue in `rest`, without copying. */
+  static fromArray(array: Buffer, rest?: readonly Buffer[]): PushMessage {
+    return new PushMessage(array.subarray(1), rest);
   }
 
   /**
@@ -37,6 +46,8 @@ export class PushMessage {
     return new PushMessage(body);
   }
 }
+
+const noParts: readonly Buffer[] = [];
 
 /** The encoded prefix of each message kind, which precedes the pattern, channel and payload. */
 const heads = {

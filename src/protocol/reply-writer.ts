@@ -298,15 +298,10 @@ export class ReplyWriter {
   /** Writes the concatenation of `parts` as one bulk string. They must not be modified afterwards. */
   bulkOfParts(parts: readonly Buffer[]): void {
     const size = parts.reduce((bytes, { length }) => bytes + length, 0);
-    const { mayLend } = this;
     this.bulkBytes += size + bytesAroundBulk;
-    if (this.muted || !this.#reserve(mayLend ? 64 : size + 32)) return;
+    if (this.muted || !this.#reserve(this.mayLend ? 64 : size + 32)) return;
     this.#header(36, size);
-    for (const bytes of parts) {
-      if (mayLend) this.#lent.push({ at: this.length, bytes });
-      else this.raw(bytes);
-    }
-    if (mayLend) this.lentBytes += size;
+    this.rawParts(parts);
     this.#crlf();
   }
 
@@ -400,7 +395,7 @@ export class ReplyWriter {
    * Writes an out-of-band push message, even while replies are muted. A long one is referenced rather than
    * copied.
    */
-  pushMessage({ body }: PushMessage): void {
+  pushMessage({ body, rest }: PushMessage): void {
     const isLent = body.length > copiedBytesMax;
     const bytes = isLent ? 1 : body.length + 1;
     // One message may go to thousands of writers at once, so a writer without a buffer allocates only what it
@@ -413,6 +408,20 @@ export class ReplyWriter {
     } else {
       this.buffer.set(body, this.length);
       this.length += body.length;
+    }
+    if (rest.length > 0) this.#lendParts(rest);
+  }
+
+  /** Writes RESP-encoded parts that continue a reply, without copying if possible. They must not be modified later. */
+  rawParts(parts: readonly Buffer[]): void {
+    if (this.mayLend && !this.muted && !this.overflowed) this.#lendParts(parts);
+    else for (const part of parts) this.raw(part);
+  }
+
+  #lendParts(parts: readonly Buffer[]): void {
+    for (const bytes of parts) {
+      this.#lent.push({ at: this.length, bytes });
+      this.lentBytes += bytes.length;
     }
   }
 

@@ -167,10 +167,10 @@ test("a transaction that writes reads a large range in slices, with the same eff
   }
 });
 
-test("a transaction that writes is rolled back if the values of its large range exceed the work limit", () => {
+test("a transaction that writes changes nothing if the values of its large range exceed the work limit", () => {
   using _ = lowerLimits({ ...small, etcdWorkMin: 0 });
   const c = etcdEngine(engineVersionMax);
-  for (let i = 0; i < count; i++) c.run("SET", keyOf(i), "v".repeat(100_000));
+  for (let i = 0; i < count; i++) c.run("SET", keyOf(i), "v".repeat(i < 100 ? 1 : 100_000));
   c.engine.scriptTime.setLimit(5);
   const request = { success: [{ request_put: { key: Buffer.from("done") } }, { request_range: prefix }] };
   assert.throws(() => etcdTxn(c, request), /was not applied/);
@@ -193,14 +193,33 @@ test("a large delete has one revision, and a snapshot in progress does not see i
   assert.equal(c.run("DBSIZE"), "0");
 });
 
-test("a large delete whose response is too large is applied, and its error says so", () => {
+test("a large write whose response is too large changes nothing", () => {
   using _ = lowerLimits({ ...small, etcdResponseBytesMax: 3_000 });
   const c = filled();
-  const { revision } = c.engine;
-  assert.throws(() => etcdTxn(c, mixed), /the request was applied, but its response is too large/);
-  assert.equal(c.run("KEYS", "*"), '["done"]');
-  assert.equal(c.engine.revision, revision + 1);
-  assert.equal(c.engine.partlyWritten, 0);
+  const hash = stateHash(c.engine);
+  const deleteAll = { ...prefix, prev_kv: true };
+  const put = { request_put: { key: Buffer.from("done") } };
+  for (const last of [{ request_range: prefix }, { request_delete_range: deleteAll }])
+    assert.throws(() => etcdTxn(c, { success: [put, last] }), /response is larger than/);
+  assert.match(c.run("ETCD", "DELETERANGE", encoded("DeleteRangeRequest", deleteAll)), /is larger than/);
+  assert.equal(stateHash(c.engine), hash);
+});
+
+test("a transaction with few but large values runs in slices", () => {
+  using _ = lowerLimits({ ...small, etcdChangedBytesAtOnce: 100_000 });
+  const keys = Array.from({ length: 20 }, (_, i) => ({ key: Buffer.from(keyOf(i)) }));
+  const put = { request_put: { key: Buffer.from("done") } };
+  for (const success of [
+    [put, { request_range: prefix }],
+    [put, ...keys.map((request_range) => ({ request_range }))],
+    keys.map((request_put) => ({ request_put })),
+    keys.map((request_delete_range) => ({ request_delete_range })),
+  ]) {
+    const c = etcdEngine(engineVersionMax);
+    for (const { key } of keys) c.run("SET", key, "v".repeat(50_000));
+    etcdTxn(c, { success });
+    assert.ok(c.turns >= keys.length, `${c.turns} turns`);
+  }
 });
 
 test("the first transaction with a range builds the ordered index in slices", () => {

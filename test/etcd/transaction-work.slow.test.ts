@@ -16,6 +16,7 @@ import { ReplyWriter } from "../../src/protocol/reply-writer.ts";
 import { Chance } from "../support/chance.ts";
 import { commandOf, type EngineClient } from "../support/engine/harness.ts";
 import { encoded, etcdEngine, etcdPut, etcdTxn } from "../support/etcd/engine-calls.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 type Txn = Draft<"TxnRequest">;
 type Op = Draft<"RequestOp">;
@@ -178,6 +179,8 @@ test("a transaction that exceeds the work limit is rolled back, and is not propo
 });
 
 test("a repeated range is read once, and again after a write", () => {
+  // A request that needs several slices repeats its first one, and those lookups would be counted too.
+  using _ = lowerLimits({ etcdElementsPerSlice: 1_000_000 });
   const c = filled(current, 2_000);
   const first: Op = { request_range: { ...allKeys, limit: 1n, sort_target: 3, sort_order: 2 } };
   withLookups(c, 5_000, () => {

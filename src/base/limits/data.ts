@@ -135,6 +135,8 @@ export const dataLimits = {
    * a page of a Kubernetes list needs only one.
    */
   etcdElementsPerSlice: 10_000,
+  /** Maximum bytes that an etcd request overwrites or deletes in one step. Copying them to the history takes about 20 ms. */
+  etcdChangedBytesAtOnce: 16_777_216, // 16 MiB
   /**
    * Maximum number of elements that SINTER, ZUNION and similar commands process without yielding (2 to 5 ms
    * of work).

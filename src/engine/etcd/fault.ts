@@ -35,17 +35,6 @@ export class ResponseTooLarge extends EtcdFault {
   }
 }
 
-/** The writes of a request were applied, but its response could not be built. */
-export class AppliedFault extends EtcdFault {
-  constructor(cause: EtcdFault) {
-    const reason = cause instanceof ResponseTooLarge ? "is too large" : "could not be completed";
-    super(
-      "resourceExhausted",
-      `the request was applied, but its response ${reason}: read the keys separately`,
-    );
-  }
-}
-
 export const compacted = (): EtcdFault =>
   new EtcdFault("outOfRange", "mvcc: required revision has been compacted");
 export const futureRevision = (): EtcdFault =>

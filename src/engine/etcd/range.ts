@@ -17,6 +17,7 @@ import type { State } from "../state/state.ts";
 import { Span } from "../storage/trees/item.ts";
 import { compacted, futureRevision } from "./fault.ts";
 import { keyOverheadBytes, writeKeyValue } from "./key-value.ts";
+import type { PendingWrites } from "./pending-writes.ts";
 import { isInHistory, keyAfter, RangeReader, sliceBudget } from "./range-reader.ts";
 import { descending, isFiltered, isWanted, type RangeRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
@@ -40,6 +41,8 @@ interface RangeOptions {
   readonly spend?: Spend;
   /** Decides when to yield. */
   readonly budget?: Budget | undefined;
+  /** The earlier writes of the transaction, which a read of the current revision must see. */
+  readonly pending?: PendingWrites | undefined;
 }
 
 /**
@@ -57,7 +60,7 @@ export function writeRange(
   checkRevision(state, request.revision, revision);
   if (request.rangeEnd !== undefined) return writeKeys(state, request, revision, writer, options);
   // Most requests read a single key, which needs no generator.
-  writeSingleKey(state, request, isPastOf(request, revision), writer);
+  writeSingleKey(state, request, isPastOf(request, revision), writer, options.pending);
   return noSteps;
 }
 
@@ -70,7 +73,7 @@ function* writeKeys(
   request: RangeRequest,
   revision: number,
   writer: ResponseWriter,
-  { isCommitted = false, spend = uncounted, budget }: RangeOptions,
+  { isCommitted = false, spend = uncounted, budget = sliceBudget(), pending }: RangeOptions,
 ): Steps {
   const { key, rangeEnd, keysOnly, limit, sortTarget, sortOrder } = request;
   const isPast = isPastOf(request, revision);
@@ -79,8 +82,13 @@ function* writeKeys(
   const count = isPast
     ? ((isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined) ??
       countKeysAt(keyspace, state.history, range, request.revision, spend))
-    : countKeys(keyspace, range, spend);
-  const reader = new RangeReader(state, isPast ? request.revision : 0, spend, budget ?? sliceBudget());
+    : pending === undefined
+      ? countKeys(keyspace, range, spend)
+      : yield* pending.count(range, spend, budget);
+  const reader =
+    isPast || pending === undefined
+      ? new RangeReader(state, isPast ? request.revision : 0, spend, budget)
+      : pending.reader(spend, budget);
   reader.mayUseHistory = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
   if (!request.countOnly && count > 0) {
     const isInOrder = sortTarget === 0 && (sortOrder !== descending || !isPast);
@@ -128,7 +136,7 @@ export function isLongRange(state: State, request: RangeRequest): boolean {
 }
 
 /** Returns the average size of the first values of a range. The ordered index must be complete. */
-export function sampleValueBytes({ etcdKeyspace }: State, { key, rangeEnd }: RangeRequest): number {
+function sampleValueBytes({ etcdKeyspace }: State, { key, rangeEnd }: RangeRequest): number {
   let sampled = 0;
   let bytes = 0;
   forEachRecord(etcdKeyspace, keyRangeOf(key, rangeEnd), false, true, (_, { value }) => {
@@ -139,9 +147,8 @@ export function sampleValueBytes({ etcdKeyspace }: State, { key, rangeEnd }: Ran
 }
 
 /** Estimates how many keys a range reads, from the current keys. The ordered index must be complete. */
-export function countKeysToRead({ etcdKeyspace }: State, request: RangeRequest): number {
+function countKeysToRead({ etcdKeyspace }: State, request: RangeRequest): number {
   const { key, rangeEnd, limit } = request;
-  if (request.countOnly) return 0;
   const readsAll = limit === 0 || request.sortTarget !== 0 || isFiltered(request);
   const count = countRecords(etcdKeyspace, keyRangeOf(key, rangeEnd));
   return readsAll ? count : Math.min(count, limit);
@@ -180,11 +187,18 @@ export function checkRevision(state: State, revision: number, now: number): void
 }
 
 /** Writes the reply for a range of a single key. */
-function writeSingleKey(state: State, request: RangeRequest, isPast: boolean, writer: ProtobufWriter): void {
+function writeSingleKey(
+  state: State,
+  request: RangeRequest,
+  isPast: boolean,
+  writer: ProtobufWriter,
+  pending: PendingWrites | undefined,
+): void {
   const { key } = request;
   const keyspace = state.etcdKeyspace;
   named.set(key, 0, key.length);
   if (isPast) state.history.readAt(keyspace, named, request.revision, present);
+  else if (pending !== undefined) pending.read(key, present);
   else present.readRecord(keyspace, keyspace.find(key, 0, key.length));
   if (!present.exists) return;
   if (!request.countOnly && isWanted(request, present))

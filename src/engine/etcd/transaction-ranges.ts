@@ -1,11 +1,13 @@
 import { stepsPerWalkedKey } from "../costs.ts";
 import type { Steps } from "../executor/long/budget.ts";
 import type { State } from "../state/state.ts";
+import type { PendingWrites } from "./pending-writes.ts";
 import { checkRevision, writeRange } from "./range.ts";
 import { ReplyBounds } from "./reply-bounds.ts";
 import type { RangeRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import type { WorkMeter } from "./work-meter.ts";
+import type { EtcdWrites } from "./writes.ts";
 
 /**
  * Thrown if range reads were skipped (see `maySkip` below) and their replies might have exceeded the size
@@ -21,6 +23,7 @@ export class TransactionRanges {
   readonly #state: State;
   readonly #writer: ResponseWriter;
   readonly #meter: WorkMeter;
+  readonly #pending: PendingWrites;
   readonly #maySkip: boolean;
   #replies: Map<string, Buffer> | undefined;
   #bounds: ReplyBounds | undefined;
@@ -31,19 +34,21 @@ export class TransactionRanges {
    * `maySkip` allows skipping range reads. Set it only if the reply is unused and no work limit applies, as
    * when a log entry of release 0.1.0 is replayed.
    */
-  constructor(state: State, writer: ResponseWriter, meter: WorkMeter, maySkip: boolean) {
+  constructor(state: State, writer: ResponseWriter, { meter, pending }: EtcdWrites, maySkip: boolean) {
     this.#state = state;
     this.#writer = writer;
     this.#meter = meter;
+    this.#pending = pending;
     this.#maySkip = maySkip;
   }
 
   /** Writes the fields of a RangeResponse. `revision` includes the transaction's writes so far. */
   *answer(request: RangeRequest, revision: number): Steps {
     const writer = this.#writer;
-    const { spend } = this.#meter;
+    const { spend, budget } = this.#meter;
+    const pending = this.#pending.writes.length > 0 ? this.#pending : undefined;
     if (request.rangeEnd === undefined) {
-      yield* writeRange(this.#state, request, revision, writer, { spend });
+      yield* writeRange(this.#state, request, revision, writer, { spend, pending });
       return;
     }
     const { key, rangeEnd, ...options } = request;
@@ -55,7 +60,7 @@ export class TransactionRanges {
       writer.raw(known);
     } else if (!this.#skip(request, revision)) {
       const start = writer.size;
-      yield* writeRange(this.#state, request, revision, writer, { spend, budget: this.#meter.budget });
+      yield* writeRange(this.#state, request, revision, writer, { spend, budget, pending });
       const reply = writer.size - start <= cachedBytesMax ? writer.copyFrom(start) : undefined;
       if (reply !== undefined) this.#replies.set(name, reply);
     }

@@ -6,7 +6,7 @@ import { holdsForKey, holdsForRange } from "./compare.ts";
 import { checkRevision } from "./range.ts";
 import { evaluateRanges } from "./range-compares.ts";
 import { RangeReader } from "./range-reader.ts";
-import type { Compare, Operation, RangeRequest, TransactionRequest } from "./requests.ts";
+import type { Compare, Operation, TransactionRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { InexactReply, TransactionRanges } from "./transaction-ranges.ts";
 import type { EtcdWrites } from "./writes.ts";
@@ -36,22 +36,14 @@ export class EtcdTransaction {
     this.#root = request;
   }
 
-  /**
-   * Writes the fields of TxnResponse, which may be incomplete if `isMuted`. Throws EtcdFault and changes nothing on failure,
-   * unless it is an AppliedFault.
-   */
+  /** Writes the fields of TxnResponse, which may be incomplete if `isMuted`. Throws EtcdFault and changes nothing on failure. */
   *execute(isMuted: boolean): Steps {
     const state = this.#state;
     yield* this.#decide(this.#root);
     // Puts are checked before ranges, as in etcd, so that a client gets the same error.
-    const ranges: RangeRequest[] = [];
     for (const taken of this.#branches.keys())
-      for (const { kind, request } of this.#operationsOf(taken)) {
-        if (kind !== "range") continue;
-        checkRevision(state, request.revision, state.revision);
-        if (request.rangeEnd !== undefined) ranges.push(request);
-      }
-    if (this.#hasWrites) this.#writes.checkRanges(ranges);
+      for (const { kind, request } of this.#operationsOf(taken))
+        if (kind === "range") checkRevision(state, request.revision, state.revision);
     try {
       yield* this.#applyAll(isMuted && !this.#writes.meter.isLimited);
     } catch (error) {
@@ -98,7 +90,7 @@ export class EtcdTransaction {
   }
 
   #applyAll(maySkip: boolean): Steps {
-    const ranges = new TransactionRanges(this.#state, this.#writer, this.#writes.meter, maySkip);
+    const ranges = new TransactionRanges(this.#state, this.#writer, this.#writes, maySkip);
     const steps = this.#apply(this.#root, ranges);
     return this.#hasWrites ? this.#writes.execute(steps) : steps;
   }
@@ -106,29 +98,27 @@ export class EtcdTransaction {
   *#apply(request: TransactionRequest, ranges: TransactionRanges): Steps {
     const writer = this.#writer;
     const writes = this.#writes;
+    const { meter } = writes;
     writer.boolean(2, this.#branches.get(request)!);
     for (const operation of this.#operationsOf(request)) {
       const response = writer.begin(3);
       const inner = writer.begin(fieldOf[operation.kind]);
       if (operation.kind === "put") ranges.changed(writes.put(operation.request));
       else if (operation.kind === "transaction") yield* this.#apply(operation.request, ranges);
-      else if (operation.kind === "delete" && (yield* writes.delete(operation.request)) > 0) ranges.changed();
-      if (!writes.isResponding) continue;
-      try {
-        if (operation.kind === "range") yield* ranges.answer(operation.request, writes.revision);
-        writer.checkSize();
-        ranges.checkSkipped();
-        // Charge for the response's bytes: closing a protobuf message moves them, once per nesting level.
-        writes.meter.spend(stepsPerCommand + ((writer.size - response) >>> 1));
-      } catch (error) {
-        writes.responseFailed(error);
-      }
+      else if (operation.kind === "range") yield* ranges.answer(operation.request, writes.revision);
+      else if ((yield* writes.delete(operation.request)) > 0) ranges.changed();
+      writer.checkSize();
+      ranges.checkSkipped();
+      // Charge for the response's bytes: closing a protobuf message moves them, once per nesting level.
+      meter.spend(stepsPerCommand + ((writer.size - response) >>> 1));
       const header = writer.begin(1);
       // etcd omits the revision from the header of a nested transaction.
       if (operation.kind !== "transaction") writer.number(3, writes.revision);
       writer.end(header);
       writer.end(inner);
       writer.end(response);
+      // An operation on a single key does not yield by itself, but its value may be large.
+      if (meter.budget.spend(stepsPerCommand + ((writer.size - response) >>> 1))) yield;
     }
   }
 

@@ -45,11 +45,6 @@ export class WorkMeter {
     return this.#stepsMax < Number.POSITIVE_INFINITY;
   }
 
-  /** Whether the request may spend this many more steps. */
-  allows(steps: number): boolean {
-    return this.steps + steps <= this.#stepsMax;
-  }
-
   /** Adds steps. Throws WorkFault when the request exceeds its limit. */
   readonly spend: Spend = (steps) => {
     this.steps += steps;

@@ -1,38 +1,37 @@
 import { limits } from "../../base/limits.ts";
-import { stepsPerChange } from "../costs.ts";
+import { stepsPerChange, uncounted } from "../costs.ts";
 import { type Steps, withoutPauses } from "../executor/long/budget.ts";
-import { countRecords, forEachKey, forEachRecord, type KeyRange } from "../state/history/key-range.ts";
+import { countRecords, forEachKey, type KeyRange } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
-import { markEtcdKey } from "../storage/memory/record.ts";
+import { markEtcdKey, valueLength } from "../storage/memory/record.ts";
 import { Span } from "../storage/trees/item.ts";
 import { introducedIn } from "../version.ts";
-import { AppliedFault, EtcdFault, noLease } from "./fault.ts";
+import { EtcdFault, noLease } from "./fault.ts";
 import { writeKeyValue } from "./key-value.ts";
 import { partlyWriting } from "./partly-writing.ts";
-import { countKeysToRead, keyRangeOf, sampleValueBytes } from "./range.ts";
-import type { DeleteRequest, PutRequest, RangeRequest } from "./requests.ts";
+import { PendingWrites } from "./pending-writes.ts";
+import { keyRangeOf } from "./range.ts";
+import { keyAfter } from "./range-reader.ts";
+import type { DeleteRequest, PutRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { WorkMeter } from "./work-meter.ts";
 
 /**
- * Executes the puts and deletes of one request, which share one revision. Validate all of them before
- * executing any.
- *
- * A small request executes in one step and is rolled back if it fails. A request that deletes or reads much data
- * (`isLarge`) executes in time slices and cannot be rolled back, so none of its writes may fail.
+ * Executes the puts and deletes of one request, which share one revision. `put` and `delete` only write the
+ * response and add to `pending`. The writes are applied once the whole response is built, and that cannot fail.
+ * A request that fails has therefore changed nothing, however many time slices it took.
  */
 export class EtcdWrites {
-  /** Whether the request has changed a key yet. If so, `revision` is the request's new revision. */
+  /** Whether the request changes a key. If so, `revision` is the request's new revision. */
   changed = false;
   readonly meter: WorkMeter;
-  #isLarge = false;
+  readonly pending: PendingWrites;
   /** Number of keys in the ranges that `checkDelete` has validated, counted once for each range. */
   #toDelete = 0;
-  /** Bytes of those keys and their values. They are counted only until the request is large. */
-  #bytesToDelete = 0;
-  /** Why the response of a large request is incomplete. */
-  #responseFault: EtcdFault | undefined;
+  /** The number of keys that the request changes, and the bytes of these keys and of their previous values. */
+  #changedKeys = 0;
+  #changedBytes = 0;
   readonly #state: State;
   readonly #writer: ResponseWriter;
 
@@ -40,6 +39,7 @@ export class EtcdWrites {
     this.#state = state;
     this.#writer = writer;
     this.meter = WorkMeter.of(state);
+    this.pending = new PendingWrites(state);
   }
 
   /** The store's revision as a reader inside the request sees it. */
@@ -47,37 +47,35 @@ export class EtcdWrites {
     return this.#state.revision + (this.changed ? 1 : 0);
   }
 
-  /** Whether the request needs several time slices. */
-  get isLarge(): boolean {
-    return this.#isLarge;
-  }
-
-  /** Whether the response is still needed. It is not once `responseFailed` was called. */
-  get isResponding(): boolean {
-    return this.#responseFault === undefined;
-  }
-
   /**
-   * Executes the validated writes of a request, which `steps` performs. All of them take effect or none.
-   * Other clients never see a part of them: see `State.partlyWritten`.
+   * Executes the validated operations of a request, which `operations` performs, and applies their writes. Other
+   * clients never see a part of them: see `State.partlyWritten`.
    */
-  *execute(steps: Steps<unknown>): Steps {
+  *execute(operations: Steps<unknown>): Steps {
     const state = this.#state;
-    if (!this.isLarge) {
-      state.atomically(() => withoutPauses(steps));
+    if (this.#appliesImmediately) {
+      state.atomically(() => withoutPauses(operations));
       return;
     }
-    yield* partlyWriting(state, 1 << state.etcdDatabase, steps);
-    if (this.#responseFault !== undefined) throw new AppliedFault(this.#responseFault);
+    yield* operations;
+    if (this.#changedKeys > limits.elementsAtOnce || this.#changedBytes > limits.etcdChangedBytesAtOnce)
+      yield* partlyWriting(state, 1 << state.etcdDatabase, this.#apply());
+    else withoutPauses(this.#apply());
+  }
+
+  /** Executes a PutRequest that is not part of a transaction. */
+  executePut(request: PutRequest): void {
+    this.changed = true;
+    if (request.wantsPrevious) this.#answerPut(request);
+    this.#applyPut(request);
   }
 
   /**
-   * Handles an error in building the response. A small request fails with it. A large one completes its
-   * writes and then reports it, as etcd does with a response that is too large to send.
+   * Engine versions before 8 apply each write immediately, and roll back if the request fails. A write can
+   * compact the history there, which makes a later range of the same request fail.
    */
-  responseFailed(error: unknown): void {
-    if (!(this.isLarge && error instanceof EtcdFault)) throw error;
-    this.#responseFault ??= error;
+  get #appliesImmediately(): boolean {
+    return this.#state.version < introducedIn.largeEtcdRequests;
   }
 
   /**
@@ -100,135 +98,116 @@ export class EtcdWrites {
       );
   }
 
-  /** Sets a key and writes the fields of PutResponse. Returns the total bytes of the key and its value. */
-  put({ key, value, lease, wantsPrevious, ignoresValue, ignoresLease }: PutRequest): number {
-    if (key.length > limits.keyBytesMax) {
-      // Only log entries from before the key length check get here. Such a put consumed a revision and wrote
-      // an unreadable record, so replaying it must still consume the revision.
-      this.changed = true;
-      return key.length;
+  /** Under engine versions before 8, throws EtcdFault if the request deletes too many keys. */
+  checkDelete({ key, rangeEnd }: DeleteRequest): void {
+    if (rangeEnd === undefined || this.#state.version >= introducedIn.largeEtcdRequests) return;
+    const count = countRecords(this.#state.etcdKeyspace, keyRangeOf(key, rangeEnd));
+    this.#toDelete += count;
+    if (this.#toDelete > oldDeletedMax) throw tooManyDeletes(count);
+  }
+
+  /** Adds a put, and writes the fields of PutResponse. Returns the total bytes of the key and its value. */
+  put(request: PutRequest): number {
+    const bytes = this.#answerPut(request);
+    if (this.#appliesImmediately) this.#applyPut(request);
+    else this.pending.writes.push({ kind: "put", request });
+    return bytes;
+  }
+
+  /** Adds a delete, and writes the fields of DeleteRangeResponse. Returns the number of keys. */
+  *delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): Steps<number> {
+    const { pending } = this;
+    const writer = this.#writer;
+    let deleted = 0;
+    const answer = (each: Span, version: KeyVersion): boolean => {
+      deleted++;
+      this.#countChange(each, version);
+      if (!wantsPrevious) return true;
+      writeKeyValue(writer, 3, each, version);
+      writer.checkSize();
+      return true;
+    };
+    if (rangeEnd === undefined) {
+      pending.read(key, before);
+      if (before.exists) {
+        answer(named.set(key, 0, key.length), before);
+        pending.writes.push({ kind: "delete", key });
+      }
+    } else {
+      const range = keyRangeOf(key, rangeEnd);
+      // The work limit does not apply, because a request deletes each key at most once.
+      yield* pending.reader(uncounted, this.meter.budget).forEach(range, false, answer);
+      pending.deleteRange(range);
     }
+    writer.number(2, deleted);
+    writer.checkSize();
+    if (this.#appliesImmediately) withoutPauses(this.#apply());
+    return deleted;
+  }
+
+  #answerPut({ key, value, wantsPrevious, ignoresValue }: PutRequest): number {
     const keyspace = this.#state.etcdKeyspace;
-    const { leases } = this.#state;
-    const handle = keyspace.find(key, 0, key.length);
-    before.readRecord(keyspace, handle);
-    this.#spendOnChange(key, ignoresValue ? before.value.length : value.length);
-    named.set(key, 0, key.length);
-    if (wantsPrevious && before.exists && this.isResponding) writeKeyValue(this.#writer, 2, named, before);
+    before.readRecord(keyspace, keyspace.peek(key, 0, key.length));
+    this.#countChange(named.set(key, 0, key.length), before);
+    if (wantsPrevious && before.exists) writeKeyValue(this.#writer, 2, named, before);
+    return key.length + (ignoresValue ? before.value : value).length;
+  }
+
+  #countChange(key: Span, previous: KeyVersion): void {
+    this.changed = true;
+    this.#changedKeys++;
+    this.#changedBytes += key.length + (previous.exists ? previous.value.length : 0);
+  }
+
+  /** Applies the pending writes. */
+  *#apply(): Steps {
+    for (const write of this.pending.take()) {
+      if (write.kind === "deleteRange") yield* this.#applyDeleteRange(write.range);
+      else {
+        const steps = write.kind === "put" ? this.#applyPut(write.request) : this.#applyDelete(write.key);
+        if (this.meter.budget.spend(steps)) yield;
+      }
+    }
+  }
+
+  /** Sets a key. Returns the steps that it took. */
+  #applyPut({ key, value, lease, ignoresValue, ignoresLease }: PutRequest): number {
+    // Only log entries from before the key length check have such a key. Such a put consumed a revision and wrote
+    // an unreadable record, so replaying it must still consume the revision.
+    if (key.length > limits.keyBytesMax) return 0;
+    const keyspace = this.#state.etcdKeyspace;
+    before.readRecord(keyspace, keyspace.find(key, 0, key.length));
+    const previousBytes = before.exists ? before.value.length : 0;
     const owner = ignoresLease ? before.lease : lease;
     const bytes = ignoresValue ? before.value.copy() : value;
     const record = keyspace.put(key, 0, key.length, bytes, 0, bytes.length, 0);
     if (this.#state.version >= introducedIn.containment) markEtcdKey(keyspace.arena, record);
-    if (owner !== undefined) leases.attach(keyspace.db, named, owner);
-    this.changed = true;
-    return key.length + bytes.length;
+    if (owner !== undefined) this.#state.leases.attach(keyspace.db, named.set(key, 0, key.length), owner);
+    return stepsOfChange(key) + previousBytes + bytes.length;
   }
 
-  /**
-   * Measures a delete. Under engine versions before 8, throws EtcdFault if the request deletes too many
-   * keys.
-   */
-  checkDelete({ key, rangeEnd }: DeleteRequest): void {
-    if (rangeEnd === undefined || this.isLarge) return;
-    const keyspace = this.#state.etcdKeyspace;
-    const range = keyRangeOf(key, rangeEnd);
-    const count = countRecords(keyspace, range);
-    this.#toDelete += count;
-    if (this.#state.version < introducedIn.largeEtcdRequests) {
-      if (this.#toDelete > oldDeletedMax) throw tooManyDeletes(count);
-      return;
-    }
-    if (this.#toDelete <= limits.elementsAtOnce)
-      forEachRecord(keyspace, range, false, true, (each, { value }) => {
-        this.#bytesToDelete += each.length + value.length;
-        return true;
-      });
-    this.#isLarge = this.#toDelete > limits.elementsAtOnce || this.#bytesToDelete > deletedBytesAtOnce;
-  }
-
-  /**
-   * Measures the ranges of a transaction. If they are likely to exceed the work limit, the request stays small,
-   * so that it can be rolled back.
-   */
-  checkRanges(ranges: readonly RangeRequest[]): void {
-    if (ranges.length === 0 || this.#state.version < introducedIn.largeEtcdRequests) return;
-    let [keys, steps, largestCount, valueBytes] = [0, 0, 0, 0];
-    for (const request of ranges) {
-      const count = countKeysToRead(this.#state, request);
-      // The values of the largest range so far stand for those of smaller ones.
-      if (count > largestCount) [largestCount, valueBytes] = [count, sampleValueBytes(this.#state, request)];
-      const isSorted = request.sortTarget !== 0;
-      keys += count;
-      steps += count * (isSorted ? stepsPerSortedKey + 1.5 * valueBytes : stepsPerListedKey + valueBytes / 2);
-    }
-    this.#isLarge ||= keys > limits.elementsAtOnce && this.meter.allows(steps);
-  }
-
-  /** Deletes keys, and writes the fields of DeleteRangeResponse. Returns the number of keys. */
-  *delete({ key, rangeEnd, wantsPrevious }: DeleteRequest): Steps<number> {
-    const range = rangeEnd === undefined ? undefined : keyRangeOf(key, rangeEnd);
-    if (range !== undefined && this.isLarge) return yield* this.#deleteInSlices(range, wantsPrevious);
-    const keyspace = this.#state.etcdKeyspace;
-    const keys: Buffer[] = [];
-    if (range !== undefined)
-      forEachKey(keyspace, range, false, (each) => keys.push(each.copy()) > 0, this.meter.spend);
-    else if (keyspace.find(key, 0, key.length) !== 0) keys.push(key);
-    this.#writer.number(2, keys.length);
-    for (const each of keys) this.#remove(each, keyspace.find(each, 0, each.length), wantsPrevious);
-    return keys.length;
-  }
-
-  /** Also removes the expired keys in the range, so that overlapping ranges do not visit them again. */
-  *#deleteInSlices(range: KeyRange, wantsPrevious: boolean): Steps<number> {
-    const keyspace = this.#state.etcdKeyspace;
-    let deleted = 0;
-    for (let isLast = false; !isLast; ) {
+  *#applyDeleteRange({ from, to }: KeyRange): Steps {
+    for (let rest = from; ; ) {
       const keys: Buffer[] = [];
-      forEachRecord(keyspace, range, false, true, (each) => keys.push(each.copy()) < keysPerLookup);
-      isLast = keys.length < keysPerLookup;
-      for (const key of keys) {
-        const handle = keyspace.locate(key, 0, key.length);
-        const isLive = keyspace.isLive(handle);
-        const valueBytes = this.#remove(key, handle, wantsPrevious && isLive);
-        if (isLive) deleted++;
-        if (this.meter.budget.spend(stepsOfChange(key) + valueBytes)) yield;
-      }
+      const collect = (each: Span): boolean => keys.push(each.copy()) < keysPerLookup;
+      forEachKey(this.#state.etcdKeyspace, { from: rest, to }, false, collect);
+      for (const key of keys) if (this.meter.budget.spend(this.#applyDelete(key))) yield;
+      if (keys.length < keysPerLookup) return;
+      rest = keyAfter(keys.at(-1)!);
     }
-    this.#writer.number(2, deleted);
-    return deleted;
   }
 
-  /** Removes a key. Returns the size of its value. */
-  #remove(key: Buffer, handle: number, wantsPrevious: boolean): number {
+  /** Removes a key that exists. Returns the steps that it took. */
+  #applyDelete(key: Buffer): number {
     const keyspace = this.#state.etcdKeyspace;
-    before.readRecord(keyspace, handle);
-    this.#spendOnChange(key, 0);
-    if (wantsPrevious && this.isResponding) {
-      writeKeyValue(this.#writer, 3, named.set(key, 0, key.length), before);
-      try {
-        this.#writer.checkSize();
-      } catch (error) {
-        this.responseFailed(error);
-      }
-    }
-    const valueBytes = before.value.length;
+    const handle = keyspace.locate(key, 0, key.length);
+    const steps = stepsOfChange(key) + valueLength(keyspace.arena, handle);
     keyspace.remove(handle);
-    this.changed = true;
-    return valueBytes;
-  }
-
-  /**
-   * Charges the work of changing the key that was read into `before`: updating the hash index, the ordered
-   * index, and the history with its copy of the old value. The writes of a large request are exempt: it
-   * changes each key at most once, and does not block the member.
-   */
-  #spendOnChange(key: Buffer, valueBytes: number): void {
-    if (this.isLarge) return;
-    const oldBytes = before.exists ? Math.min(before.value.length, limits.historyValueBytesMax) : 0;
-    this.meter.spend(stepsOfChange(key) + valueBytes + (oldBytes >>> 1));
+    return steps;
   }
 }
 
+/** The steps to update the hash index, the ordered index and the history, apart from copying values. */
 function stepsOfChange(key: Buffer): number {
   return 4 * (stepsPerChange + key.length);
 }
@@ -242,12 +221,7 @@ function tooManyDeletes(count: number): EtcdFault {
 
 /** Maximum number of keys that one request may delete under engine versions before 8. */
 const oldDeletedMax = 100_000;
-/** Maximum bytes that a request deletes in one step. Copying them to the history takes about 20 ms. */
-const deletedBytesAtOnce = 16_777_216;
-/** The number of keys that a large delete takes from the ordered index at a time. */
+/** The number of keys that a delete takes from the ordered index at a time. */
 const keysPerLookup = 256;
-/** Estimates of the steps to return a key apart from the bytes of its value, without and with sorting. */
-const stepsPerListedKey = 1_500;
-const stepsPerSortedKey = 4_500;
 const named: Span = new Span();
 const before: KeyVersion = new KeyVersion();

@@ -46,9 +46,7 @@ function changes(client: ClientContext, args: Arguments): void {
       watch !== undefined && watch.upTo >= 0 ? watch.upTo : (since ?? server.replica.store.revision);
     out.array(2);
     out.integer(received.changes.at(-1)?.revision ?? known);
-    const parts = writeChanges(out, received);
-    out.expects(parts.reduce((bytes, { length }) => bytes + length, 0));
-    for (const part of parts) out.raw(part);
+    out.rawParts(writeChanges(out, received));
   };
   late.block(since === undefined ? 0 : timeoutMs, answer, () => {
     watch?.close();

@@ -144,8 +144,7 @@ function encode(id: number, revision: number, batch: ChangeBatch): PushMessage {
   writer.integer(id);
   writer.integer(revision);
   const parts = writeChanges(writer, batch);
-  const start = writer.cut(0);
-  return PushMessage.fromArray(parts.length === 0 ? start : Buffer.concat([start, ...parts]));
+  return PushMessage.fromArray(writer.cut(0), parts);
 }
 
 function encodeEnd(id: number, end: WatchEnd): PushMessage {

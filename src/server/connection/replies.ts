@@ -95,7 +95,7 @@ export class ClientReplies extends ReplyWriter {
       return;
     }
     this.#held.push(message);
-    this.heldBytes += message.body.length;
+    this.heldBytes += message.length;
   }
 
   /** Writes output that is not a reply, immediately or after the reply that is being written. */

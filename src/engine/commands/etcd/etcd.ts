@@ -3,7 +3,7 @@ import { ProtobufError, ProtobufReader, type ProtobufWriter } from "../../../bas
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
-import { AppliedFault, compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
+import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
 import { partlyWriting } from "../../etcd/partly-writing.ts";
 import { countingOf, isLongRange, writeRange } from "../../etcd/range.ts";
 import { ReadOvertaken, sliceBudget } from "../../etcd/range-reader.ts";
@@ -95,7 +95,7 @@ function put(x: Execution, request: ProtobufReader, response: ResponseWriter): v
   const wanted = readPut(request);
   if (writes.meter.isLimited) checkKey(wanted);
   writes.checkPut(wanted);
-  writes.put(wanted);
+  writes.executePut(wanted);
   finish(x, writes);
 }
 
@@ -128,14 +128,9 @@ function deletingTransaction(x: Execution, request: ProtobufReader, response: Re
   return transaction(x, request, response);
 }
 
-/** Executes `steps`, and reports their changes unless they were rolled back. */
+/** Executes `steps`, and reports their changes unless they fail. */
 function* finishing(x: Execution, writes: EtcdWrites, steps: Steps): Steps {
-  try {
-    yield* steps;
-  } catch (error) {
-    if (error instanceof AppliedFault) finish(x, writes);
-    throw error;
-  }
+  yield* steps;
   finish(x, writes);
 }
 
