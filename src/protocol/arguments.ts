@@ -56,18 +56,22 @@ export class Arguments {
     this.to = outer.to;
   }
 
-  /** Returns a deep copy, which stays valid after the connection reuses its buffer. */
-  copy(): Arguments {
-    const { from } = this;
+  /**
+   * Returns a deep copy, which stays valid after the connection reuses its buffer. Its bytes are written to
+   * `bytes` at offset `at`.
+   */
+  copy(bytes: Buffer = Buffer.allocUnsafe(this.to - this.from), at: number = 0): Arguments {
+    const shift = at - this.from;
     const copy = new Arguments();
     copy.takeRest(this, 0);
-    copy.bytes = Buffer.from(this.bytes.subarray(from, this.to));
+    copy.bytes = bytes;
+    copyBytes(this.bytes, this.from, this.to, bytes, at);
     for (let i = 0; i < copy.count; i++) {
-      copy.start[i]! -= from;
-      copy.end[i]! -= from;
+      copy.start[i]! += shift;
+      copy.end[i]! += shift;
     }
-    copy.from = 0;
-    copy.to = copy.bytes.length;
+    copy.from = at;
+    copy.to += shift;
     return copy;
   }
 

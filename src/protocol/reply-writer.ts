@@ -189,8 +189,11 @@ export class ReplyWriter {
   /** Called by the engine after a command's reply has been written. */
   ends(_command: Command, _args: Arguments): void {}
 
-  /** Called by the engine before `ends` if the command has blocked, so that its reply comes later. */
-  blocks(): void {}
+  /**
+   * Called by the engine before `ends` if the command has blocked, so that its reply comes later. `copy` is a
+   * copy of its arguments that stays valid, if the engine has made one.
+   */
+  blocks(_copy: Arguments | undefined): void {}
 
   /**
    * Called by the engine after each command executed by a script whose reply goes to this writer. `error` is

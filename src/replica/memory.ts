@@ -2,6 +2,7 @@ import { limits } from "../base/limits.ts";
 import { waitsForLongWrite } from "../engine/commands/long-reads.ts";
 import type { Engine } from "../engine/engine.ts";
 import { applyTransaction } from "../engine/executor/apply-transaction.ts";
+import type { Caller } from "../engine/state/waiters/waiters.ts";
 import { engineVersionMax } from "../engine/version.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Arguments } from "../protocol/arguments.ts";
@@ -26,6 +27,9 @@ import { EngineStore } from "./store.ts";
 import { hasDeadline, sleepMsMax, Ticker, tickMs } from "./tick.ts";
 import { WaitingClients } from "./waiting/waiting-clients.ts";
 import { WriteInSlices } from "./write/write-in-slices.ts";
+
+/** Allows a command to block, as the prefix KVORUM WAIT does in a log entry. */
+const caller: Caller = { member: "memory", deadline: 0, session: 0, sequence: 0 };
 
 /**
  * The `Replica` implementation for a node without a data directory (`--memory`). It applies and answers most
@@ -60,7 +64,7 @@ export class MemoryReplica implements Replica {
     this.#longReads = new LongReads(engine, clock, () => this.#refreshTime());
     this.#longWrite = new WriteInSlices(clock);
     this.waiting = new WaitingClients({
-      id: "memory",
+      id: caller.member,
       engine,
       clock,
       offer: (args, db, origin) => this.#offer(args, db, origin),
@@ -79,7 +83,7 @@ export class MemoryReplica implements Replica {
       origin.out.error(outOfMemory);
       return DONE;
     }
-    if (mayWait(command, args)) return this.#submitWaiting(this.waiting.entryOf(args), db, origin);
+    if (mayWait(command, args)) return this.#submitWaiting(request);
     if (command.route === "read" || command.route === "write") {
       const slice = this.#engine.executor.execute(command, args, db, origin.out);
       if (slice === undefined) return DONE;
@@ -101,9 +105,11 @@ export class MemoryReplica implements Replica {
   }
 
   /** Executes a blocking command. Returns LATER if the client is now blocked. */
-  #submitWaiting(entry: Arguments, db: number, origin: Origin): Verdict {
+  #submitWaiting({ command, args, db, origin }: Request): Verdict {
     const { waiters } = this.#engine;
-    this.#engine.executor.execute(commandOf(entry), entry, db, origin.out);
+    waiters.caller = caller;
+    this.#engine.executor.execute(command, args, db, origin.out);
+    waiters.caller = undefined;
     if (waiters.begun === 0) return DONE;
     this.waiting.begun(waiters.begun, origin);
     waiters.begun = 0;

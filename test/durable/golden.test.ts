@@ -134,7 +134,8 @@ async function stateOf(run: DurableRun): Promise<string[]> {
 }
 
 /** The rows of the engine's tables in hex, with the history as the rows of snapshot format 7. */
-function rowsOf({ tables, history, pages, context }: Engine): string[] {
+function rowsOf({ tables, history, pages, context, waiters }: Engine): string[] {
+  waiters.flush();
   const historyRows = new Tables(pages, context);
   for (let db = 0; db < limits.databases; db++)
     Array.from(addHistoryRows(historyRows, db, history.of(db).journal));

@@ -39,6 +39,12 @@ export const writeLimits = {
    * parses it whenever one of its keys changes. maxmemory-clients bounds the total size.
    */
   waiterBytesMax: 1_048_576, // 1 MiB
+  /**
+   * The newest blocked commands are held as objects instead of rows, up to this many keys in total and this size
+   * each. Writing all their rows at once takes a few milliseconds. No reply depends on these limits.
+   */
+  recentWaiterKeysMax: 1_024,
+  recentWaiterBytesMax: 512,
 
   /**
    * Maximum number of expired keys removed before the commands of each log entry are executed (under 1 ms of

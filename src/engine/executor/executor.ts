@@ -123,7 +123,7 @@ export class Executor implements NestedExecutor {
       this.#run(command, args, db, out);
       if (changes.onMiss !== undefined && out.misses > misses) this.#reportMisses(true);
       const steps = x.work + requestWork(command, args);
-      const hasTime = budget.spend(steps, this.#extraWork, isScript);
+      const hasTime = budget.spend(steps, this.#extraWork(), isScript);
       if (!x.changed) return hasTime;
       changedDbs.push(db);
       return hasTime && (isScript || this.#hold(command, args, steps));
@@ -228,7 +228,7 @@ export class Executor implements NestedExecutor {
       !this.#hold(command, args, stepsUsed)
     )
       stepsUsed = Number.POSITIVE_INFINITY;
-    stepsUsed += this.#extraWork;
+    stepsUsed += this.#extraWork();
     x.bind(outerCommand, outerArgs, outerDb, outerOut);
     x.changed ||= changed;
     x.work = work;
@@ -306,7 +306,7 @@ export class Executor implements NestedExecutor {
   }
 
   /** The `Execution.extraWork` of the last command, if the engine version counts it. */
-  get #extraWork(): number {
+  #extraWork(): number {
     return this.state.version >= introducedIn.productionSizes ? this.#execution.extraWork : 0;
   }
 

@@ -1,6 +1,5 @@
 import { replyToWaiter } from "../state/waiters/replies.ts";
-import { groupClaimers, groupReaders } from "../state/waiters/waiter.ts";
-import type { ReadyKey } from "../state/waiters/waiters.ts";
+import { type AwaitedKey, groupClaimers, groupReaders } from "../state/waiters/waiter.ts";
 import { kindOf } from "../storage/trees/head.ts";
 import type { Executor } from "./executor.ts";
 
@@ -15,7 +14,7 @@ export function serveWaiters(executor: Executor): void {
 }
 
 /** Serves the commands blocked on a key in FIFO order, until the key has no more data. */
-function serveKey(executor: Executor, ready: ReadyKey): void {
+function serveKey(executor: Executor, ready: AwaitedKey): void {
   serveByType(executor, ready);
   for (const group of executor.state.waiters.groupsOf(ready)) {
     serveGroup(executor, ready, group, groupReaders);
@@ -24,7 +23,7 @@ function serveKey(executor: Executor, ready: ReadyKey): void {
 }
 
 /** Serves one queue of the blocked consumers of a stream consumer group, until its first waiter finds nothing. */
-function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer, queue: number): void {
+function serveGroup(executor: Executor, ready: AwaitedKey, group: string, queue: number): void {
   const { state } = executor;
   const { waiters } = state;
   for (;;) {
@@ -37,7 +36,7 @@ function serveGroup(executor: Executor, ready: ReadyKey, group: Buffer, queue: n
 }
 
 /** Serves the blocked commands that wait for the key's current data type. */
-function serveByType(executor: Executor, ready: ReadyKey): void {
+function serveByType(executor: Executor, ready: AwaitedKey): void {
   const { state } = executor;
   const { db, key } = ready;
   for (let after = 0; ; ) {

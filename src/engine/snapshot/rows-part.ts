@@ -27,6 +27,7 @@ export class RowsPart {
     for (let db = 0; db < limits.databases; db++)
       if (history.isKept(db))
         this.#journals.set(db, history.of(db).journal.beginImage(history.firstKnown(db)));
+    state.waiters.flush();
     const rows = new Rows(state.tables);
     const leaf = rows.firstLeaf();
     state.tables.beginImage();

@@ -42,6 +42,7 @@ export function stateHash(state: State): string {
   fields[3] = state.wallAheadMs;
   addFields(sums);
   for (const session of state.sessions.all()) addSession(sums, session);
+  state.waiters.flush();
   addRows(sums, state.tables);
   for (const db of state.keyspaces.keys()) if (state.history.isKept(db)) addChanges(sums, db, state.history);
   for (const argument of state.longArguments.all()) addLongArgument(sums, argument);

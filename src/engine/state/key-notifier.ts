@@ -36,19 +36,19 @@ export class KeyNotifier implements KeyObserver {
   get isActive(): boolean {
     const { db, candidates } = this.#keyspace;
     return (
-      this.#changes.isHeard || this.#hasHistory || this.#leases.hasKeysIn(db) || candidates !== undefined
+      this.#changes.isHeard || this.#hasHistory() || this.#leases.hasKeysIn(db) || candidates !== undefined
     );
   }
 
   created(handle: number): void {
-    if (this.#hasHistory) this.#history.creates(this.#keyspace, handle);
+    if (this.#hasHistory()) this.#history.creates(this.#keyspace, handle);
     if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, true);
   }
 
   updating(handle: number): void {
     if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
-    if (this.#hasHistory) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
+    if (this.#hasHistory()) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
   }
 
   replaced(handle: number): void {
@@ -62,7 +62,7 @@ export class KeyNotifier implements KeyObserver {
 
   removing(handle: number): void {
     if (this.#changes.isHeard) this.#changes.removed(this.#keyspace, handle);
-    if (this.#hasHistory) this.#history.removes(this.#keyspace, handle);
+    if (this.#hasHistory()) this.#history.removes(this.#keyspace, handle);
     this.#detachFromLease(handle);
     this.droppingCollection(handle);
   }
@@ -85,7 +85,7 @@ export class KeyNotifier implements KeyObserver {
     return this.#leases.mayHave(db, bytesOf(arena, handle), start, start + keyLength(arena, handle));
   }
 
-  get #hasHistory(): boolean {
+  #hasHistory(): boolean {
     return ((this.#history.kept >>> this.#keyspace.db) & 1) !== 0;
   }
 }

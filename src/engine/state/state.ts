@@ -137,7 +137,7 @@ export class State {
     this.historyRows = new Tables(pages, context);
     this.history = new History(this);
     this.leases = new Leases(this.tables, context);
-    this.waiters = new Waiters(this.tables, context);
+    this.waiters = new Waiters(this.tables, context, pages);
     this.scripts = new Scripts(this.tables);
     this.scriptTime = new ScriptTime(this.tables, this);
     this.budget = new TransactionBudget(this.scriptTime);
@@ -283,7 +283,10 @@ export class State {
     this.writeTimes.record(this.revision, context.now);
     this.maintain();
     this.longArguments.expire();
-    if (this.waiters.count > 0) endWaiters(this, limit);
+    if (this.waiters.count > 0) {
+      endWaiters(this, limit);
+      this.waiters.flushIfShortOfPages();
+    }
     return removed + this.sessions.expire(limit - removed);
   }
 
@@ -303,6 +306,7 @@ export class State {
   commit(): void {
     this.databases.commit();
     this.tables.commit();
+    this.waiters.commit();
     this.history.commit();
   }
 
@@ -435,6 +439,7 @@ export class State {
     this.databases.reset();
     this.sessions.clear();
     this.tables.clear();
+    this.waiters.clear();
     this.historyRows.clear();
     this.history.clear();
     this.reloadTables();

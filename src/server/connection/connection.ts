@@ -23,8 +23,8 @@ import { ReplyQueue } from "./reply-queue.ts";
 import { TextProtocol } from "./text-protocol.ts";
 
 /**
- * Why decoding is paused. It always resumes in a later event loop iteration (state "turn"), so that buffered
- * input is processed exactly once and in order.
+ * Why decoding is paused. If input is buffered, it resumes in a later event loop iteration (state "turn"), so
+ * that the input is processed exactly once and in order.
  *
  *   nothing   decoding is not paused
  *   replies   the next command is answered locally, and earlier replies are outstanding
@@ -169,7 +169,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     }
     this.#flushSoon();
     if (this.isClosing) return true;
-    if (this.#keepsReading) return this.#input.kept.length < limits.turnBytesMax;
+    if (this.#keepsReading()) return this.#input.kept.length < limits.turnBytesMax;
     if (this.#waitsFor !== "nothing") return false;
     this.#iterationBytes += length;
     if (this.#iterationBytes < limits.turnBytesMax) return true;
@@ -182,7 +182,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
    * Whether to keep reading, within a limit, although the client is blocked. This detects a disconnect during
    * an indefinite wait.
    */
-  get #keepsReading(): boolean {
+  #keepsReading(): boolean {
     return this.late.isBlocked || this.#mayWait;
   }
 
@@ -574,7 +574,17 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     } else if (this.#lifecycle === ENDING && this.#waitsFor === "nothing") {
       if (this.#input.kept.length > 0) this.#text?.endedWithinLine();
       this.#finish();
-    } else if (this.#waitsFor === "replies") this.#continueSoon();
+    } else if (this.#waitsFor === "replies") this.#resumeAfterReplies();
+  }
+
+  /** Resumes decoding. That needs no further event loop iteration if nothing is buffered in either direction. */
+  #resumeAfterReplies(): void {
+    if (this.#lifecycle !== OPEN || this.#input.kept.length > 0 || this.stream.unsentBytes > 0) {
+      this.#continueSoon();
+      return;
+    }
+    this.#waitsFor = "nothing";
+    this.stream.resume();
   }
 
   #finish(): void {
@@ -602,7 +612,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
     this.#waitsFor = "nothing";
     if (this.#input.kept.length > 0) this.#processBufferedInput();
     this.flush();
-    if ((this.#waitsFor === "nothing" || this.#keepsReading) && this.#lifecycle === OPEN)
+    if ((this.#waitsFor === "nothing" || this.#keepsReading()) && this.#lifecycle === OPEN)
       this.stream.resume();
   }
 }

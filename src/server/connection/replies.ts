@@ -48,6 +48,8 @@ export class ClientReplies extends ReplyWriter {
   #errorsBefore = 0;
   /** Whether the running command has blocked. */
   #isBlocking = false;
+  /** The engine's copy of that command's arguments, if it has one. */
+  #blockedArgs: Arguments | undefined;
   /** Completes the statistics of the command whose reply is outstanding. */
   #onAnswered: (() => void) | undefined;
   /** The running script of a client with CLIENT TRACKING. */
@@ -134,7 +136,7 @@ export class ClientReplies extends ReplyWriter {
     // Monitors see a script before the commands that it runs.
     if (this.#monitors.isActive && command.script !== undefined) this.#showScript(command, args);
     this.#errorsBefore = this.errors;
-    this.#writtenBefore = this.#writtenBytes;
+    this.#writtenBefore = this.#writtenBytes();
     this.#timing = this.#server.timingOf(command, args);
     if (this.#timing > 0) this.#startMs = this.#server.clock.monotonicMs();
   }
@@ -149,7 +151,7 @@ export class ClientReplies extends ReplyWriter {
 
   #record(command: Command, args: Arguments): void {
     this.#count(command);
-    this.#logIfLarge(command, args, this.#writtenBytes - this.#writtenBefore);
+    this.#logIfLarge(command, args, this.#writtenBytes() - this.#writtenBefore);
     this.#script = undefined;
     if (this.#monitors.isActive) this.#show(command, args);
     if (this.#isBlocking) this.#recordWhenUnblocked(command, args);
@@ -159,7 +161,8 @@ export class ClientReplies extends ReplyWriter {
     }
   }
 
-  override blocks(): void {
+  override blocks(copy: Arguments | undefined): void {
+    this.#blockedArgs = copy;
     this.#isBlocking = true;
   }
 
@@ -168,7 +171,8 @@ export class ClientReplies extends ReplyWriter {
     this.#isBlocking = false;
     const { errors } = this;
     const timing = this.#timing;
-    const savedArgs = timing > 0 ? args.copy() : undefined;
+    const savedArgs = timing > 0 ? (this.#blockedArgs ?? args.copy()) : undefined;
+    this.#blockedArgs = undefined;
     const spentMs = timing > 0 ? this.#server.clock.monotonicMs() - this.#startMs : 0;
     this.#onAnswered = () => {
       if (this.errors !== errors) this.#stats.failed[command.id]!++;
@@ -227,15 +231,15 @@ export class ClientReplies extends ReplyWriter {
     if (this.#mutesAccesses) this.#muteAccesses(false);
     this.#isInSlices = true;
     let spentMs = clock.monotonicMs() - this.#startMs;
-    let replyBytes = this.#writtenBytes - this.#writtenBefore;
+    let replyBytes = this.#writtenBytes() - this.#writtenBefore;
     return (isGone) => {
-      const writtenBefore = this.#writtenBytes;
+      const writtenBefore = this.#writtenBytes();
       const startMs = clock.monotonicMs();
       this.#errorsBefore = this.errors;
       if (this.length > limits.outputHighWaterBytes && this.mayLend) this.setAside();
       const isDone = slice(isGone);
       spentMs += clock.monotonicMs() - startMs;
-      replyBytes += this.#writtenBytes - writtenBefore;
+      replyBytes += this.#writtenBytes() - writtenBefore;
       if (isDone) {
         this.#count(command);
         this.#logIfLarge(command, savedArgs, replyBytes);
@@ -323,7 +327,7 @@ export class ClientReplies extends ReplyWriter {
   }
 
   /** Total bytes of output, sent or pending. */
-  get #writtenBytes(): number {
+  #writtenBytes(): number {
     return this.sentBytes + this.length + this.lentBytes;
   }
 

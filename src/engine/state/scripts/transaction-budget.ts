@@ -64,8 +64,8 @@ export class TransactionBudget {
     this.#aborted = undefined;
     this.#limitMs = limitMs ?? time.limitMsAt(now, isRead);
     this.#scriptStepsLeft = this.#limitMs * stepsPerMs;
-    this.#minStepsLeft = this.#stepsMin;
-    this.#stepsLeft = isBounded ? this.#transactionSteps : Number.POSITIVE_INFINITY;
+    this.#minStepsLeft = this.#stepsMin();
+    this.#stepsLeft = isBounded ? this.#transactionSteps() : Number.POSITIVE_INFINITY;
     this.#writeStepsLeft = time.isLegacy ? Number.POSITIVE_INFINITY : limits.transactionWriteWorkMax;
     if (this.#compiledBytes === 0) return;
     this.#forgetCompiled();
@@ -98,7 +98,7 @@ export class TransactionBudget {
     else if (!(this.#stepsLeft >= 0))
       this.error ||= this.#time.isLegacy
         ? legacyTransactionError
-        : this.#timeError("transaction", this.#transactionSteps / stepsPerMs);
+        : this.#timeError("transaction", this.#transactionSteps() / stepsPerMs);
     return this.error === "";
   }
 
@@ -162,13 +162,13 @@ export class TransactionBudget {
   }
 
   /** The steps of a whole transaction. */
-  get #transactionSteps(): number {
+  #transactionSteps(): number {
     if (this.#time.isLegacy) return legacyTransactionSteps;
-    return Math.max(this.#limitMs * stepsPerMs, this.#stepsMin);
+    return Math.max(this.#limitMs * stepsPerMs, this.#stepsMin());
   }
 
   /** The steps that a transaction gets even if a low limit is set for scripts. 0 while the limit is reduced. */
-  get #stepsMin(): number {
+  #stepsMin(): number {
     return this.#time.isLegacy || this.#limitMs < this.#time.limitMs ? 0 : limits.transactionWorkMin;
   }
 

@@ -12,6 +12,23 @@ export const groupReaders = 254;
 /** Like `groupReaders`, for XREADGROUP CLAIM, which also waits for a pending entry to become idle. */
 export const groupClaimers = 253;
 
+/** The index of the group name in the stored arguments of a blocked XREADGROUP. */
+export const groupAt = 2;
+
+/** A key that commands wait for. */
+export interface AwaitedKey {
+  readonly db: number;
+  readonly key: Buffer;
+  /** The key as a latin1 string. */
+  readonly name: string;
+}
+
+/** A waiter in the queue of a key, with the index of that key in its arguments. */
+export interface QueuedWaiter {
+  readonly waiter: Waiter;
+  readonly key: number;
+}
+
 /** A blocked command, such as BLPOP, that waits for data in one of its keys. */
 export interface Waiter {
   /** The revision at which the command blocked, so IDs order waiters by arrival. */

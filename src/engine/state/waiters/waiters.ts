@@ -1,13 +1,17 @@
 import { u48Max } from "../../../base/numbers.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { readText } from "../../../protocol/text-bytes.ts";
 import type { ReplicatedLimits } from "../../replicated-limits.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
-import { Span } from "../../storage/trees/item.ts";
-import { RowKey, readNumber, readText, textEnd } from "../tables/row-key.ts";
-import { Rows, type Tables, tables } from "../tables/tables.ts";
+import { pagesAmple } from "../../storage/memory/demand.ts";
+import type { PagePool } from "../../storage/memory/pages.ts";
+import type { Span } from "../../storage/trees/item.ts";
+import type { Tables } from "../tables/tables.ts";
 import { type Callers, noCallers } from "./callers.ts";
-import { groupClaimers, groupReaders, readWaiter, type Waiter, writeWaiter } from "./waiter.ts";
+import { RecentWaiters } from "./recent-waiters.ts";
+import { StoredWaiters } from "./stored-waiters.ts";
+import { type AwaitedKey, groupClaimers, type QueuedWaiter, type Waiter } from "./waiter.ts";
 
 /** The parts of the running command that `Waiters.begin` needs. `Execution` satisfies this interface. */
 interface BlockingCommand {
@@ -30,9 +34,6 @@ export interface Caller {
   readonly sequence: number;
 }
 
-/** The index of the group name in the stored arguments of a blocked XREADGROUP. */
-export const groupAt = 2;
-
 /** What a command waits for: keys at [firstKey, endKey) of its arguments that hold a value of this kind. */
 export interface Wanted {
   readonly kind: number;
@@ -47,23 +48,16 @@ export interface Wanted {
   readonly retryAt?: number;
 }
 
-/** A key that has changed while commands waited for it. */
-export interface ReadyKey {
-  readonly db: number;
-  readonly key: Buffer;
-}
-
 /**
- * The blocked commands, such as BLPOP, in the order in which they blocked. They are replicated rows of the
- * system tables, so every member gives an element to the same client.
+ * The blocked commands, such as BLPOP, in the order in which they blocked. They are replicated state, so
+ * every member gives an element to the same client. The newest are objects, and the others are rows of the
+ * system tables. Members may differ in where that boundary is, so no result depends on it.
  *
  * `begin` registers a blocked command. A write such as LPUSH calls `changed` to mark its key as ready, and
  * executor/serving.ts then retries that key's waiters.
  */
 export class Waiters {
   count = 0;
-  /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
-  earliest: number = Number.POSITIVE_INFINITY;
   /** Set while the running command is allowed to block. Undefined inside a transaction or script. */
   caller: Caller | undefined;
   /**
@@ -76,15 +70,24 @@ export class Waiters {
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
 
-  readonly #tables: Tables;
   readonly #context: ApplyContext;
-  readonly #rows: Rows;
-  #ready: ReadyKey[] = [];
+  readonly #pages: PagePool;
+  readonly #stored: StoredWaiters;
+  /** The waiters with higher IDs than all stored ones. */
+  readonly #recent = new RecentWaiters();
+  /** The waiters whose rows are removed if the running transaction is undone. DEBUG RELOAD flushes inside one. */
+  #flushedInTransaction: readonly Waiter[] | undefined;
+  #ready: AwaitedKey[] = [];
 
-  constructor(store: Tables, context: ApplyContext) {
-    this.#tables = store;
+  constructor(store: Tables, context: ApplyContext, pages: PagePool) {
+    this.#pages = pages;
     this.#context = context;
-    this.#rows = new Rows(store);
+    this.#stored = new StoredWaiters(store);
+  }
+
+  /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
+  get earliest(): number {
+    return Math.min(this.#stored.earliest, this.#recent.earliest);
   }
 
   /**
@@ -123,156 +126,97 @@ export class Waiters {
       minIdle,
       retryAt: 0,
     };
-    this.#add(waiter);
-    if (wanted.retryAt !== undefined) this.retryBy(waiter, wanted.retryAt);
+    if (!this.#recent.accepts(waiter)) this.flush();
+    const isRecent = this.#recent.accepts(waiter);
+    if (isRecent) {
+      waiter.args = this.#recent.copyOf(args);
+      this.#recent.add(waiter);
+    } else this.#stored.add(waiter);
+    this.count++;
+    if (kind === groupClaimers) this.retryBy(waiter, wanted.retryAt!);
     // The waiter's ID is this command's revision, so the command must advance the revision.
     x.changed = true;
     this.begun = id;
-    x.out.blocks();
+    x.out.blocks(isRecent && args === x.args ? waiter.args : undefined);
+    this.flushIfShortOfPages();
     return true;
   }
 
-  #add(waiter: Waiter): void {
-    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
-    this.#tables.set(tables.waiters, row.clear().number(id), writeWaiter(value, waiter));
-    for (let key = firstKey; key < endKey; key++)
-      for (const kind of queuesOf(waiter))
-        this.#tables.add(tables.awaited, this.#keyOf(waiter, key, kind), value.clear().number(key));
-    if (deadline > 0) this.#tables.set(tables.waitEnds, row.clear().number(deadline).number(id), nothing);
-    if (session > 0)
-      this.#tables.set(
-        tables.numberedWaits,
-        row.clear().number(session).number(sequence),
-        value.clear().number(id),
-      );
-    this.count++;
-    if (deadline > 0) this.earliest = Math.min(this.earliest, deadline);
+  /** Writes all waiters to the system tables. Must be called before those are saved or hashed. */
+  flush(): void {
+    if (this.#recent.count === 0) return;
+    const waiters = this.#recent.all();
+    for (const waiter of waiters) this.#stored.add(waiter);
+    this.#recent.clear();
+    if (this.#context.isUndoable) this.#flushedInTransaction = waiters;
+  }
+
+  /** Flushes while there are still pages for the rows, since no command reserves them. */
+  flushIfShortOfPages(): void {
+    if (this.#pages.leastLeft < pagesAmple(this.#pages)) this.flush();
+  }
+
+  /** Commits the running transaction. */
+  commit(): void {
+    this.#flushedInTransaction = undefined;
   }
 
   /** Removes a waiter that was served or has timed out. */
   remove(waiter: Waiter): void {
-    const { id, deadline, session, sequence, firstKey, endKey } = waiter;
-    this.#tables.delete(tables.waiters, row.clear().number(id));
-    for (let key = firstKey; key < endKey; key++)
-      for (const kind of queuesOf(waiter))
-        this.#tables.delete(tables.awaited, this.#keyOf(waiter, key, kind));
-    if (deadline > 0) this.#tables.delete(tables.waitEnds, row.clear().number(deadline).number(id));
-    if (session > 0) this.#tables.delete(tables.numberedWaits, row.clear().number(session).number(sequence));
+    if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
     this.count--;
-    if (deadline > 0 && deadline <= this.earliest) this.#readEarliest();
-    if (waiter.kind !== groupClaimers) return;
     // Only the first claimer of a group is sure to have a retry time, so the next one may need its own now.
-    this.#moveRetry(waiter, 0);
-    this.#markKeysReady(waiter);
+    if (waiter.kind === groupClaimers) this.#markKeysReady(waiter);
   }
 
-  /** Ensures that a waiter is retried at the cluster time `time` or earlier, unless it times out first. */
+  /** Ensures that a claimer is retried at the cluster time `time` or earlier, unless it times out first. */
   retryBy(waiter: Waiter, time: number): void {
-    if (time < (waiter.retryAt || waiter.deadline || u48Max)) this.#setRetry(waiter, time);
+    if (time < (waiter.retryAt || waiter.deadline || u48Max)) this.#stored.setRetry(waiter, time);
   }
 
-  /** Marks the keys of a waiter as ready, because its retry time has come. */
+  /** Marks the keys of a claimer as ready, because its retry time has come. */
   retry(waiter: Waiter): void {
-    this.#setRetry(waiter, 0);
+    this.#stored.setRetry(waiter, 0);
     this.#markKeysReady(waiter);
-  }
-
-  #setRetry(waiter: Waiter, retryAt: number): void {
-    this.#tables.set(
-      tables.waiters,
-      row.clear().number(waiter.id),
-      writeWaiter(value, { ...waiter, retryAt }),
-    );
-    this.#moveRetry(waiter, retryAt);
-  }
-
-  /** Moves a waiter's row in the table of timeouts from its retry time to `to`. A time of 0 has no row. */
-  #moveRetry({ id, retryAt }: Waiter, to: number): void {
-    if (retryAt > 0) this.#tables.delete(tables.waitEnds, row.clear().number(retryAt).number(id));
-    if (to > 0) this.#tables.set(tables.waitEnds, row.clear().number(to).number(id), nothing);
-    this.#readEarliest();
   }
 
   #markKeysReady({ db, args, firstKey, endKey }: Waiter): void {
-    for (let key = firstKey; key < endKey; key++) this.#ready.push({ db, key: args.copyOf(key) });
-  }
-
-  /**
-   * The row key that indexes a waiter by one of its keys: database, key, kind, the group name for XREADGROUP,
-   * the min-idle-time in the queue of claimers, and ID.
-   */
-  #keyOf({ id, db, args, minIdle }: Waiter, key: number, kind: number): RowKey {
-    row.clear().byte(db).text(args.bytes, args.start[key]!, args.end[key]!).byte(kind);
-    if (kind >= groupClaimers) row.text(args.bytes, args.start[groupAt]!, args.end[groupAt]!);
-    if (kind === groupClaimers) row.number(minIdle);
-    return row.number(id);
+    for (let key = firstKey; key < endKey; key++) this.#ready.push(awaitedKey(db, args.text(key)));
   }
 
   find(id: number): Waiter | undefined {
-    if (this.count === 0 || !this.#rows.seek(tables.waiters, row.clear().number(id))) return undefined;
-    return readWaiter(id, this.#rows.readValue(found));
+    return this.#recent.find(id) ?? this.#stored.find(id);
   }
 
   /** The waiter with this session and sequence number. */
   findNumbered(session: number, sequence: number): Waiter | undefined {
     if (this.count === 0) return undefined;
-    const exists = this.#rows.seek(tables.numberedWaits, row.clear().number(session).number(sequence));
-    return exists ? this.find(readNumber(this.#rows.readValue(found), 0)) : undefined;
+    return this.#recent.findNumbered(session, sequence) ?? this.#stored.findNumbered(session, sequence);
   }
 
-  /** The consumer groups that have blocked readers on this key. */
-  groupsOf({ db, key }: ReadyKey): readonly Buffer[] {
-    const groups: Buffer[] = [];
-    const rows = this.#rows;
-    const start = (): RowKey => row.clear().byte(db).text(key, 0, key.length).byte(groupReaders);
-    const { length } = start();
-    for (rows.seek(tables.awaited, row); this.count > 0 && rows.isAt(tables.awaited); ) {
-      if (!rows.readKey(found).beginsWith(start(), length)) break;
-      const group = readText(found, length);
-      groups.push(group);
-      // Seek past all waiters of this group: 255 is greater than the first byte of any waiter ID.
-      rows.seek(tables.awaited, row.text(group, 0, group.length).byte(255));
-    }
-    return groups;
+  /** The consumer groups that have blocked readers on this key, as latin1 strings in ascending order. */
+  groupsOf(key: AwaitedKey): readonly string[] {
+    const recent = this.#recent.groupsOf(key);
+    return this.#stored.count === 0 ? recent : sortedUnion(this.#stored.groupsOf(key), recent);
   }
 
   /**
-   * Returns the first waiter on this key with an ID above `after` and a matching kind (and group), together
-   * with the index of the key in its arguments. The first of `groupClaimers` has the lowest min-idle-time.
+   * Returns the first waiter on this key with an ID above `after` and a matching kind (and group). The first of
+   * `groupClaimers` has the lowest min-idle-time.
    */
-  next(
-    { db, key }: ReadyKey,
-    kind: number,
-    after: number,
-    group?: Buffer,
-  ): { readonly waiter: Waiter; readonly key: number } | undefined {
-    if (this.count === 0) return undefined;
-    const rows = this.#rows;
-    row.clear().byte(db).text(key, 0, key.length).byte(kind);
-    if (group !== undefined) row.text(group, 0, group.length);
-    const { length } = row;
-    rows.seek(tables.awaited, kind === groupClaimers ? row : row.number(after + 1));
-    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, length)) return undefined;
-    const id = readNumber(found, found.length - 6);
-    const index = readNumber(rows.readValue(found), 0);
-    return { waiter: this.find(id)!, key: index };
+  next(key: AwaitedKey, kind: number, after: number, group: string = ""): QueuedWaiter | undefined {
+    return this.#stored.next(key, kind, after, group) ?? this.#recent.next(key, kind, after, group);
   }
 
   /** All waiters, in the order in which they began. */
   all(): Waiter[] {
-    const ids: number[] = [];
-    const rows = this.#rows;
-    if (this.count > 0)
-      for (rows.seek(tables.waiters, row.clear()); rows.isAt(tables.waiters); rows.next())
-        ids.push(readNumber(rows.readKey(found), 0));
-    return ids.map((id) => this.find(id)!);
+    return this.#stored.all().concat(this.#recent.all());
   }
 
   /** The waiter whose timeout or retry time came first; undefined if none has come. */
   firstTimedOut(): Waiter | undefined {
-    if (this.earliest > this.#context.now) return undefined;
-    this.#rows.seek(tables.waitEnds, row.clear());
-    return this.find(readNumber(this.#rows.readKey(found), 6));
+    const first = this.#stored.earliest <= this.#recent.earliest ? this.#stored : this.#recent;
+    return first.earliest > this.#context.now ? undefined : first.firstToEnd();
   }
 
   // Keys that become ready
@@ -281,33 +225,19 @@ export class Waiters {
    * Marks a key as ready after it was set, changed or removed. The caller has checked that `count` is not 0.
    */
   changed(db: number, key: Span): void {
-    const { bytes, from, to } = key;
-    const rows = this.#rows;
-    rows.seek(tables.awaited, row.clear().byte(db).text(bytes, from, to));
-    if (!rows.isAt(tables.awaited) || !rows.readKey(found).beginsWith(row, row.length)) return;
+    const name = readText(key.bytes, key.from, key.to);
     const last = this.#ready.at(-1);
-    if (last?.db === db && last.key.compare(bytes, from, to) === 0) return;
-    this.#ready.push({ db, key: key.copy() });
+    if (last?.db === db && last.name === name) return;
+    const recent = this.#recent.findKey(db, name);
+    if (recent !== undefined) this.#ready.push(recent);
+    else if (this.#stored.awaits(db, key)) this.#ready.push({ db, name, key: key.copy() });
   }
 
   /** Marks all awaited keys of a database as ready, after it was flushed or swapped. */
   databaseChanged(db: number): void {
-    const rows = this.#rows;
     if (this.count === 0) return;
-    for (rows.seek(tables.awaited, row.clear().byte(db)); rows.isAt(tables.awaited); ) {
-      rows.readKey(found);
-      if (found.bytes[found.from] !== db) break;
-      const key = readText(found, 1);
-      this.#ready.push({ db, key });
-      // Seek past all waiters for this key: 255 is greater than any `kind` byte, which follows the key.
-      rows.seek(
-        tables.awaited,
-        row
-          .clear()
-          .rest(found.bytes, found.from, found.from + textEnd(found, 1))
-          .byte(255),
-      );
-    }
+    for (const name of sortedUnion(this.#stored.keysIn(db), this.#recent.keysIn(db)))
+      this.#ready.push(awaitedKey(db, name));
   }
 
   /** Whether any key has been marked as ready since the last `takeReady`. */
@@ -315,7 +245,7 @@ export class Waiters {
     return this.#ready.length > 0;
   }
 
-  takeReady(): readonly ReadyKey[] {
+  takeReady(): readonly AwaitedKey[] {
     const ready = this.#ready;
     this.#ready = [];
     return ready;
@@ -327,29 +257,27 @@ export class Waiters {
    */
   reload(): void {
     this.#ready = [];
-    const rows = this.#rows;
-    rows.seek(tables.waiters, row.clear());
-    const before = rows.rank;
-    rows.seek(tables.awaited, row.clear());
-    this.count = rows.rank - before;
-    this.#readEarliest();
+    for (const waiter of this.#flushedInTransaction ?? []) this.#recent.add(waiter);
+    this.#flushedInTransaction = undefined;
+    this.#stored.reload();
+    this.count = this.#stored.count + this.#recent.count;
   }
 
-  #readEarliest(): void {
-    const rows = this.#rows;
-    rows.seek(tables.waitEnds, row.clear());
-    this.earliest = rows.isAt(tables.waitEnds)
-      ? readNumber(rows.readKey(found), 0)
-      : Number.POSITIVE_INFINITY;
+  /** Drops the waiters that are not rows, when the system tables are cleared. Call `reload` afterwards. */
+  clear(): void {
+    this.#recent.clear();
   }
 }
 
-/** The queues in which a waiter waits on each of its keys. A claimer also waits for new entries. */
-function queuesOf({ kind }: Waiter): readonly number[] {
-  return kind === groupClaimers ? [groupClaimers, groupReaders] : [kind];
+function awaitedKey(db: number, name: string): AwaitedKey {
+  return { db, name, key: Buffer.from(name, "latin1") };
 }
 
-const row: RowKey = new RowKey();
-const value: RowKey = new RowKey();
-const found: Span = new Span();
-const nothing: Span = new Span();
+/** Merges two lists of names, of which the first is sorted, into a sorted list without duplicates. */
+function sortedUnion(sorted: string[], others: readonly string[]): string[] {
+  if (others.length === 0) return sorted;
+  return sorted
+    .concat(others)
+    .sort()
+    .filter((name, i, all) => i === 0 || name !== all[i - 1]);
+}

@@ -435,7 +435,7 @@ export class Keyspace {
     const at = firstWord(handle);
     const word0 = words[at]!;
     if ((word0 & (historyFlag | deadlineFlag | collectionFlag)) !== (historyFlag | kind)) return false;
-    if (this.#isObserved) return false;
+    if (this.#isObserved()) return false;
     const bytes = recordBytes(word0, keyLengthAt(words, at), size);
     if (!fitsInPlace(arena, handle, bytes, bytes) || !canBumpVersion(words, at, this.context.revision))
       return false;
@@ -446,7 +446,7 @@ export class Keyspace {
   }
 
   /** Whether a transaction, a snapshot, a zero-copy reply or eviction must see each write. */
-  get #isObserved(): boolean {
+  #isObserved(): boolean {
     return (
       this.context.isUndoable ||
       this.saver !== undefined ||

@@ -139,7 +139,7 @@ export class Tree {
   replace(item: Item): void {
     this.#copyOnWrite();
     const { leaf } = this;
-    if (this.#hasOneLargeElement && this.#nodes.isShared(leaf.handle)) {
+    if (this.#hasOneLargeElement() && this.#nodes.isShared(leaf.handle)) {
       this.#replaceLeaf(item);
       return;
     }
@@ -158,7 +158,7 @@ export class Tree {
   remove(limit: number = 1): number {
     this.#copyOnWrite();
     const { leaf } = this;
-    if (this.#hasOneLargeElement) {
+    if (this.#hasOneLargeElement()) {
       this.#addToCounts(-1);
       this.#removeNode(0);
       return 1;
@@ -251,7 +251,7 @@ export class Tree {
    * Whether the leaf holds a single large element. Such a leaf accepts no other element, so the large one is
    * never copied when a neighbour changes or when it is replaced.
    */
-  get #hasOneLargeElement(): boolean {
+  #hasOneLargeElement(): boolean {
     const { leaf } = this;
     return leaf.count === 1 && leaf.size > 2 * nodeBytesMax;
   }
@@ -270,7 +270,7 @@ export class Tree {
   }
 
   /** Copies the path's nodes that a transaction, snapshot or read still needs, down to the level `lowest`. */
-  #copyOnWrite(lowest: number = this.#hasOneLargeElement ? 1 : 0): void {
+  #copyOnWrite(lowest: number = this.#hasOneLargeElement() ? 1 : 0): void {
     for (let level = this.height; level >= lowest; level--) {
       const node = this.path[level]!;
       if (this.#nodes.isShared(node.handle)) this.#move(level, node.size);
@@ -312,7 +312,7 @@ export class Tree {
    * seek again.
    */
   #makeSpace(level: number, item: Item): boolean {
-    if (level === 0 && this.#hasOneLargeElement) return this.#addLeaf(item);
+    if (level === 0 && this.#hasOneLargeElement()) return this.#addLeaf(item);
     const node = this.path[level]!;
     const bytes = node.bytesFor(item);
     const size = node.size + bytes;

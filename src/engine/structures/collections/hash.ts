@@ -45,11 +45,11 @@ export class Hash {
   /** Number of fields. */
   get count(): number {
     const { elements } = this;
-    return this.#isTimed ? elements.count - countExpired(elements) : elements.count;
+    return this.#isTimed() ? elements.count - countExpired(elements) : elements.count;
   }
 
   /** Whether a field was ever given a deadline. */
-  get #isTimed(): boolean {
+  #isTimed(): boolean {
     return (this.elements.encoding & timedEncoding) !== 0;
   }
 
@@ -88,7 +88,7 @@ export class Hash {
 
   /** Whether the current field has not expired. `find`, `first`, `next` and `take` already check this. */
   get isLive(): boolean {
-    return !this.#isTimed || !hasExpired(this.elements.keyspace.context, this.deadline);
+    return !this.#isTimed() || !hasExpired(this.elements.keyspace.context, this.deadline);
   }
 
   /** The expiry time of the current field; 0 for none. */
@@ -130,7 +130,7 @@ export class Hash {
   #write(isPresent: boolean, field: Span, value: Span, deadline: number): void {
     const { elements } = this;
     const { item } = elements;
-    if (deadline !== 0 || (isPresent && this.#isTimed && this.deadline !== 0)) this.#leaveOrder();
+    if (deadline !== 0 || (isPresent && this.#isTimed() && this.deadline !== 0)) this.#leaveOrder();
     item.value.assign(value);
     item.deadline = deadline;
     if (isPresent) elements.replace();
@@ -152,7 +152,7 @@ export class Hash {
   /** Removes a field. Returns false if there is none. */
   remove(field: Span): boolean {
     if (!this.find(field)) return false;
-    if (this.#isTimed && this.deadline !== 0) this.#leaveOrder();
+    if (this.#isTimed() && this.deadline !== 0) this.#leaveOrder();
     this.elements.remove();
     this.#enterOrder();
     return true;
