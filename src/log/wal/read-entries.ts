@@ -55,7 +55,8 @@ function entryOf({ view, window, at }: RecordCursor): Entry {
   return { term: view.term, index: view.index, kind: view.kind, payload: view.payload(window.bytes, at) };
 }
 
-function corruptionError(
+/** The error for the invalid record at a cursor. */
+export function corruptionError(
   segment: Segment,
   { position: offset, sequence, index, view }: RecordCursor,
 ): KvorumError {

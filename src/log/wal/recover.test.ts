@@ -345,3 +345,37 @@ test("other files next to the segments are left alone", async () => {
   assert.equal((await allEntries(log.wal)).length, 2);
   assert.equal(disk.snapshotFiles().get("/data/wal/notes.txt")!.toString(), "mine");
 });
+
+test("segments that the snapshot covers are read only on demand, and validated then", async () => {
+  const files = await filesOf(36);
+  const base = { term: 1, index: 16 };
+  const whole = await TestLog.open(SimDisk.fromFiles(files));
+  const skipping = await TestLog.open(SimDisk.fromFiles(files), { base });
+  assert.equal(skipping.wal.termOf(3), 1);
+  assert.deepEqual(await allEntries(skipping.wal), await allEntries(whole.wal));
+  assert.equal(skipping.wal.bytes, whole.wal.bytes);
+  for (const offset of [20, 70]) {
+    const damaged = spoiled(files, second, 1024 + 256 * 7 + offset, Buffer.from([1]));
+    await refused(damaged, /record 16, index 16/, { base: { term: 1, index: 15 } });
+    const { wal } = await TestLog.open(SimDisk.fromFiles(damaged), { base });
+    await assert.rejects(wal.read(16, 1_000), /the log is corrupt: .* record 16/);
+    assert.equal(wal.damagedIndex, 16);
+  }
+});
+
+test("a skipped segment may contain the installation of a snapshot, and a new term is not skipped", async () => {
+  const disk = new SimDisk();
+  const log = await TestLog.open(disk, { segmentBytes: 3072 });
+  for (let index = 1; index <= 44; index++) {
+    if (index === 4) log.wal.reset({ term: 1, index });
+    else log.append(entry(index, index < 20 ? 1 : 2, Buffer.alloc(150, `${index} `)));
+    await log.settled();
+  }
+  await log.wal.close();
+  const files = disk.snapshotFiles();
+  const whole = await TestLog.open(SimDisk.fromFiles(files), { base: { term: 1, index: 4 } });
+  const { wal } = await TestLog.open(SimDisk.fromFiles(files), { base: { term: 2, index: 40 } });
+  assert.deepEqual([wal.termOf(19), wal.termOf(20)], [1, 2]);
+  assert.deepEqual(await wal.read(4, 1_000), []);
+  assert.deepEqual(await allEntries(wal), await allEntries(whole.wal));
+});

@@ -26,7 +26,7 @@ export interface RecoverOptions {
 export async function recoverLog(options: RecoverOptions): Promise<ScannedLog> {
   const { disk, directory, hardState, logger } = options;
   await disk.makeDirectory(walDirectory(directory));
-  const log = await scanLog(options);
+  const log = await scanLog({ ...options, coveredIndex: options.base.index });
   if (log.fault !== undefined) {
     reached("damaged-log-refused");
     throw startupError(log.fault, directory);

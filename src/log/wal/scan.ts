@@ -10,6 +10,7 @@ import { Runs } from "./runs.ts";
 import type { Segment } from "./segment.ts";
 import { SegmentList } from "./segment-list.ts";
 import { readTail } from "./tail.ts";
+import { firstEntryIfCovered } from "./unread-segment.ts";
 import { Window } from "./window.ts";
 
 export interface ScanOptions {
@@ -23,6 +24,8 @@ export interface ScanOptions {
    * scanned.
    */
   readonly afterSegment?: string | undefined;
+  /** The last entry of the loaded snapshot. If set, segments that the snapshot covers may be skipped. */
+  readonly coveredIndex?: number;
   /** Called for every valid record in file order, including records that later entries have replaced. */
   readonly onRecord?: RecordVisitor | undefined;
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
@@ -137,9 +140,25 @@ class Scan implements ScannedLog {
     // A log that was never compacted starts with entry 1 or a base record (snapshot marker).
     if (afterSegment === "" && (segments[0]?.firstSequence ?? 1) === 1)
       this.runs.reset({ term: 0, index: 0 }, 0);
-    for (const [i, segment] of segments.entries()) await this.#readSegment(segment, segments[i + 1]);
+    for (const [i, segment] of segments.entries()) {
+      // The first record of the last segment may be torn, so it says nothing about the segment before it.
+      const isSkipped = i + 2 < segments.length && (await this.#skipIfCovered(segment, segments[i + 1]!));
+      if (!isSkipped) await this.#readSegment(segment, segments[i + 1]);
+    }
     // The index of the first missing entry is known only after all records before it were read.
     if (broken !== undefined) throw new LogDamage({ ...broken, index: this.runs.nextIndex });
+  }
+
+  async #skipIfCovered(segment: Segment, next: Segment): Promise<boolean> {
+    const { disk, coveredIndex = 0 } = this.#options;
+    const first = coveredIndex > 0 ? await firstEntryIfCovered(disk, segment, next, coveredIndex) : undefined;
+    if (first === undefined || this.runs.appendError(first) !== undefined) return false;
+    segment.skip(first, next.firstSequence - 1);
+    this.runs.add(first.term, first.index, segment.firstSequence);
+    this.runs.lastIndex += segment.lastSequence - segment.firstSequence;
+    this.configurations = this.configurations.filter(({ index }) => index < first.index);
+    this.#doneBytes += segment.header.fileBytes;
+    return true;
   }
 
   async #readSegment(segment: Segment, next: Segment | undefined): Promise<void> {

@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Disk, DiskFile } from "../../platform/disk/disk.ts";
+import type { EntryId } from "../../raft/types.ts";
 import { syncFile, withFile, writeTo } from "../file-helpers.ts";
 import { sectorBytes } from "./blank.ts";
 import {
@@ -27,9 +28,11 @@ export class Segment {
   lastSequence: number;
   /** True after a read from this segment has failed. No more records are appended to it. */
   isDamaged = false;
+  /** The first entry, while the records have not been read. There is no index then, and `end` is an upper bound. */
+  unreadFrom: EntryId | undefined;
 
-  readonly #markSequences: number[] = [];
-  readonly #markOffsets: number[] = [];
+  #markSequences: number[] = [];
+  #markOffsets: number[] = [];
   #nextMark = 0;
 
   constructor(path: string, header: SegmentHeader) {
@@ -56,6 +59,21 @@ export class Segment {
       this.#nextMark = this.end + limits.logMarkBytes;
     }
     this.end += bytes;
+  }
+
+  /** Registers the records from the entry `first` up to `lastSequence` without reading them. */
+  skip(first: EntryId, lastSequence: number): void {
+    this.unreadFrom = first;
+    this.lastSequence = lastSequence;
+    this.end = this.header.fileBytes;
+  }
+
+  /** Takes over the index of a copy of this segment to which all skipped records were added. */
+  adoptIndex(copy: Segment): void {
+    this.unreadFrom = undefined;
+    this.end = copy.end;
+    this.#markSequences = copy.#markSequences;
+    this.#markOffsets = copy.#markOffsets;
   }
 
   /** Returns the last sparse index entry at or before the record with this sequence number. */

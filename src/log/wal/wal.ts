@@ -15,6 +15,7 @@ import { readEntries } from "./read-entries.ts";
 import { recoverLog } from "./recover.ts";
 import type { Runs } from "./runs.ts";
 import { type ScannedLog, type StoredConfiguration, walDirectory } from "./scan.ts";
+import { indexSegment } from "./unread-segment.ts";
 import { Writer } from "./writer.ts";
 
 export interface WalOptions {
@@ -339,6 +340,12 @@ export class Wal {
     const last = Math.min(this.#runs.endOfRun(from), this.#cache.firstIndex - 1);
     const end = Math.min(sequence + last - from, segment.lastSequence);
     try {
+      if (segment.unreadFrom !== undefined) {
+        const unexpected = await indexSegment(this.#options.disk, segment, segment.unreadFrom);
+        if (unexpected > 0) this.#runs.dropBefore(unexpected + 1);
+        // The caller reads again if the entry is still in the log.
+        return [];
+      }
       const entries = await readEntries(this.#options.disk, segment, sequence, end, bytesMax);
       // Omit entries that were overwritten or compacted during the read.
       return entries.filter(({ index }, i) => this.#isLive(index, sequence + i));
