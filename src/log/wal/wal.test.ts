@@ -55,6 +55,16 @@ test("after a change to fsync interval, entries are stable before they are synce
   await log.wal.close();
 });
 
+test("entries that are appended together share one write", async () => {
+  const disk = new SimDisk();
+  const log = await TestLog.open(disk);
+  const calls = callsOf(disk);
+  log.wal.appendAll(row(1, 3));
+  await log.settled();
+  assert.equal(log.wal.durableIndex, 3);
+  assert.equal(calls.get("write"), 1);
+});
+
 test("appended entries can be read back, immediately and by the next process", async () => {
   const disk = new SimDisk();
   const log = await TestLog.open(disk);

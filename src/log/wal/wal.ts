@@ -190,7 +190,17 @@ export class Wal {
    * higher index. Does nothing after a disk failure or `close`.
    */
   append(entry: Entry): void {
+    this.appendAll([entry]);
+  }
+
+  /** Like `append` for each entry, but they share a write even if the disk is idle. */
+  appendAll(entries: readonly Entry[]): void {
     if (!this.#isWritable) return;
+    for (const entry of entries) this.#enqueue(entry);
+    this.#writer.start();
+  }
+
+  #enqueue(entry: Entry): void {
     assert(entry.kind !== entryKinds.base, "a base record must be written with reset()");
     assert(entry.payload.length <= limits.logPayloadBytesMax, "the payload must fit into a record");
     assert(entry.index >= this.firstIndex, "the entry must not be one that a snapshot covers");
@@ -254,6 +264,7 @@ export class Wal {
     this.#stableIndex = to.index;
     this.#cache.clear(to.index + 1);
     this.#writer.push({ ...to, kind: entryKinds.base, payload: noPayload });
+    this.#writer.start();
   }
 
   /**

@@ -158,11 +158,15 @@ export class Writer {
     await this.#chain.begin(this.#spare.path, nextBytes, this.lastSequence + 1);
   }
 
-  /** Queues an entry for the next write. */
+  /** Queues an entry. It is written after the write in flight, or after a call of `start`. */
   push(entry: Entry): void {
     this.lastSequence++;
     this.waitingBytes += recordBytes(entry.payload.length);
     this.#queue.push(entry);
+  }
+
+  /** Begins to write the queued entries, unless a write is in flight. */
+  start(): void {
     this.#next();
   }
 

@@ -87,7 +87,7 @@ export class Persister {
     const { log } = this.#parts;
     const { entries } = pending.write;
     const before = log.appendedSequence;
-    for (const entry of entries) log.append(entry);
+    log.appendAll(entries);
     pending.sequence = log.appendedSequence;
     // A failed log accepts no records and has already reported the failure. This write never becomes durable.
     if (pending.sequence < before + entries.length) this.#hasFailed = true;
