@@ -38,8 +38,6 @@ export interface EtcdClusterOptions {
    * mode.
    */
   readonly changes: () => MemberChanges | undefined;
-  /** Whether connections between members require TLS. */
-  readonly hasPeerTls?: boolean;
   /** The traffic with the other members, for the metrics. */
   readonly traffic?: TrafficByMember | undefined;
 }
@@ -92,7 +90,7 @@ export class EtcdServer implements CallHost {
   constructor(
     server: ServerContext,
     random: Random,
-    { secret, changes, hasPeerTls = false, traffic = new Map() }: EtcdClusterOptions = standaloneCluster,
+    { secret, changes, traffic = new Map() }: EtcdClusterOptions = standaloneCluster,
   ) {
     this.#server = server;
     this.clock = server.clock;
@@ -113,7 +111,6 @@ export class EtcdServer implements CallHost {
       address: () => this.address,
       secret,
       changes,
-      hasPeerTls,
     });
     this.#firstRanges = new FirstRanges(server.replica.store, watches);
     for (const [path, { open, streamsResponses }] of this.#services.methods)

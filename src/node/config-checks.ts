@@ -65,6 +65,15 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
   return refusals;
 }
 
+/** Whether other machines can reach the peer port, and no cluster secret protects it. */
+export function needsMemberTls({
+  peerListen,
+  place,
+  insecure,
+}: Pick<NodeConfig, "peerListen" | "place" | "insecure">): boolean {
+  return !isLoopback(peerListen.host) && place.secret === "" && !insecure;
+}
+
 /** Checks the settings for bootstrapping or joining a cluster. */
 function clusterRefusalsOf({
   id,
@@ -79,7 +88,7 @@ function clusterRefusalsOf({
   sources,
 }: NodeConfig): string[] {
   const refusals: string[] = [];
-  const { listed, join, secret } = place;
+  const { listed, join } = place;
   const given = (["cluster", "join", "replica-of"] as const).filter((name) => sources[name] !== "default");
   if (given.length > 1)
     refusals.push(
@@ -91,7 +100,7 @@ function clusterRefusalsOf({
     refusals.push(
       `fsync (${sources.fsync}): a cluster with several voters needs fsync always; interval is only for a single voter`,
     );
-  if (!isLoopback(peerListen.host) && secret === "" && !insecure && tls?.cluster !== "yes")
+  if (needsMemberTls({ peerListen, place, insecure }) && tls?.cluster !== "yes")
     refusals.push(
       `peer-listen (${sources["peer-listen"]}): ${peerListen.host} can be reached from other machines; set KVORUM_CLUSTER_SECRET, or add --insecure`,
     );

@@ -20,6 +20,7 @@ import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { Server } from "../server/server.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
+import { needsMemberTls } from "./config-checks.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
@@ -109,12 +110,14 @@ export async function startNode(
       scheduledBackups: backups,
       health,
       tls: tls?.info,
-      checkTls: tls && checkTlsSettings,
+      checkTls:
+        tls &&
+        ((values) => checkTlsSettings(values, config.tls?.cluster === "yes" && needsMemberTls(config))),
       requestShutdown: ({ saves }) => void stop(saves),
     },
     serverSettingsOf(config),
   );
-  tls?.follow(server.settings);
+  tls?.follow(server.settings, storage.network);
   server.stats.emptyProcessBytes = emptyProcessBytes;
   server.budget.isCache = config.isCache;
   const etcd =
@@ -122,7 +125,6 @@ export async function startNode(
     new EtcdServer(server, platform.random, {
       secret: config.place.secret,
       changes: storage.changes,
-      hasPeerTls: config.tls?.cluster === "yes",
       traffic: storage.network?.measureTraffic(),
     });
   const http = config.httpListen && new HttpServer(server);

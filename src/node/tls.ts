@@ -1,9 +1,10 @@
 import { limits } from "../base/limits.ts";
 import type { MemberTls } from "../peers/liveness/liveness-thread.ts";
+import type { PeerNetwork } from "../peers/network.ts";
 import type { Timer } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import { type CertificateFiles, Certificates } from "../platform/net/certificates.ts";
-import { MemberDialer, memberVerification } from "../platform/net/member-dialer.ts";
+import { MemberDialer, type MemberTlsMode, memberVerification } from "../platform/net/member-dialer.ts";
 import { MemberNames } from "../platform/net/member-names.ts";
 import type { Net } from "../platform/net/net.ts";
 import type { TlsInfo, TlsPortOptions } from "../platform/net/tls-port.ts";
@@ -19,8 +20,7 @@ export interface TlsConfig {
   readonly clients: TlsPortOptions["clients"];
   /** Which clients may connect without TLS. */
   readonly plain: TlsPortOptions["plain"];
-  /** Whether members connect to each other with TLS. "optional" means if the other member supports it. */
-  readonly cluster: "no" | "optional" | "yes";
+  readonly cluster: MemberTlsMode;
   /**
    * Patterns for the names in members' certificates. If empty, the name in this node's own certificate is
    * required.
@@ -37,18 +37,23 @@ const refreshMs = 10_000;
  */
 export function checkCertificates(config: TlsConfig): string[] {
   const certificates = new Certificates(config.files);
-  if (config.cluster !== "no") new MemberNames(certificates, config.memberNames);
+  if (config.cluster !== "no") new MemberNames(certificates, config.memberNames).check();
   return warningsOf(config, certificates);
 }
 
-/** Validates the TLS settings that a CONFIG SET would result in. Returns the reason if the node could not use them. */
-export function checkTlsSettings(values: SettingValues): string | undefined {
+/**
+ * Validates the TLS settings that a CONFIG SET would result in. Returns the reason if the node could not use them.
+ * `needsMemberTls` is true if only certificates keep other machines from joining the cluster.
+ */
+export function checkTlsSettings(values: SettingValues, needsMemberTls: boolean): string | undefined {
+  if (needsMemberTls && values.tlsCluster !== "yes")
+    return "the peer port can be reached from other machines and there is no cluster secret; restart the members with KVORUM_CLUSTER_SECRET first";
   const files = filesOf(values);
   if (files.ca === "" && (values.tlsAuthClients !== "no" || values.tlsCluster !== "no"))
     return "verifying the certificates of clients or members requires tls-ca-cert-file";
   try {
     const certificates = new Certificates(files);
-    if (values.tlsCluster !== "no" && values.tlsMemberNames === "") new MemberNames(certificates, []);
+    if (values.tlsCluster !== "no" && values.tlsMemberNames === "") new MemberNames(certificates, []).check();
     return undefined;
   } catch (error) {
     return (error as Error).message;
@@ -75,9 +80,10 @@ export class NodeTls {
   readonly net: Net;
   /** The network and dialer for connections between members. */
   readonly members: Pick<Platform, "net" | "dialer">;
-  /** The TLS settings for connections between members; undefined if those do not use TLS. */
-  readonly memberTls: MemberTls | undefined;
+  /** The TLS settings for connections between members. */
+  readonly memberTls: MemberTls;
   readonly info: TlsInfo;
+  readonly #memberDialer: MemberDialer;
   readonly #timer: Timer;
   readonly #logger: Logger;
   /** The settings that the client ports consult for each new connection. */
@@ -113,37 +119,55 @@ export class NodeTls {
         return current().maxclientsPerAddress;
       },
     });
-    if (cluster === "no") this.members = { net, dialer };
-    else {
-      this.memberTls = { certificates, memberNames, isOptional: cluster === "optional" };
-      const names = new MemberNames(certificates, memberNames);
-      const terms = memberVerification(names, this.#rejections);
-      this.members = {
-        net: withTls(net, {
-          certificates,
-          clients: "yes",
-          plain: cluster === "yes" ? "no" : "yes",
-          handshakeMsMax,
-          openingPerHostMax: 0,
-          members: terms,
-        }),
-        dialer: new MemberDialer(dialer, certificates, terms, cluster === "optional"),
-      };
-    }
+    const names = new MemberNames(certificates, memberNames);
+    if (cluster !== "no") names.check();
+    const terms = memberVerification(names, this.#rejections);
+    const memberDialer = new MemberDialer(dialer, certificates, terms, cluster);
+    this.#memberDialer = memberDialer;
+    this.memberTls = {
+      certificates,
+      memberNames,
+      get mode() {
+        return memberDialer.mode;
+      },
+    };
+    const peerNet = withTls(net, {
+      certificates,
+      clients: "yes",
+      get isDisabled() {
+        return memberDialer.mode === "no";
+      },
+      get plain() {
+        return memberDialer.mode === "yes" ? "no" : "yes";
+      },
+      handshakeMsMax,
+      openingPerHostMax: 0,
+      members: terms,
+    });
+    this.members = { net: peerNet, dialer: memberDialer };
     this.#timer = clock.every(refreshMs, () => this.#reload(() => certificates.refresh()));
   }
 
   /**
-   * Applies TLS settings changed with CONFIG SET to new connections. Existing connections are not affected.
+   * Applies TLS settings changed with CONFIG SET to new connections. A change of `tls-cluster` also replaces the
+   * connections of `network`, because they would otherwise stay unencrypted indefinitely.
    */
-  follow(settings: Settings): void {
+  follow(settings: Settings, network: Pick<PeerNetwork, "reconnect"> | undefined): void {
     this.#settings = settings;
-    settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile }) => {
-      if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) === undefined) return;
-      this.#reload(() => {
-        this.info.certificates.load(filesOf(settings));
-        return true;
-      });
+    settings.onChange(({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCluster }) => {
+      if ((tlsCertFile ?? tlsKeyFile ?? tlsCaCertFile) !== undefined)
+        this.#reload(() => {
+          this.info.certificates.load(filesOf(settings));
+          return true;
+        });
+      if (tlsCluster === undefined || tlsCluster === this.#memberDialer.mode) return;
+      this.#memberDialer.mode = tlsCluster;
+      for (const warning of warningsOf(
+        { cluster: tlsCluster, files: filesOf(settings) },
+        this.info.certificates,
+      ))
+        this.#logger.error(warning);
+      network?.reconnect(`tls-cluster was set to ${tlsCluster}`);
     });
   }
 

@@ -118,6 +118,14 @@ export class Link {
     if (snapshot.isOpen) snapshot.reset("this node's addresses have changed");
   }
 
+  /** Replaces all connections and connection attempts with new ones. */
+  reconnect(reason: string): void {
+    for (const lane of this.#all) {
+      if (lane.isOpen) lane.reset(reason);
+      else lane.restartHandshake();
+    }
+  }
+
   close(): void {
     for (const lane of this.#all) lane.close();
     this.#parts.liveness?.disconnect(this.#id);

@@ -143,6 +143,14 @@ export class PeerNetwork implements Peers, Relay {
     for (const link of this.#links.values()) link.greetAgain();
   }
 
+  /** Replaces all connections with other members, so that changed security settings apply to them. */
+  reconnect(reason: string): void {
+    for (const handshake of this.#handshakes) handshake.cancel();
+    this.#handshakes.clear();
+    for (const incoming of [...this.#incoming]) incoming.close(reason);
+    for (const link of this.#links.values()) link.reconnect(reason);
+  }
+
   send(message: PeerMessage): void {
     this.#links.get(message.to)?.send(message);
   }

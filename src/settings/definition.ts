@@ -21,8 +21,6 @@ export interface Definition<T> {
   readonly default: string;
   readonly scope: Scope;
   readonly help: string;
-  /** How to change a startup-only setting, if a plain restart is not enough. CONFIG SET adds it to its error. */
-  readonly howToChange?: string;
   /** The placeholder for the value in --help. Overrides the type's placeholder. */
   readonly placeholder?: string;
   /**

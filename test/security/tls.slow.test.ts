@@ -10,10 +10,12 @@ import { connect, type TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { makeAuthority, makeCertificate } from "../../src/cli/certificates/certificate.ts";
 import { KvClient } from "../../src/client/index.ts";
+import { checkTlsSettings } from "../../src/node/tls.ts";
 import { systemFiles } from "../../src/platform/disk/files.ts";
 import { Certificates } from "../../src/platform/net/certificates.ts";
 import { systemNet } from "../../src/platform/net/net-system.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import type { SettingValues } from "../../src/settings/table.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
 import { requireProgram } from "../support/programs.ts";
@@ -249,6 +251,55 @@ test("members use TLS, and can enable it one at a time", async () => {
       assert.equal(await cluster.call(other, "INCR", "written"), ++written);
       assert.equal(await cluster.call(id, "GET", "written"), String(written));
     }
+});
+
+test("CONFIG SET enables and disables TLS between members", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(join(temporary.path, "made"));
+  const ids = ["n1", "n2", "n3"];
+  await using cluster = new Cluster(ids);
+  for (const id of ids)
+    cluster.start(id, "--cluster", cluster.list, "--write-timeout", "60000", ...settings(made));
+  const [host, port] = cluster.peersOf("n1").split(":");
+  const acceptsTls = () =>
+    new Promise<boolean>((resolve) => {
+      const identity = { cert: read(made, "node.crt"), key: read(made, "node.key") };
+      const socket = connect({ host, port: Number(port), ...identity, rejectUnauthorized: false }, () => {
+        resolve(true);
+        socket.destroy();
+      });
+      socket.on("error", () => {}).on("close", () => resolve(false));
+    });
+  let written = 0;
+  assert.equal(await cluster.call("n1", "INCR", "written"), ++written);
+  assert.equal(await acceptsTls(), false);
+  for (const mode of ["optional", "yes", "optional", "no"]) {
+    for (const id of ids) {
+      assert.equal(await cluster.call(id, "CONFIG", "SET", "tls-cluster", mode), "OK");
+      assert.equal(await cluster.call(id, "INCR", "written"), ++written);
+    }
+    assert.equal(await acceptsTls(), mode !== "no", mode);
+  }
+  await cluster.logs("n1", /channel from n\d was closed: tls-cluster was set to optional/);
+});
+
+test("CONFIG SET rejects a tls-cluster that the node cannot use safely", async () => {
+  using temporary = new TemporaryFolder();
+  const made = await makeCertificates(temporary.path);
+  const values = {
+    tlsCertFile: join(made, "node.crt"),
+    tlsKeyFile: join(made, "node.key"),
+    tlsCaCertFile: join(made, "ca.crt"),
+    tlsAuthClients: "no",
+    tlsMemberNames: "",
+  } as SettingValues;
+  assert.equal(checkTlsSettings({ ...values, tlsCluster: "yes" }, true), undefined);
+  assert.equal(checkTlsSettings({ ...values, tlsCluster: "optional" }, false), undefined);
+  assert.match(checkTlsSettings({ ...values, tlsCluster: "optional" }, true)!, /no cluster secret/);
+  assert.match(
+    checkTlsSettings({ ...values, tlsCluster: "yes", tlsCaCertFile: "" }, false)!,
+    /tls-ca-cert-file/,
+  );
 });
 
 test("a certificate from the CA identifies a member only if it has a member's name", async () => {

@@ -23,8 +23,8 @@ export function clusterService(
   host: Changing,
   server: ServerContext,
   ownAddress: () => Address | undefined,
-  hasPeerTls: boolean,
 ): Readonly<Record<string, Method>> {
+  const hasPeerTls = (): boolean => server.settings.tlsCluster === "yes";
   const members = (): readonly MemberInfo[] => {
     const { self, members: all = [] } = topologyOf(server) ?? {};
     // A node that has always been standalone has no etcd address in the membership, so use the one that it
@@ -32,7 +32,7 @@ export function clusterService(
     return all.map((member) => (member === self ? { ...member, etcd: member.etcd ?? ownAddress() } : member));
   };
   const list = (call: Call): Draft<"Member">[] =>
-    members().map((member) => memberOf(member, call, hasPeerTls));
+    members().map((member) => memberOf(member, call, hasPeerTls()));
   const named = (id: bigint): MemberInfo => {
     const member = members().find(({ name }) => numberOf(name) === id);
     if (member === undefined) throw new EtcdError(codes.notFound, "etcdserver: member not found");
@@ -65,7 +65,7 @@ export function clusterService(
       "MemberUpdateRequest",
       "MemberUpdateResponse",
       async ({ ID, peerURLs }, call) => {
-        const { peerURLs: own } = memberOf(named(ID), call, hasPeerTls);
+        const { peerURLs: own } = memberOf(named(ID), call, hasPeerTls());
         if (String(own) !== String(peerURLs)) throw cannotUpdateUrls;
         return { revision: 0, response: { members: list(call) } };
       },

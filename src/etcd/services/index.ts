@@ -32,8 +32,6 @@ export interface ServiceParts {
   readonly changes: () => MemberChanges | undefined;
   /** The cluster secret, which clients do not know; "" if there is none. */
   readonly secret: string;
-  /** Whether members require TLS between each other. */
-  readonly hasPeerTls: boolean;
   /** Returns the address at which etcd clients reach this node. */
   readonly address: () => Address | undefined;
 }
@@ -65,7 +63,7 @@ export class Services implements Answering, WaitQueueHost {
       "etcdserverpb.Lease": leaseService(this),
       "v3lockpb.Lock": lockService(this),
       "v3electionpb.Election": electionService(this),
-      "etcdserverpb.Cluster": clusterService(this, server, parts.address, parts.hasPeerTls),
+      "etcdserverpb.Cluster": clusterService(this, server, parts.address),
       "etcdserverpb.Maintenance": maintenanceService(this, server),
       "etcdserverpb.Auth": this.auth.methods,
       "grpc.health.v1.Health": this.health.methods,

@@ -4,6 +4,7 @@ import { activity } from "../../platform/activity.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Certificates } from "../../platform/net/certificates.ts";
+import type { MemberTlsMode } from "../../platform/net/member-dialer.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { MemberStatus } from "../contract.ts";
 import type { Hello } from "../hello.ts";
@@ -14,8 +15,8 @@ export interface MemberTls {
   readonly certificates: Certificates;
   /** Patterns for the names in members' certificates. */
   readonly memberNames: readonly string[];
-  /** Whether a member without TLS is accepted. */
-  readonly isOptional: boolean;
+  /** The current value of `tls-cluster`. It may change, and applies to new connections. */
+  readonly mode: MemberTlsMode;
 }
 
 export interface LivenessParts {
@@ -30,14 +31,20 @@ export interface LivenessParts {
 export interface WorkerSetup {
   readonly secret: string;
   readonly heartbeatMs: number;
-  readonly tls: (Omit<MemberTls, "certificates"> & { readonly pem: Certificates["options"] }) | undefined;
+  readonly tls: (Pick<MemberTls, "memberNames"> & { readonly pem: Certificates["options"] }) | undefined;
   readonly status: SharedArrayBuffer;
   readonly activity: Int32Array;
 }
 
 /** A message from the main thread to the liveness thread. */
 export type Instruction =
-  | { readonly type: "connect"; readonly id: NodeId; readonly address: string; readonly hello: Hello }
+  | {
+      readonly type: "connect";
+      readonly id: NodeId;
+      readonly address: string;
+      readonly hello: Hello;
+      readonly tlsMode: MemberTlsMode;
+    }
   | { readonly type: "disconnect"; readonly id: NodeId }
   | { readonly type: "certificates"; readonly pem: Certificates["options"] };
 
@@ -72,7 +79,8 @@ export class LivenessThread {
 
   /** Opens a connection to a member, replacing any earlier one. `hello` introduces this node. */
   connect(id: NodeId, address: string, hello: Hello): void {
-    const instruction: Instruction = { type: "connect", id, address, hello };
+    const tlsMode = this.#parts.tls?.mode ?? "no";
+    const instruction: Instruction = { type: "connect", id, address, hello, tlsMode };
     this.#connections.set(id, instruction);
     if (this.#worker !== undefined) this.#send(instruction);
     else if (this.#restart === undefined && !this.#isClosed) this.#start();
@@ -107,7 +115,7 @@ export class LivenessThread {
     const workerData: WorkerSetup = {
       secret,
       heartbeatMs,
-      tls: tls && { pem: tls.certificates.options, memberNames: tls.memberNames, isOptional: tls.isOptional },
+      tls: tls && { pem: tls.certificates.options, memberNames: tls.memberNames },
       status: this.#status.buffer,
       activity: activity.current,
     };

@@ -5,7 +5,7 @@ import { silentLogger } from "../../platform/logger.ts";
 import type { Certificates } from "../../platform/net/certificates.ts";
 import { MemberDialer, memberVerification } from "../../platform/net/member-dialer.ts";
 import { MemberNames } from "../../platform/net/member-names.ts";
-import { type Dialer, systemDialer } from "../../platform/net/net-connect.ts";
+import { systemDialer } from "../../platform/net/net-connect.ts";
 import { systemRandom } from "../../platform/random.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { encodeFrame } from "../codec.ts";
@@ -24,7 +24,7 @@ const status = new SharedStatus(statusBuffer);
 const detector = new BusyDetector();
 const lanes = new Map<NodeId, { readonly lane: PeerLane; readonly from: NodeId }>();
 const certificates = tls && { options: withBuffers(tls.pem) };
-const dialer = memberDialer();
+const tlsDialer = memberDialer();
 
 parentPort!.on("message", (instruction: Instruction) => {
   if (instruction.type === "certificates") {
@@ -33,7 +33,9 @@ parentPort!.on("message", (instruction: Instruction) => {
   }
   lanes.get(instruction.id)?.lane.close();
   lanes.delete(instruction.id);
-  if (instruction.type === "connect") connect(instruction.id, instruction.address, instruction.hello);
+  if (instruction.type !== "connect") return;
+  if (tlsDialer !== undefined) tlsDialer.mode = instruction.tlsMode;
+  connect(instruction.id, instruction.address, instruction.hello);
 });
 
 systemClock.every(heartbeatMs, () => {
@@ -59,7 +61,7 @@ function connect(to: NodeId, address: string, hello: Hello): void {
     channel: "liveness",
     ends: { from: hello.id, to },
     secret,
-    dialer,
+    dialer: tlsDialer ?? systemDialer,
     clock: systemClock,
     random: systemRandom,
     hello: () => ({ ...hello, nonce: systemRandom.bytes(16).toString("hex") }),
@@ -74,10 +76,10 @@ function connect(to: NodeId, address: string, hello: Hello): void {
   lanes.set(to, { lane, from: hello.id });
 }
 
-function memberDialer(): Dialer {
-  if (tls === undefined) return systemDialer;
+function memberDialer(): MemberDialer | undefined {
+  if (tls === undefined) return undefined;
   const verification = memberVerification(new MemberNames(certificates!, tls.memberNames), silentLogger);
-  return new MemberDialer(systemDialer, certificates!, verification, tls.isOptional);
+  return new MemberDialer(systemDialer, certificates!, verification, "yes");
 }
 
 /** Restores the Buffers in `pem`, which arrive from another thread as plain Uint8Arrays. */

@@ -6,6 +6,9 @@ import { type MemberNames, NotAMemberError } from "./member-names.ts";
 import type { ConnectHandler, ConnectOptions, Dialer, DialledStream } from "./net-connect.ts";
 import type { MemberVerification } from "./tls-port.ts";
 
+/** Whether members connect to each other with TLS. "optional" means if the other member supports it. */
+export type MemberTlsMode = "no" | "optional" | "yes";
+
 /** Returns the checks of members' certificates, which log each rejection. */
 export function memberVerification(names: MemberNames, logger: Logger): MemberVerification {
   return {
@@ -30,10 +33,11 @@ export function memberVerification(names: MemberNames, logger: Logger): MemberVe
  * address may change.
  */
 export class MemberDialer implements Dialer {
+  /** Applies to new connections. */
+  mode: MemberTlsMode;
   readonly #dialer: Dialer;
   readonly #certificates: Pick<Certificates, "options">;
   readonly #terms: MemberVerification;
-  readonly #isOptional: boolean;
   /** Addresses of members whose last TLS handshake failed. The next attempt is made without TLS. */
   readonly #withoutTls: Set<string> = new Set();
 
@@ -41,17 +45,18 @@ export class MemberDialer implements Dialer {
     dialer: Dialer,
     certificates: Pick<Certificates, "options">,
     terms: MemberVerification,
-    isOptional: boolean,
+    mode: MemberTlsMode,
   ) {
     this.#terms = terms;
     this.#dialer = dialer;
     this.#certificates = certificates;
-    this.#isOptional = isOptional;
+    this.mode = mode;
   }
 
   connect(options: ConnectOptions): DialledStream {
     const peerAddress = formatAddress(options);
-    if (this.#withoutTls.delete(peerAddress)) return this.#dialer.connect(options);
+    const fallsBack = this.#withoutTls.delete(peerAddress) && this.mode === "optional";
+    if (fallsBack || this.mode === "no") return this.#dialer.connect(options);
     const tls: ConnectOptions["tls"] = {
       ...this.#certificates.options,
       checkServerIdentity: (_host, certificate) => this.#terms.refusalOf(certificate),
@@ -60,7 +65,7 @@ export class MemberDialer implements Dialer {
       const reason =
         error instanceof NotAMemberError ? error.message : verificationFailure(error?.code ?? "");
       if (reason !== undefined) this.#terms.rejected(peerAddress, reason);
-      if (this.#isOptional) this.#withoutTls.add(peerAddress);
+      if (this.mode === "optional") this.#withoutTls.add(peerAddress);
     });
     return this.#dialer.connect({ ...options, tls, handler });
   }

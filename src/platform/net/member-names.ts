@@ -12,14 +12,15 @@ export class MemberNames {
   readonly #certificates: Pick<Certificates, "options">;
   readonly #patterns: readonly Glob[];
 
-  /**
-   * If `patterns` is empty, members must have the same common name as this node's certificate. Throws
-   * KvorumError if it has none.
-   */
+  /** If `patterns` is empty, members must have the same common name as this node's certificate. */
   constructor(certificates: Pick<Certificates, "options">, patterns: readonly string[]) {
     this.#certificates = certificates;
     this.#patterns = patterns.map((pattern) => new Glob(Buffer.from(pattern)));
-    if (patterns.length === 0 && this.#ownName === "")
+  }
+
+  /** Throws KvorumError if no certificate could be a member's. */
+  check(): void {
+    if (this.#patterns.length === 0 && this.#ownName === "")
       throw new KvorumError(
         "ERR",
         "tls-cluster: the certificate has no name (CN) by which members could know each other; set tls-member-names",

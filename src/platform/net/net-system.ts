@@ -31,7 +31,7 @@ async function listen(options: ListenOptions): Promise<Listener> {
       }
       const keepAliveMs = options.currentKeepAliveMs?.() ?? options.keepAliveMs;
       if (keepAliveMs > 0) socket.setKeepAlive(true, Math.min(keepAliveMs, limits.keepAliveMsMax));
-      if (tlsPort === undefined) open(socket);
+      if (tlsPort === undefined || options.tls?.isDisabled) open(socket);
       else {
         accepted.add(socket);
         socket.once("close", () => accepted.remove(socket));

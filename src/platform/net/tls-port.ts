@@ -8,6 +8,8 @@ import type { Certificates } from "./certificates.ts";
 /** TLS settings of a listening port. */
 export interface TlsPortOptions {
   readonly certificates: Certificates;
+  /** While true, new connections are accepted as on a port without TLS. */
+  readonly isDisabled?: boolean;
   /**
    * Whether clients must present a certificate from a trusted CA. With "optional", a certificate is not
    * required but must be valid if presented.
@@ -124,7 +126,6 @@ export class TlsPort {
       this.#refuse(socket, "address");
       return;
     }
-    const allowsPlaintext = this.#mayBePlain(socket);
     const handOver = (first: Buffer): void => {
       timer.cancel();
       socket.off("readable", onReadable).off("error", drop).off("end", drop);
@@ -141,13 +142,13 @@ export class TlsPort {
     const onReadable = (): void => {
       const first = socket.read() as Buffer | null;
       if (first === null || socket.writableEnded) return;
-      if (allowsPlaintext || first[0] === handshakeByte) handOver(first);
+      if (this.#mayBePlain(socket) || first[0] === handshakeByte) handOver(first);
       else socket.end(this.#terms.answerProbe?.(first) ?? this.#refusePlain());
     };
     // A TLS client sends its ClientHello immediately. A client that sends nothing is treated as plaintext, if
     // that is allowed, and the port's normal limits then apply.
     const timer = systemClock.after(this.#terms.handshakeMsMax, () =>
-      allowsPlaintext && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
+      this.#mayBePlain(socket) && !socket.destroyed ? handOver(Buffer.alloc(0)) : drop(),
     );
     socket.on("error", drop).on("end", drop).on("readable", onReadable);
     socket.once("close", () => timer.cancel());

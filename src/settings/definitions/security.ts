@@ -52,8 +52,7 @@ export class SecuritySettings {
     name: "tls-cluster",
     type: types.oneOf(["no", "optional", "yes"]),
     default: "no",
-    scope: "start",
-    howToChange: "restart the members one at a time with tls-cluster optional, then again with the new value",
+    scope: "node",
     help: "whether members connect to each other with mutual TLS: no, optional (if the other member supports it) or yes",
   };
   readonly tlsMemberNames: Definition<string> = {

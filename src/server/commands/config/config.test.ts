@@ -220,11 +220,7 @@ test("values that Redis supports but kvorum does not are rejected with the reaso
     ],
     ["port", "0", "argument must be between 1 and 65535 inclusive"],
     ["bind", '""', "at least one address is required"],
-    [
-      "tls-cluster",
-      "yes",
-      "can't set immutable config: restart the members one at a time with tls-cluster optional, then again with the new value",
-    ],
+    ["tls-cluster", "yes", "this node was started without TLS: restart it with tls-cert-file"],
     ["proto-max-bulk-len", "1mb", "can't set immutable config"],
     ["maxclients", "0", `argument must be between 1 and ${limits.clientsConfiguredMax} inclusive`],
     ["slowlog-max-len", "-1", `argument must be between 0 and ${limits.slowlogEntriesMax} inclusive`],

@@ -103,9 +103,7 @@ function parseChanges(args: Arguments, server: ServerContext): SettingChanges | 
     const parameter = parameterNamed(name);
     if (parameter === undefined)
       return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
-    const { scope, howToChange } = parameter.setting;
-    if (scope === "start")
-      return setFailure(name, `can't set immutable config${howToChange ? `: ${howToChange}` : ""}`);
+    if (parameter.setting.scope === "start") return setFailure(name, "can't set immutable config");
     if (named.includes(parameter)) return setFailure(name, "duplicate parameter");
     named.push(parameter);
   }
