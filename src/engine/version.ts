@@ -68,7 +68,10 @@ export function decodeEngineVersion(payload: Buffer): number {
   throw new KvorumError("ERR", `an entry with an engine version of ${payload.length} bytes`);
 }
 
-/** The Redis version that release 0.1.0 reports. Its log entries must replay with it. */
+/**
+ * The Redis version that release 0.1.0 reports. Scripts in log entries from that release must see the same
+ * value on replay.
+ */
 export const legacyRedisVersion = "7.0.15";
 
 /**

@@ -63,5 +63,8 @@ export class FirstRanges {
   }
 }
 
-/** The request of `etcdctl endpoint health`: a RangeRequest for the key "health". It starts no history. */
+/**
+ * The request of `etcdctl endpoint health`: a RangeRequest for the key "health". It is not delayed, and does
+ * not start the recording of history.
+ */
 const healthCheck: Buffer = Buffer.from("\x0a\x06health", "latin1");

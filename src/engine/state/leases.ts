@@ -19,18 +19,20 @@ interface LeasedKey {
 export interface LeaseTimes {
   /** The granted TTL in ms, which each renewal restores. */
   ttlMs: number;
-  /** Cluster time at which the lease expires. */
+  /** The cluster time (the timestamp of log entries) at which the lease expires. */
   deadline: number;
 }
 
-/** A pause in which leases could not be renewed. All times are cluster time, in ms. */
+/**
+ * A pause in which clients could not renew leases. `now` and `until` are cluster time. All values are in ms.
+ */
 export interface Pause {
   /** When the pause ended. */
   readonly now: number;
   /** Leases with a later deadline need no extension. */
   readonly until: number;
   readonly pauseMs: number;
-  /** The most that a lease may gain between two renewals, so that it ends even if pauses never do. */
+  /** The maximum total extension of a lease between two renewals, so that it expires even if pauses recur. */
   readonly totalMs: number;
 }
 
@@ -51,7 +53,10 @@ export class Leases {
   readonly #rows: Rows;
   /** The number of keys that have a lease, by database. */
   readonly #keys: Int32Array = new Int32Array(limits.databases);
-  /** Flags, by `initialOf`, the first bytes of keys that may have a lease. Writes of other keys skip the lookup. */
+  /**
+   * One flag per database and first key byte (see `initialOf`), set if such a key may have a lease. Writes of
+   * other keys skip the lease lookup.
+   */
   readonly #initials: Uint8Array = new Uint8Array(256 * limits.databases);
 
   constructor(store: Tables, context: ApplyContext) {
@@ -79,7 +84,7 @@ export class Leases {
     return (rows.rank - first) * leaseBytes;
   }
 
-  /** The approximate memory that attaches the keys of a database to their leases, in bytes. */
+  /** The approximate memory of the rows that attach the keys of a database to their leases, in bytes. */
   attachmentBytesIn(db: number): number {
     return this.#keys[db]! * attachmentBytes;
   }
@@ -127,7 +132,9 @@ export class Leases {
     this.#readEarliest();
   }
 
-  /** Adds a pause to the leases that would expire because of it. None gets more than its TTL from `now`. */
+  /**
+   * Extends the leases that expire by `until` by the duration of a pause, to at most their TTL from `now`.
+   */
   extend({ now, until, pauseMs, totalMs }: Pause): void {
     this.#forEachExpiring(until, (id, { ttlMs, deadline }, gainedMs) => {
       const addedMs = Math.min(pauseMs, totalMs - gainedMs, now + ttlMs - deadline);
@@ -136,9 +143,10 @@ export class Leases {
   }
 
   /**
-   * Adds an outage that ended at `now` to the leases that have less than `graceMs` left, and then tops them up
-   * to `graceMs`, so that their holders can reconnect. Between two renewals the top-ups of a lease total at most
-   * `graceMs`, so it expires however often the leader changes. None gets more than its TTL from `now`.
+   * Compensates for `outageMs` without a leader, which ended at `now`. Leases with less than `graceMs` left
+   * are extended by `outageMs` and then topped up to `graceMs`, so that their holders can reconnect. Between
+   * two renewals the top-ups of a lease total at most `graceMs`, so it expires however often the leader
+   * changes. None gets more than its TTL from `now`.
    */
   extendAfterOutage(now: number, outageMs: number, graceMs: number): void {
     this.#forEachExpiring(now + graceMs, (id, { ttlMs, deadline }, gainedMs) => {

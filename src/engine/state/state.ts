@@ -106,8 +106,8 @@ export class State {
   /** Whether a long-running write is paused between time slices. Records must not move until it ends. */
   isWritingInSlices = false;
   /**
-   * A bit set of the databases in which such a write has changed some keys but not all. Reads of these
-   * databases must wait until it ends.
+   * A bit set of the databases in which a write that is paused between time slices has changed some keys but
+   * not all. Reads of these databases must wait until it ends.
    */
   partlyWritten = 0;
   /** Local: notifies listeners of changed keys. */
@@ -185,7 +185,10 @@ export class State {
     return this.keyspaces[this.settings.etcdDatabase]!;
   }
 
-  /** Whether FLUSHALL, SWAPDB and eviction must leave a database alone. Database 0 is always shared with Redis clients. */
+  /**
+   * Whether FLUSHALL, SWAPDB and eviction must leave a database alone. That is the case for the etcd API's
+   * database, unless it is database 0, which Redis clients use too.
+   */
   isReservedForEtcd(db: number): boolean {
     return db !== 0 && db === this.settings.etcdDatabase;
   }
@@ -335,8 +338,9 @@ export class State {
   }
 
   /**
-   * Executes a dry run, which only this member makes. Its scripts log nothing, report no keyspace misses, and do
-   * not affect the random numbers of later scripts.
+   * Executes a dry run: a trial of a script or transaction, on this member only, which `dryRun` must roll
+   * back. Its scripts log nothing, report no keyspace misses, and do not affect the random numbers of later
+   * scripts.
    */
   unobserved<Result>(dryRun: () => Result): Result {
     const { changes, onScriptLog } = this;

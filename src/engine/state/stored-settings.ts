@@ -19,10 +19,7 @@ export const etcdDatabaseRow = "etcd-database";
  * and the setting's value. All are latin1 text.
  */
 export class StoredSettings {
-  /**
-   * Called when the settings may have changed, or the engine version, which determines `isSupported`. It must
-   * not throw. Not replicated.
-   */
+  /** Called when the settings or `isSupported` may have changed. It must not throw. Not replicated. */
   onChange: () => void = () => {};
   /** The number of snapshots that this member has begun to load. Not replicated. */
   snapshotLoads = 0;
@@ -38,7 +35,10 @@ export class StoredSettings {
     this.#rows = new Rows(engineTables);
   }
 
-  /** Whether all members can store settings. */
+  /**
+   * Whether the cluster's engine version (the version of the rules for applying log entries) supports stored
+   * settings.
+   */
   get isSupported(): boolean {
     return this.#state.version >= introducedIn.containment;
   }

@@ -52,7 +52,10 @@ export class Client {
   /** The number of pending logins. `lastLogin` settles when the last one ends. */
   loginsWaiting = 0;
   lastLogin: Promise<unknown> = Promise.resolve();
-  /** The last verified token together with `requirepass`, cached so that it is not verified on every call. */
+  /**
+   * Caches the last token that was verified for an unrestricted user, to skip that check on later calls. The
+   * value of `requirepass` is appended, so a password change invalidates it.
+   */
   verifiedToken = "";
   /** The user table against which the cached token was verified. */
   verifiedUsers: unknown;

@@ -26,7 +26,10 @@ export interface ReplyReceiver {
   refused(error: EtcdError): void;
 }
 
-/** Receives the replies of a lane. It references the parts of a large reply instead of copying them. */
+/**
+ * Receives the replies of one `RequestLane`. It references the parts of a large reply instead of copying
+ * them.
+ */
 class LaneWriter extends ReplyWriter {
   protected override get mayLend(): boolean {
     return true;
@@ -54,10 +57,10 @@ interface QueuedRequest {
 
 /**
  * An ordered queue (lane) of one client's requests to the replication layer. Each client has several, so that
- * reads do not wait for writes. A request waits in `#held` if it cannot be submitted yet, and in `#taken` for
- * its reply:
+ * reads do not wait for writes. A request waits in `#held` if it cannot be submitted yet, and in `#inFlight`
+ * for its reply:
  *
- *   submit ─► [held] ─► admission ─► replica ─► [taken] ─► receiver
+ *   submit ─► [held] ─► admission ─► replica ─► [inFlight] ─► receiver
  */
 export class RequestLane implements Origin {
   readonly out: ReplyWriter;
@@ -125,7 +128,8 @@ export class RequestLane implements Origin {
     if (this.#isOffering) return;
     for (let held = this.#held.peek(); held !== undefined; held = this.#held.peek()) {
       const { command, body, receiver: replyReceiver } = held;
-      // The replica may have confirmed a read index for the first read, which no later read must inherit.
+      // Resubmit even a canceled read if the replica asked for its retry. The replica may have confirmed a
+      // read index for it, which would be too old for a later read.
       const isWanted = replyReceiver.isOver !== true || (this.#isRetrying && !command.isWrite);
       if (isWanted && !this.#offer(command, body, 0, body.length, replyReceiver)) return;
       this.#held.shift();
@@ -179,7 +183,7 @@ export class RequestLane implements Origin {
     const decision = this.#store.admission.decide(this, command, args);
     if (decision !== ADMIT) {
       if (decision === HOLD) return false;
-      // The replica notices by this count that a read which it has asked to retry was refused.
+      // If the replica is waiting for this read to be resubmitted, the error count tells it to stop waiting.
       this.out.errors++;
       receiver.refused(etcdError(decision));
       return true;

@@ -29,7 +29,7 @@ export class Outlet {
   streamWindow: number = initialWindow;
   /** The memory held by the queued body data of all streams. */
   #waitingBytes = 0;
-  /** The most that one stream has queued since the connection became congested. */
+  /** The largest number of bytes that one stream has had queued since the connection became congested. */
   #largestStreamBytes = 0;
   /** Whether more than `limits.etcdOutputBytesMax` is queued. */
   isCongested = false;

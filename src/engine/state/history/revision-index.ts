@@ -4,8 +4,9 @@ import type { Span } from "../../storage/trees/item.ts";
 import type { ChangeJournal } from "./journal.ts";
 
 /**
- * Finds the journal entry of a key in a given revision. Most revisions have few changes and are scanned. A
- * larger one gets a hash table when it is first searched, so that writes never pay for one.
+ * Finds the change of a key in a given revision in the journal, the history's list of key changes. Most
+ * revisions have few changes and are scanned. A larger one gets a hash table when it is first searched, so
+ * that writes never pay for one.
  */
 export class RevisionIndex {
   /** The memory of the hash tables, in bytes. */

@@ -18,7 +18,10 @@ export class LongArgument {
   readonly from: number;
   /** The number of bytes received so far. Bytes that were received are never modified. */
   length = 0;
-  /** Cluster time at which the incomplete argument is discarded, unless another part arrives first. */
+  /**
+   * The cluster time (the timestamp of log entries) at which the incomplete argument is discarded, unless
+   * another part arrives first.
+   */
   deadline = 0;
   /** The size of the other arguments at the start of `bytes`, once the last entry has arrived. */
   wordBytes = 0;
@@ -112,7 +115,7 @@ export class LongArguments {
     return this.#byId.get(id);
   }
 
-  /** Adds `pauseMs` to the deadlines up to the cluster time `until`. */
+  /** Postpones by `pauseMs` the deadlines that are at or before the cluster time `until`. */
   extend(until: number, pauseMs: number): void {
     for (const argument of this.#byId.values()) if (argument.deadline <= until) argument.deadline += pauseMs;
   }

@@ -61,7 +61,7 @@ export class Functions {
     return this.#bytes;
   }
 
-  /** The `metadataBytesOf` all functions. */
+  /** The total size of the names, descriptions and flags of all functions. See `metadataBytesOf`. */
   get metadataBytes(): number {
     return this.#metadataBytes;
   }

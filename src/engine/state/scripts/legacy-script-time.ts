@@ -1,9 +1,9 @@
-// The script time limits of engine version 7. These values must never change, because log entries of that
-// version have to replay with their original results.
+// The script time limits of engine version 7 (the version of the rules for applying log entries). These
+// values must never change, because log entries of that version have to replay with their original results.
 
 export const legacyLimitMs = 100;
 export const legacyLimitMsMax = 150;
-/** The time limit of a script during its penalty period. */
+/** The time limit of a script during its penalty period, which starts when the script is aborted. */
 export const penaltyLimitMs = 2;
 export const penaltyError: string =
   "TOO_LARGE the script takes longer than 2 ms, which is all that it gets for 10 to 80 s after it has passed busy-reply-threshold: it was stopped and has changed nothing. Try again later";

@@ -6,8 +6,9 @@ export interface ScriptMessage {
 }
 
 /**
- * Holds the messages that scripts and transactions publish until the transaction commits. They are sent in
- * order, also relative to keyspace events. Each member delivers a script's messages to its own subscribers.
+ * Holds the Pub/Sub messages that scripts and transactions publish until the transaction commits. They are
+ * sent in order, also relative to keyspace events. Each member delivers a script's messages to its own
+ * subscribers.
  */
 export class ScriptMessages {
   deliver: (message: ScriptMessage) => void = () => {};
@@ -30,8 +31,8 @@ export class ScriptMessages {
   }
 
   /**
-   * Sends the messages that came before the change with this index. A listener calls this before it reports
-   * that change.
+   * Sends the messages that the transaction published before its key change with the index `change`. A
+   * listener calls this before it sends the keyspace event for that change.
    */
   sendBefore(change: number): void {
     const pending = this.#pending;

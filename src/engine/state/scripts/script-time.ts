@@ -12,7 +12,10 @@ import {
   penaltyLimitMs,
 } from "./legacy-script-time.ts";
 
-/** Consecutive aborts: how many there were, and the cluster time until which they reduce the time limit. */
+/**
+ * Consecutive aborts: how many there were, and the cluster time (the timestamp of log entries) until which
+ * they reduce the time limit.
+ */
 interface Burst {
   readonly aborts: number;
   readonly until: number;
@@ -20,7 +23,10 @@ interface Burst {
 
 const noBurst: Burst = { aborts: 0, until: 0 };
 
-/** The stored form. Engine version 7 stores an array. */
+/**
+ * The JSON value of the system table row. It is an array under engine version 7 (the version of the rules for
+ * applying log entries).
+ */
 type Row = { readonly limitMs?: number; readonly burst: Burst } | [limitMs: number, penalties: Penalty[]];
 
 /**
@@ -40,7 +46,9 @@ export class ScriptTime {
   #burst = noBurst;
   #legacyMs = legacyLimitMs;
   #penalties = new Penalties();
-  /** Local: the same for read-only scripts, which bypass the log. */
+  /**
+   * Like `#burst` and `#penalties`, for read-only scripts. Those bypass the log, so this is not replicated.
+   */
   #readBurst = noBurst;
   #readPenalties = new Penalties();
 
@@ -74,7 +82,7 @@ export class ScriptTime {
     this.#write();
   }
 
-  /** Returns the limit at a cluster time: `limitMs`, or a quarter of that for each abort in a current burst. */
+  /** Returns the limit at a cluster time: `limitMs`, divided by 4 for each abort in the current burst. */
   limitMsAt(now: number, isRead: boolean): number {
     const { aborts, until } = isRead ? this.#readBurst : this.#burst;
     if (now >= until) return this.limitMs;

@@ -5,7 +5,10 @@ import { limitsOf } from "../../replicated-limits.ts";
 import { penaltyError, penaltyLimitMs } from "./legacy-script-time.ts";
 import type { ScriptTime } from "./script-time.ts";
 
-/** Total size of the scripts that one transaction may compile free of charge. Applications stay below it. */
+/**
+ * Total size of the scripts that one transaction may compile without being charged. Typical applications stay
+ * below it.
+ */
 const freeCompiledBytes = 1_048_576;
 
 /** The fixed cost of compiling a script, as a number of source bytes. */
@@ -27,11 +30,14 @@ export class TransactionBudget {
   #now = 0;
   #isRead = false;
   #limitMs = 0;
-  /** Steps left for all commands. Under engine version 7, scripts do not count towards it. */
+  /**
+   * Steps left for all commands. Under engine version 7 (the version of the rules for applying log entries),
+   * scripts do not count towards it.
+   */
   #stepsLeft = 0;
   /**
-   * What is left of `limits.transactionWorkMin`. Extra steps do not count towards it, so a transaction that
-   * release 0.1.0 accepts fits however low the time limit is.
+   * What is left of `limits.transactionWorkMin`. The `extraSteps` of `spend` do not count towards it, so a
+   * transaction that release 0.1.0 accepts still succeeds, however low the time limit is.
    */
   #minStepsLeft = 0;
   #scriptStepsLeft = 0;
@@ -45,7 +51,7 @@ export class TransactionBudget {
   #firstCompiled: string | undefined;
   readonly #compiled = new Set<string>();
   #cachedBytes = 0;
-  /** Total size of all that it may have had to compile. */
+  /** Total size of the scripts and libraries that the transaction may have had to compile. */
   #compiledBytes = 0;
 
   constructor(time: ScriptTime) {
@@ -53,8 +59,8 @@ export class TransactionBudget {
   }
 
   /**
-   * Resets the budget. Unless `isBounded`, commands other than scripts may take any time. A dry run
-   * passes its own `limitMs`.
+   * Resets the budget. Unless `isBounded`, commands other than scripts may take any time. A dry run (a trial
+   * execution that is rolled back) passes its own `limitMs`.
    */
   begin(now: number, isRead: boolean, isBounded: boolean = true, limitMs?: number): void {
     const time = this.#time;
@@ -78,7 +84,10 @@ export class TransactionBudget {
     return this.#time.isLegacy ? this.#scriptStepsLeft : Math.min(this.#scriptStepsLeft, this.#stepsLeft);
   }
 
-  /** Returns the steps that a script may use, of the `left` that its command has. */
+  /**
+   * Returns the steps that a script may use: `left`, the budget of its command, or less during a penalty
+   * period (legacy-script-time.ts).
+   */
   stepsOfScript(name: string, left: number): number {
     const isPenalized = this.#time.isPenalized(name, this.#now, this.#isRead);
     return isPenalized ? Math.min(left, penaltyLimitMs * stepsPerMs) : left;
@@ -148,8 +157,9 @@ export class TransactionBudget {
   }
 
   /**
-   * Reduces the time limit of later calls, and notifies the client's reply writer so that its node can throttle it.
-   * Call this after an aborted transaction was rolled back. With a low limit, no client can hold the cluster.
+   * Reduces the time limit of later calls, and notifies the client's reply writer so that its node can
+   * throttle it. Call this after an aborted transaction was rolled back. Both are skipped if the configured
+   * limit is so low that no client can block the cluster for long.
    */
   recordAbort(out: ReplyWriter): void {
     const time = this.#time;

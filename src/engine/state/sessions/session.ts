@@ -20,7 +20,10 @@ export class Session {
    */
   readonly id: number;
   readonly ttlMs: number;
-  /** Cluster time at which the session expires. Each use resets it to the current time plus `ttlMs`. */
+  /**
+   * The cluster time (the timestamp of log entries) at which the session expires. Each use resets it to the
+   * current time plus `ttlMs`.
+   */
   deadline: number;
   /** The lowest sequence number that may still be applied or retried. It never decreases. */
   low = 1;
@@ -148,7 +151,7 @@ export class Sessions {
     this.#remove(session);
   }
 
-  /** Adds `pauseMs` to the open sessions that expire by the cluster time `until`. */
+  /** Adds `pauseMs` to the deadlines of the open sessions that expire by the cluster time `until`. */
   extend(until: number, pauseMs: number): void {
     if (this.earliestDeadline > until) return;
     for (const session of this.#byId.values()) {

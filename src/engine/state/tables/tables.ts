@@ -10,7 +10,10 @@ import { Tree } from "../../storage/trees/tree.ts";
 export const tables = {
   /** Which databases have a history, and from which revision on: ../history/history.ts. */
   kept: 1,
-  /** The history in snapshot formats 5 to 7: ../../snapshot/history-rows.ts. The state has no such rows. */
+  /**
+   * The history in snapshot formats 5 to 7: ../../snapshot/history-rows.ts. Such rows exist only while one is
+   * being loaded.
+   */
   changes: 2,
   replaced: 3,
   /** The TTL and deadline of each lease: ../leases.ts. */

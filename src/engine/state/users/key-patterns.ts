@@ -28,7 +28,9 @@ export class KeyPatterns {
     }));
   }
 
-  /** Whether any pattern grants the access bits (READ, WRITE) in `access` for the key bytes[from, to). */
+  /**
+   * Whether any pattern grants the access bits (READ, WRITE) in `requiredAccess` for the key bytes[from, to).
+   */
   allowsKey(bytes: Uint8Array, from: number, to: number, requiredAccess: number): boolean {
     return this.#patterns.some(
       (pattern) => grants(pattern, requiredAccess) && pattern.glob.matches(bytes, from, to),

@@ -92,7 +92,8 @@ export class Permissions {
 
   #deniedKey(command: Command, args: Arguments, version: number): Denial | undefined {
     if (this.#rules.allowsKeys) return undefined;
-    // Release 0.1.0 finds no keys after CLAIM, and then rejects the command with a syntax error.
+    // Old log entries must keep their results: release 0.1.0 finds no keys in XREADGROUP with CLAIM, so the
+    // command passes this check and then fails with a syntax error.
     if (version < introducedIn.productionSizes && command.keysAfter !== undefined && hasClaimOption(args))
       return undefined;
     const useByOptions = version >= introducedIn.containment ? command.keyUseByOptions?.(args, 0) : undefined;

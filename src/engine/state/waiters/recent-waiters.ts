@@ -34,9 +34,10 @@ interface Entry extends QueuedWaiter {
 }
 
 /**
- * The newest waiters, held as objects. The consumers of a busy queue are served soon after they block, and
- * writing and deleting their rows would cost more than their commands. The total size is limited (`accepts`),
- * which bounds the heap and the linear searches here.
+ * The newest waiters (blocked commands, such as BLPOP), held as objects instead of system table rows. The
+ * consumers of a busy queue are served soon after they block, and writing and deleting their rows would cost
+ * more than their commands. The total size is limited (`accepts`), which bounds the heap and the linear
+ * searches here.
  */
 export class RecentWaiters {
   /** The last entry of each waiter, in the order of their IDs. */
@@ -65,7 +66,10 @@ export class RecentWaiters {
     return this.#byId.size;
   }
 
-  /** Whether there is space for a waiter. Those of XREADGROUP CLAIM are never accepted, since they change. */
+  /**
+   * Whether there is space for a waiter. Those of XREADGROUP CLAIM are never accepted, since their `retryAt`
+   * changes.
+   */
   accepts({ kind, args, firstKey, endKey }: Waiter): boolean {
     return (
       kind !== groupClaimers &&

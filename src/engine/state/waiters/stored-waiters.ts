@@ -12,7 +12,10 @@ import {
   writeWaiter,
 } from "./waiter.ts";
 
-/** The waiters that are rows of the system tables. Snapshots and the state hash contain waiters in this form. */
+/**
+ * The waiters (blocked commands, such as BLPOP) that are stored as rows of the system tables. Snapshots and
+ * the state hash contain waiters in this form.
+ */
 export class StoredWaiters {
   count = 0;
   /** Cluster time at which the next waiter times out or is retried; Infinity if there is none. */
@@ -171,7 +174,10 @@ export class StoredWaiters {
   }
 }
 
-/** The queues in which a waiter waits on each of its keys. A claimer also waits for new entries. */
+/**
+ * The queues in which a waiter waits on each of its keys. A claimer (XREADGROUP CLAIM) waits both for idle
+ * pending entries and for new ones.
+ */
 function queuesOf({ kind }: Waiter): readonly number[] {
   return kind === groupClaimers ? [groupClaimers, groupReaders] : [kind];
 }

@@ -27,7 +27,9 @@ interface BlockingCommand {
 export interface Caller {
   /** The member to which the client is connected. */
   readonly member: string;
-  /** Cluster time at which the command times out; 0 to use its own timeout. */
+  /**
+   * The cluster time (the timestamp of log entries) at which the command times out; 0 to use its own timeout.
+   */
   readonly deadline: number;
   /** The session and sequence number of the command. Session 0 means that it has none. */
   readonly session: number;
@@ -65,7 +67,10 @@ export class Waiters {
    * which client is waiting.
    */
   begun = 0;
-  /** Set by a `serve` function that returns false: the cluster time at which it will succeed, or Infinity. */
+  /**
+   * Set when a blocked XREADGROUP is retried and finds nothing: the cluster time at which it can claim a
+   * pending entry, or Infinity.
+   */
   servableAt: number = Number.POSITIVE_INFINITY;
   /** Delivers the replies of waiters to this member's clients. Not replicated. */
   callers: Callers = noCallers;
@@ -75,7 +80,10 @@ export class Waiters {
   readonly #stored: StoredWaiters;
   /** The waiters with higher IDs than all stored ones. */
   readonly #recent = new RecentWaiters();
-  /** The waiters whose rows are removed if the running transaction is undone. DEBUG RELOAD flushes inside one. */
+  /**
+   * The waiters that `flush` wrote as rows during the running transaction, as DEBUG RELOAD does. An undo
+   * removes those rows, so `reload` puts the waiters back into `#recent`.
+   */
   #flushedInTransaction: readonly Waiter[] | undefined;
   #ready: AwaitedKey[] = [];
 
@@ -151,7 +159,10 @@ export class Waiters {
     if (this.#context.isUndoable) this.#flushedInTransaction = waiters;
   }
 
-  /** Flushes while there are still pages for the rows, since no command reserves them. */
+  /**
+   * Calls `flush` if free memory pages are running low. No command reserves pages for these rows, so they
+   * must be written while some are left.
+   */
   flushIfShortOfPages(): void {
     if (this.#pages.leastLeft < pagesAmple(this.#pages)) this.flush();
   }
@@ -165,16 +176,20 @@ export class Waiters {
   remove(waiter: Waiter): void {
     if (!this.#recent.remove(waiter.id)) this.#stored.remove(waiter);
     this.count--;
-    // Only the first claimer of a group is sure to have a retry time, so the next one may need its own now.
+    // Only the first claimer (blocked XREADGROUP CLAIM) of a group is sure to have a retry time, so retry the
+    // next one to give it its own.
     if (waiter.kind === groupClaimers) this.#markKeysReady(waiter);
   }
 
-  /** Ensures that a claimer is retried at the cluster time `time` or earlier, unless it times out first. */
+  /**
+   * Ensures that a blocked XREADGROUP CLAIM is retried at the cluster time `time` or earlier, unless it times
+   * out first.
+   */
   retryBy(waiter: Waiter, time: number): void {
     if (time < (waiter.retryAt || waiter.deadline || u48Max)) this.#stored.setRetry(waiter, time);
   }
 
-  /** Marks the keys of a claimer as ready, because its retry time has come. */
+  /** Marks the keys of a blocked XREADGROUP CLAIM as ready, because its retry time has come. */
   retry(waiter: Waiter): void {
     this.#stored.setRetry(waiter, 0);
     this.#markKeysReady(waiter);
@@ -201,8 +216,8 @@ export class Waiters {
   }
 
   /**
-   * Returns the first waiter on this key with an ID above `after` and a matching kind (and group). The first of
-   * `groupClaimers` has the lowest min-idle-time.
+   * Returns the first waiter on this key with an ID above `after` and a matching kind (and group). For
+   * `groupClaimers`, ignores `after` and returns the waiter with the lowest min-idle-time.
    */
   next(key: AwaitedKey, kind: number, after: number, group: string = ""): QueuedWaiter | undefined {
     return this.#stored.next(key, kind, after, group) ?? this.#recent.next(key, kind, after, group);

@@ -125,7 +125,10 @@ export class KeyOrder {
   }
 }
 
-/** Every key gets a constant prefix of 0, because a tree without prefixes is treated as an unordered list. */
+/**
+ * Every key gets a constant prefix of 0, because `Tree` treats items without a prefix as list elements, which
+ * are ordered by position and not by key.
+ */
 const keyShape: Shape = { prefixBytes: 4, isValued: false };
 const item: Item = new Item();
 const key: Span = new Span();

@@ -10,8 +10,9 @@ interface KeyHasher {
 
 /**
  * Loads the index slots and the records of pipelined commands into the CPU cache before the commands execute.
- * A lookup waits for two cache misses in a row. Here each kind is a short loop of independent reads, so the CPU
- * overlaps the misses of all keys.
+ * A lookup otherwise waits for two cache misses in a row: the index slot, then the record. Here all slots,
+ * and then all records, are loaded in a short loop of independent reads, so the CPU overlaps the misses of
+ * all keys.
  *
  * It also remembers where it found each key. These hints may be outdated or belong to other input, so a lookup
  * must verify them, and no result depends on them.

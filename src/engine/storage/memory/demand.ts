@@ -112,7 +112,8 @@ const pagesForResult: number = classes + Math.ceil((2 * limits.listingBytesMax) 
 
 /**
  * Maximum number of pages that a command, script or transaction can demand: about 10,000. Its writes are
- * limited to `limits.transactionWriteWorkMax` steps of up to two bytes each, and the last one may exceed that.
+ * limited to `limits.transactionWriteWorkMax` steps (units of CPU cost), and a step allocates at most two
+ * bytes. The last write may exceed the limit by one large result.
  */
 const pagesDemandedMax: number = Math.ceil((2 * limits.transactionWriteWorkMax) / pageBytes) + pagesForResult;
 

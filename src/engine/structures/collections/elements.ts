@@ -107,7 +107,7 @@ export class Elements {
     if (this.isTree && x.command.isWrite) x.extraWork += searchesPerWrite[this.kind]! * this.searchSteps;
   }
 
-  /** The steps (costs.ts) to find one element. */
+  /** The CPU cost of finding one element, in steps of about 1 ns (costs.ts). */
   get searchSteps(): number {
     if (this.isTree) return stepsOfSearch(this.count);
     return (Math.min(this.count, shortPackElements) * stepsPerSearchedElement) / 2;

@@ -5,16 +5,19 @@ import { Pending } from "./pending.ts";
 import { IdKey, noKey } from "./rows.ts";
 import type { Stream } from "./stream.ts";
 
-/** Whether all pending entries of a group are in its delivery order (delivery-order.ts). */
+/**
+ * Whether all pending entries of a group are in its delivery order, the index of pending entries by delivery
+ * time (delivery-order.ts).
+ */
 export function isBackfilled(stream: Stream, group: number): boolean {
   return seekBackfillRow(stream, group) && readPosition(stream).length === 0;
 }
 
 /**
- * Starts the stream's delivery order unless it has one, and adds entries that were already pending in a group,
- * in the order of their IDs. Examines up to `most` entries and returns their number. The next call continues
- * from the ID in the group's backfill row, which is empty once all are added. Call `Stream.touch` before and
- * `Stream.save` afterwards.
+ * Enables the stream's delivery order if necessary, and adds to it the entries of a group that were pending
+ * before then, in the order of their IDs. Examines up to `most` entries and returns their number. The next
+ * call continues from the ID in the group's backfill row, which is empty once all are added. Call
+ * `Stream.touch` before and `Stream.save` afterwards.
  */
 export function backfill(stream: Stream, group: number, most: number): number {
   const { tree } = stream;

@@ -8,10 +8,10 @@ import type { Stream } from "./stream.ts";
  * Adds a pending entry to the delivery order of its group, after all entries with the same time, and returns
  * its sequence number.
  *
- * The delivery order is an index of the pending entries, from the longest idle to the most recently delivered.
- * Released entries come first. A stream starts the index with its first XNACK or XREADGROUP CLAIM, so that
- * other streams do not pay for it. Entries that were already pending then are added by backfill.ts. Each row
- * has no value, and this big-endian key:
+ * The delivery order is an index of the pending entries, from the longest idle to the most recently
+ * delivered. Entries that XNACK has released come first. A stream starts the index with its first XNACK or
+ * XREADGROUP CLAIM, so that other streams do not pay for it. Entries that were already pending then are added
+ * by backfill.ts. Each row has no value, and this big-endian key:
  *
  *     0  u32  internal number of the group
  *     4  f64  0 for a released entry, otherwise 1 plus the delivery time
@@ -58,8 +58,8 @@ export function removeOrder(stream: Stream, group: number): void {
 }
 
 /**
- * Returns the ranks [first, end) of a group's rows whose entries were delivered at or before `latest`. With
- * `releasedAt`, those are the released entries.
+ * Returns the ranks [first, end) of a group's rows whose entries were delivered at or before `latest`. If
+ * `latest` is `releasedAt`, those are the entries that XNACK has released.
  */
 export function ranksInOrder(stream: Stream, group: number, latest: number): [first: number, end: number] {
   if (!stream.metadata.hasDeliveryOrder) return [0, 0];
@@ -90,7 +90,10 @@ export function seekBackfillRow(stream: Stream, group: number): boolean {
 
 /** The delivery time of a released entry, which makes it idle for longer than any minimum. */
 export const releasedAt: number = Number.NEGATIVE_INFINITY;
-/** The sequence number of the entries that were pending before the delivery order. Their IDs break ties. */
+/**
+ * The sequence number of the entries that were already pending when the delivery order was started. Their IDs
+ * break ties.
+ */
 export const backfilled = 0;
 
 function seekRow(

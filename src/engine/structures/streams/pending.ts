@@ -29,7 +29,10 @@ export class Pending {
     return this.consumer === nobody;
   }
 
-  /** Whether the entry was last written before its stream had a delivery order. */
+  /**
+   * Whether the entry was last written before its stream had a delivery order, the index of pending entries
+   * by delivery time (delivery-order.ts).
+   */
   get needsBackfill(): boolean {
     return this.#sequence === backfilled;
   }

@@ -117,7 +117,8 @@ export class Stream {
 
   /**
    * Writes the metadata and the root into the key's record. Must be called after changes. Any change to the
-   * pending entries may affect when a blocked XREADGROUP CLAIM can be served, so it is woken by default.
+   * pending entries may affect when a blocked XREADGROUP CLAIM can be served, so such commands are woken
+   * unless `wakesClaimers` is false.
    */
   save(wakesClaimers: boolean = true): void {
     const { arena } = this.keyspace;
