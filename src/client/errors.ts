@@ -69,9 +69,9 @@ export function refusedError(error: ConnectionError, isInDoubt: boolean): KvClie
 }
 
 /**
- * Matches errors from a command that was executed and changed nothing, which therefore hold for every attempt
- * at the write. Any other ERR may be specific to one node, for example one that does not support the command
- * yet.
+ * Matches errors that a write returns when it is executed and changes nothing. A retried write is executed at
+ * most once, so such an error proves that no attempt applied it. Any other ERR may be specific to one node,
+ * for example one that does not support the command yet.
  */
 const definite =
   /^WRONGTYPE |^ERR (?:(?:hash )?value is not an? |resulting score is not |(?:increment or )?decrement would overflow|increment would produce |string exceeds |no such key)/;

@@ -83,8 +83,8 @@ export class Lease {
         throw new KvClientError(error.code, error.message, error.applied, { cause: error });
       });
     const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
-    // Treat anything but a known read, such as EXEC, as a write. A wrong guess only costs one extra revision
-    // query before the next stale read.
+    // Treat anything but a known read, such as EXEC, as a write. Writes are tracked so that stale reads see
+    // them, and a wrong guess only costs one extra query.
     if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#wrote();
     if (error !== undefined) throw error;
     return reply;

@@ -278,7 +278,10 @@ export class ClientCluster {
     if (node === this.leader) void this.refresh();
   }
 
-  /** Checks whether a silent node is only busy. All its connections share one check. */
+  /**
+   * Checks whether a node that has stopped replying is only busy with a long command. All its connections
+   * share one check.
+   */
   #isPaused(node: ClientNode): Promise<boolean> {
     if (this.#isClosed) return Promise.resolve(false);
     const running = this.#pauseChecks.get(node);

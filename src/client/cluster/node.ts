@@ -22,7 +22,7 @@ export interface NodeParts {
   readonly onConnected: (node: ClientNode) => void;
   readonly onUnreachable: (node: ClientNode, error: ConnectionError) => void;
   readonly onLost: (node: ClientNode, error: ConnectionError | undefined) => void;
-  /** Resolves with whether a silent node is only delayed by a long command. */
+  /** Resolves with whether a node that has stopped replying is only busy with a long command. */
   readonly isPaused: (node: ClientNode) => Promise<boolean>;
 }
 

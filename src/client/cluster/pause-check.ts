@@ -10,8 +10,9 @@ import type { Settings } from "../options/options.ts";
 const responseMs = 1_000;
 
 /**
- * Finds out whether a silent node is merely delayed by a long command. Its connections are then worth keeping:
- * they will get their replies, and a retry elsewhere would wait just as long or execute the command again.
+ * Checks whether a node that has stopped replying is only busy with a long command (a pause). Its connections
+ * are then worth keeping: they will get their replies, and a retry elsewhere would wait just as long or
+ * execute the command again.
  *
  * That is assumed if the node's machine still accepts connections, and either the first node to respond reports
  * a pause, or none responds because all are blocked. Aborting `done` closes the connections of the check.
@@ -32,7 +33,9 @@ export async function isPaused(
   return verdict;
 }
 
-/** Resolves with whether a node has just waited for a long command. Rejects if it does not respond in time. */
+/**
+ * Resolves with whether a node reports a long pause in KVORUM STATUS. Rejects if it does not respond in time.
+ */
 async function reportsPause(
   address: Address,
   { username, password, name, tls }: Settings,

@@ -72,7 +72,10 @@ const keepAliveMs = 60_000;
 const outputBytes = 16_384;
 /** The interval of the liveness check, which detects read timeouts and sends heartbeats. */
 const watchMs = 100;
-/** The longest wait for a busy server. Another client's commands could otherwise hide a broken connection forever. */
+/**
+ * The longest wait for a busy server. Without it, a broken connection would go undetected for as long as
+ * other clients keep the server busy.
+ */
 const pausedMsMax = 4 * limits.hungCommandMsMin;
 
 /** Opens a connection and performs the handshake. Rejects with `ConnectionError`. */
@@ -337,7 +340,7 @@ class Connection {
       this.send({ ...heartbeat, bulkForm: this.#options.bulkForm });
   }
 
-  /** Closes a silent connection, unless the server is busy with a long command. */
+  /** Closes a connection whose replies are overdue, unless the server is busy with a long command. */
   async #endUnlessPaused(silenceMs: number): Promise<void> {
     const { isServerPaused } = this.#options;
     if (this.#isCheckingPause) return;

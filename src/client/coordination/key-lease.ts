@@ -107,8 +107,8 @@ export class KeyLease implements AsyncDisposable {
 }
 
 /**
- * Returns the part of a TTL that is guaranteed by the local clock, since cluster time may run slightly
- * faster.
+ * Returns how long a lease with this TTL is certain to last on the local clock. Leases expire by cluster time
+ * (the timestamps of log entries), which may run slightly faster.
  */
 function guaranteedMs(ttl: number): number {
   return ttl / (1 + limits.clusterTimeSlew);

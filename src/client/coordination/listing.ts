@@ -150,8 +150,8 @@ async function pageAt<V extends Bulk>(
 }
 
 /**
- * Reads a subsequent page at the first page's revision. If there is no history, falls back to the current
- * keys, provided that the remaining ones have not changed.
+ * Reads a subsequent page at the first page's revision. If the change history lacks that revision, falls back
+ * to the current keys, provided that the remaining ones have not changed.
  */
 async function laterPage<V extends Bulk>(
   runner: Runner,

@@ -85,8 +85,8 @@ export class Turn implements AsyncDisposable {
   }
 
   /**
-   * Polls the key to detect its deletion. A watch would make the database record history even for uncontended
-   * locks.
+   * Polls the key to detect its deletion. A watch would make the database start recording its change history,
+   * even for uncontended locks.
    */
   async #guardKey(): Promise<void> {
     const { key, token, signal } = this;

@@ -26,16 +26,16 @@ export interface WatchOptions extends As {
    */
   readonly since?: number;
   /**
-   * First delivers the existing keys, and after a gap in the history delivers the differences. A consumer
-   * that applies all changes therefore always converges to the current state, and the watch never fails with
-   * COMPACTED.
+   * First delivers the existing keys. If the watch later misses changes because they were compacted, it reads
+   * the keys again and delivers the differences. A consumer that applies all changes therefore always
+   * converges to the current state, and the watch never fails with COMPACTED.
    */
   readonly initial?: boolean;
   /** Aborting this signal ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called once per interruption, when the watch loses its member or that member loses its leader. The watch
-   * resumes automatically.
+   * Called once per interruption, when the cluster member that serves the watch becomes unreachable or loses
+   * its leader. The watch resumes automatically.
    */
   readonly onInterrupted?: ((error: KvClientError) => void) | undefined;
 }
@@ -125,7 +125,7 @@ async function* batchesOf<V extends Bulk>(
 ): Batches<V> {
   const { as = "text", initial = false, onInterrupted } = options;
   const isOver = (): boolean => signal.aborted;
-  /** The keys delivered so far. With `initial`, they are used to compute the differences after a gap. */
+  /** The keys delivered so far. With `initial`, they are used to find what changed in compacted revisions. */
   const known = new Map(begin?.entries.map((entry) => [identityOf(entry), entry]));
   let since = begin?.revision ?? options.since;
   let failures = 0;

@@ -320,8 +320,8 @@ export class Dispatcher implements Owner {
   }
 
   /**
-   * Releases the sequence number of a write that was definitely not applied. An outstanding number would hold
-   * back the session's window for other writes.
+   * Releases the sequence number of a write that was definitely not applied. A session can only be a limited
+   * distance ahead of its oldest outstanding number, so keeping it could block other writes.
    */
   #giveNumberBack(operation: Operation): void {
     const { number } = operation;

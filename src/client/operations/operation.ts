@@ -170,7 +170,10 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     );
   }
 
-  /** Writes the `SESSION ID id sequence low` prefix for a numbered command with `count` arguments. */
+  /**
+   * Writes the prefix `SESSION ID id sequence low` for a command with `count` arguments. `low` is the
+   * session's lowest outstanding sequence number.
+   */
   protected beginNumbered(writer: RequestWriter, count: number): void {
     const { session, sequence } = this.number!;
     writer.begin(5 + count);

@@ -53,8 +53,8 @@ export class WriteSession {
   }
 
   /**
-   * Allocates the next sequence number. Returns undefined if the window is full, since the server keeps only
-   * a limited number of replies.
+   * Allocates the next sequence number. Returns undefined if the window from `low` to `next` is full, since
+   * the server keeps only `limits.sessionRepliesMax` replies per session.
    */
   take(nowMs: number): WriteNumber | undefined {
     if (this.#next - this.#low >= this.#isOver.length) return undefined;

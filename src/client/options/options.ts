@@ -84,7 +84,7 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly connectMs: number;
   readonly silenceMs: number;
-  /** Whether a silent connection stays open while the cluster is busy with a long command. */
+  /** Whether a connection stays open beyond `silenceMs` while the cluster is busy with a long command. */
   readonly waitsOutPauses: boolean;
   readonly heartbeatMs: number;
   readonly readFrom: ReadPolicy;

@@ -11,7 +11,7 @@ export interface Listener {
   readonly bulkForm: BulkForm;
   /** The connection's read consistency, for listeners that also send reads. Defaults to "linearizable". */
   readonly consistency?: Consistency;
-  /** Whether the connection must close as soon as it is silent, even if the server is only busy. */
+  /** Whether the connection must close as soon as a reply is overdue, even if the server is only busy. */
   readonly isTimeCritical?: boolean;
   pushed(items: readonly Reply[]): void;
 }

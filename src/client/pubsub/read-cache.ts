@@ -105,7 +105,7 @@ export class ReadCache {
     if (this.#isRunning) return;
     this.#isRunning = true;
     keepListening(this.#client, this.#signal, {
-      // Other members may accept writes while this one sends no invalidations.
+      // A busy member sends no invalidations while other members may accept writes, so do not wait for it.
       isTimeCritical: true,
       bulkForm: "text",
       pushed: ([kind, keys]) => {

@@ -108,7 +108,8 @@ function lastBit(end: Int64, size: number, unit: number): number {
 }
 
 /**
- * Calls `over` (`countBits` or `findBit`) on bits `first` to `last` of a record's value, and counts the work.
+ * Calls `over` (`countBits` or `findBit`) on bits `first` to `last` of a record's value, and adds the CPU
+ * cost to the command.
  */
 function scanBits(
   x: Execution,

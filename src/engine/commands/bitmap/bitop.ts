@@ -43,8 +43,9 @@ const xor: Operation = { before: 0, differing: -1, common: 0 };
 const not: Operation = { before: 0xff, differing: -1, common: 0 };
 
 /**
- * The operators of Redis 8.2 that relate the first source X to the union U of the others, as the operations
- * that combine X into U. DIFF is X and not U, DIFF1 is U and not X, and ANDOR is X and U.
+ * The operators of Redis 8.2 that combine the first source X with the union U of the others. DIFF is X and
+ * not U, DIFF1 is U and not X, and ANDOR is X and U. Each is computed by starting with U and applying the
+ * listed operations with X in turn.
  */
 const withUnion = { diff: [and, xor], diff1: [or, xor], andor: [and] } as const;
 
@@ -74,7 +75,7 @@ function bitop(x: Execution): void {
   x.out.integer(size);
 }
 
-/** Returns the `size` bytes that an operator makes of the records `sources`. */
+/** Applies an operator to the values of the records `sources`. The result has `size` bytes. */
 function combine(
   x: Execution,
   operation: Operation | NewOperator,

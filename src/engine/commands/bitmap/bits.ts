@@ -27,7 +27,7 @@ const HASH = 35;
 
 /**
  * Reads a bit offset from an argument. For fields of `width` bits, "#3" is the offset of the fourth field.
- * Replies with an error and returns undefined unless the offset is below `most`.
+ * Replies with an error and returns undefined unless the offset is below `limit`.
  */
 export function readBitOffset(x: Execution, index: number, limit: number, width = 0): number | undefined {
   const { bytes, start, end } = x.args;

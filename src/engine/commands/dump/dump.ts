@@ -63,7 +63,8 @@ export const dumpCommands: EngineCommands = {
  * The RDB version that DUMP writes by default. Redis rejects payloads of a later version than its own:
  * version 9 suits Redis 5 and later, but hash field TTLs need version 12. The reply to a transaction may be
  * stored in a client session, which is replicated state. So a change to these versions, or to the encodings
- * that the `rdb` module chooses, must be gated on a new engine version (../../version.ts).
+ * that the `rdb` module chooses, must be gated on a new engine version (the version of the rules for applying
+ * log entries, see ../../version.ts).
  */
 const defaultRdbVersion = 9;
 const versionWithDeadlines = 12;
@@ -84,7 +85,8 @@ function dump(x: Execution): void {
   runJob(x, {
     isolation: "snapshot",
     ...(collection && { collection }),
-    // Fields could expire between slices, after their number has been written.
+    // A hash with field TTLs reports 0 elements, so that it is dumped without yielding. Otherwise fields
+    // could expire after their count has been written.
     elements: collection === undefined || mayHaveFieldTtls(x.keyspace.arena, handle) ? 0 : collection.count,
     steps: (own, budget, opened: Dumped | undefined) =>
       replyPayload(own, budget, opened ?? handle, hasDeadlines),

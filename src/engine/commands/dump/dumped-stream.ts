@@ -45,8 +45,8 @@ const key = new Span();
 const value = new Span();
 
 /**
- * Serializes the stream at the first key preceded by its type, and returns the RDB version that this needs.
- * That is the one of Redis 7.0, or of 8.8 if XNACK has released entries. Throws KvorumError if it is too large.
+ * Writes the RDB type and the value of the stream at the first key. Returns the RDB version needed: that of
+ * Redis 7.0, or of Redis 8.8 if XNACK has released entries. Throws KvorumError if it is too large.
  */
 export function writeStream(x: Execution, out: Output): RdbVersion {
   const size = new StreamSize(x);
@@ -81,7 +81,10 @@ export function writeStream(x: Execution, out: Output): RdbVersion {
   return hasReleased ? redis8Version : 10;
 }
 
-/** Counts the open stream's entries as RESTORE does: each with its field names, although nodes share them. */
+/**
+ * Counts the open stream's entries as RESTORE does: each with its field names, even though the entries of a
+ * stream node may share them.
+ */
 function countEntries(x: Execution, size: StreamSize): void {
   const { block } = walk;
   for (let isFound = walk.seek(stream, new StreamId()); isFound; isFound = walk.next()) {
@@ -150,7 +153,7 @@ function writeGroup(x: Execution, out: Output, name: Span, size: StreamSize, isS
   if (isStream5) writeReleased(out);
 }
 
-/** Writes the IDs of the open group's released entries, in the order of their release. */
+/** Writes the IDs of the open group's entries that XNACK has released, in the order of their release. */
 function writeReleased(out: Output): void {
   const [first, end] = ranksInOrder(stream, group.number, releasedAt);
   const [id, idKey] = [new StreamId(), new IdKey()];

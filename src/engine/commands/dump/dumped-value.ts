@@ -161,7 +161,10 @@ export function checkElementBytes(bytes: number, limit: number = limits.elementB
     throw new KvorumError("TOO_LARGE", `a value may have ${limit} bytes, this one has ${bytes}`);
 }
 
-/** Throws KvorumError if a hash with field TTLs has too many fields for RESTORE, which stores it without slices. */
+/**
+ * Throws KvorumError if a hash with field TTLs has too many fields for RESTORE, which stores such a hash
+ * without yielding to the event loop.
+ */
 export function checkFieldsWithDeadlines(x: Execution, count: number): void {
   if (count > limits.dumpUnslicedElementsMax && hasProductionSizes(x))
     throw tooLarge(x, `hashes with field TTLs of up to ${limits.dumpUnslicedElementsMax} fields`);

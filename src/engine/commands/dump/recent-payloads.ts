@@ -4,7 +4,10 @@ import type { EngineCommand } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
 
-/** The `newArguments` of a command whose argument `index` may be a payload of Redis 8.6, Valkey 9 or later. */
+/**
+ * Returns the `newArguments` of a command with a DUMP payload in argument `index`. A payload from Redis 8.6,
+ * Valkey 9 or later needs engine version 8 (the version of the rules for applying log entries).
+ */
 export function recentPayloadAt(index: number): NonNullable<EngineCommand["newArguments"]> {
   return { since: introducedIn.productionSizes, areIn: (args) => isRecentAt(args, index) };
 }

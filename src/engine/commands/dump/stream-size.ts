@@ -12,7 +12,10 @@ export class StreamSize implements StreamLimits {
   readonly fieldsMax: number;
   readonly #x: Execution;
   readonly #size = new DumpSize();
-  /** Engine versions before 8 did not count groups and nodes. */
+  /**
+   * Whether groups, nodes and fields count towards the limits. They do from engine version 8 (the version of
+   * the rules for applying log entries).
+   */
   readonly #countsAll: boolean;
   #entries = 0;
   #fields = 0;
@@ -46,7 +49,7 @@ export class StreamSize implements StreamLimits {
     this.#size.addBytes(nodeBytes);
   }
 
-  /** Nodes are counted separately from their entries, because they may consist of deleted ones. */
+  /** Counts a stream node's bytes. They have their own limit, because a node also holds deleted entries. */
   #countNode(bytes: number): void {
     if (!this.#countsAll) return;
     this.#x.work += bytes;

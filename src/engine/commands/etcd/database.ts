@@ -13,8 +13,10 @@ export const etcdDatabaseCommands: EngineCommands = {
 };
 
 /**
- * ETCD DATABASE index [MOVE | LEAVE | INITIAL]: selects the database that the etcd API serves. Without an option,
- * it fails if etcd clients have keys, which they would no longer see, or if it would reserve a database with keys.
+ * ETCD DATABASE index [MOVE | LEAVE | INITIAL]: selects the database that the etcd API serves. Database 0 is
+ * shared with Redis clients; any other is reserved, so FLUSHALL, SWAPDB and eviction leave it alone. Without
+ * an option, the command fails if etcd clients have keys, which they would no longer see, or if it would
+ * reserve a database that is not empty.
  *
  * - MOVE moves all keys to the new database, with their revisions and leases.
  * - LEAVE leaves them where they are.
@@ -60,7 +62,10 @@ function selectDatabase(x: Execution): void {
   out.ok();
 }
 
-/** Stores the setting. Earlier revisions count as compacted afterwards, so that etcd clients list their keys again. */
+/**
+ * Stores `etcd-database`. If it changes, earlier revisions count as compacted, so that etcd clients list
+ * their keys again.
+ */
 function select(x: Execution, db: number): void {
   const { history, settings, keyspaces, etcdDatabase } = x.state;
   if (db !== etcdDatabase) {
@@ -74,7 +79,10 @@ function select(x: Execution, db: number): void {
   settings.set(new Map([[etcdDatabaseRow, String(db)]]), 0, false);
 }
 
-/** Whether the etcd database has a key that an etcd client has written, or may have written under release 0.1.0. */
+/**
+ * Whether the etcd database has a key that an etcd client has written, or may have written under release
+ * 0.1.0, which did not flag such keys.
+ */
 function hasEtcdKeys(state: State): boolean {
   const keyspace = state.keyspaces[state.etcdDatabase]!;
   if (state.etcdDatabase !== 0) return keyspace.records > 0;

@@ -67,7 +67,8 @@ function* range(x: Execution, request: ProtobufReader, response: ResponseWriter)
     const isOrdered = (): boolean => state.etcdKeyspace.orderKeys().build(limits.keysOrderedPerSlice);
     while (!isOrdered() || !isCounted()) yield;
   }
-  // Each attempt has longer slices, so that the read finishes even if writes keep overtaking it.
+  // The read restarts if keys change between its time slices and the history lacks their old versions. Each
+  // attempt gets longer slices, so that it finishes even under constant writes.
   for (let scale = 1; ; scale *= 4) {
     response.revision = state.revision;
     const budget = wanted.rangeEnd === undefined ? undefined : sliceBudget(scale);
@@ -128,7 +129,7 @@ function deletingTransaction(x: Execution, request: ProtobufReader, response: Re
   return transaction(x, request, response);
 }
 
-/** Executes `steps`, and reports their changes unless they fail. */
+/** Executes `steps`. Unless they throw, records their CPU cost and whether they changed any key. */
 function* finishing(x: Execution, writes: EtcdWrites, steps: Steps): Steps {
   yield* steps;
   finish(x, writes);
@@ -297,9 +298,12 @@ function writeLease(response: ProtobufWriter, id: Buffer): void {
   response.int64(2, view.getInt32(0), view.getInt32(4));
 }
 
-/** Maximum nesting depth of transactions in log entries from before the work limit was introduced. */
+/** Maximum nesting depth of transactions in old log entries, which have no limit on their CPU cost. */
 const oldDepthMax = 16;
-/** The number of keys of a lease that a request looks up at a time. With fewer, it needs no time slices. */
+/**
+ * The number of keys of a lease that a request looks up at a time. A lease with fewer keys is handled without
+ * yielding.
+ */
 const leasedKeysPerSlice = 1_000;
 /** The cost of removing a key from the indexes, its lease and the history, apart from its bytes. */
 const stepsPerRemovedKey = 8_000;

@@ -41,7 +41,10 @@ export function replyingInSlices(serve: Service<Steps>): Handler {
   };
 }
 
-/** Writes of engine versions before 8 execute in one step, as they do on the members of that release. */
+/**
+ * Whether the command may run in time slices. Before engine version 8 (the version of the rules for applying
+ * log entries), writes execute in one step, as they do on members that run release 0.1.0.
+ */
 function maySlice({ command, state }: Execution): boolean {
   return !command.isWrite || state.version >= introducedIn.largeEtcdRequests;
 }

@@ -94,7 +94,7 @@ function geohash(x: Execution): void {
   }
 }
 
-/** Counts the work of finding `count` members of the open index and computing their coordinates. */
+/** Adds the CPU cost of finding `count` members of the open index and computing their coordinates. */
 function countPoints(x: Execution, count: number): void {
   x.extraWork += count * (zset.elements.searchSteps + stepsPerGeoPoint);
 }

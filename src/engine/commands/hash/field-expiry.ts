@@ -88,7 +88,7 @@ function expireField(
 
 /**
  * Sets the expiry time of the current field, or removes it if `deadline` is 0. Adding or removing a TTL
- * copies the value, which counts as work.
+ * copies the value, which adds to the command's CPU cost.
  */
 function setDeadline(x: Execution, deadline: number): void {
   hash.readValue(value);

@@ -146,7 +146,7 @@ function replyValueOf(x: Execution, index: number): void {
 function hdel(x: Execution): void {
   if (!openToWrite(x, hash)) return;
   countChanges(x, x.args.count - 2);
-  // The cost of a change covers half of its search.
+  // `countChanges` already covers half of the CPU cost of finding each field. Add the other half.
   x.extraWork += ((x.args.count - 3) >>> 1) * hash.elements.searchSteps;
   let removed = 0;
   hash.hold();
@@ -156,7 +156,7 @@ function hdel(x: Execution): void {
 }
 
 /**
- * Counts the work of changing `fields` fields. Only a large hash costs extra, because its fields are
+ * Adds the CPU cost of changing `fields` fields. Only a large hash costs extra, because its fields are
  * scattered in memory.
  */
 function countChanges(x: Execution, fields: number): void {

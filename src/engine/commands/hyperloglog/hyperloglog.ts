@@ -214,7 +214,7 @@ function gather(x: Execution): number {
     }
     if (isDense(bytes, start)) denseCount++;
   }
-  // If no key exists, nothing was charged above, but the caller still scans all registers.
+  // If no key exists, no CPU cost was counted above, but the caller still scans all registers.
   if (x.work === 0) addWork(x, stepsPerSketch / 2);
   return denseCount;
 }

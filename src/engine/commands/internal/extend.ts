@@ -7,13 +7,14 @@ import { syntaxError } from "../shared/errors.ts";
 
 /**
  * `KVORUM EXTEND now pause total` compensates for a pause in which clients could not renew anything. It adds
- * `pause` ms to the leases, sessions and split arguments that would otherwise expire before, or just after,
- * the cluster time `now`. A lease gains at most `total` ms between two renewals.
+ * `pause` ms to the leases, sessions and partly replicated large arguments that would otherwise expire
+ * before, or just after, `now`. That is a cluster time, like the timestamps of log entries. A lease gains at
+ * most `total` ms between two renewals.
  *
  * With `OUTAGE`, the pause is a time without a leader, and `total` is the time that holders get to reconnect.
  * Only leases are extended then.
  *
- * The leader logs it before any entry with a time after the pause.
+ * The leader appends this command to the log before any entry with a timestamp after the pause.
  */
 export const extendCommands: EngineCommands = {
   "kvorum|extend": { run: extend, since: introducedIn.productionSizes, allocates: "none", event: "none" },

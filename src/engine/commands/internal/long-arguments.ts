@@ -14,7 +14,8 @@ import { syntaxError } from "../shared/errors.ts";
  *     KVORUM JOIN id                            executes the assembled command (see `takeJoinedCommand`)
  *     KVORUM ABORT id                           discards the parts
  *
- * `room` is the number of bytes to reserve before an argument, so that its buffer can become a record.
+ * `room` is the number of bytes to reserve before an argument, so that SET can use its buffer as the key's
+ * record without copying it.
  */
 export const longArgumentCommands: EngineCommands = {
   "kvorum|part": { run: part, since: 6, allocates: "none", event: "none" },
@@ -53,7 +54,7 @@ function abort({ state, args, out }: Execution): void {
 const partsMissing = "CLUSTERDOWN parts of a long argument are missing: this was not applied, try again";
 
 function join(x: Execution): void {
-  // A complete command would have replaced this one before it was executed.
+  // `takeJoinedCommand` replaces `KVORUM JOIN id` before execution, unless parts are missing.
   if (x.args.count < 5) {
     x.out.error(partsMissing);
     return;

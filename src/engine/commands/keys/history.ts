@@ -2,15 +2,16 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
 
-/** Commands that compact and stop the history of the selected database. */
+/** Commands that compact the selected database's change history, or stop recording it. */
 export const historyCommands: EngineCommands = {
   "kvorum|forget": { run: forget, since: 5, allocates: "none", event: "none" },
   "etcd|stophistory": { run: stop, since: introducedIn.historyJournal, allocates: "none", event: "none" },
 };
 
 /**
- * KVORUM FORGET revision [VALUES]: compacts the history, and frees the discarded changes. With VALUES, which
- * earlier engine versions never receive, it keeps the changes and discards only their large values.
+ * KVORUM FORGET revision [VALUES]: compacts the history, and frees the discarded changes. With VALUES, it
+ * keeps the changes and discards only their large values. That option is not sent before engine version 8
+ * (the version of the rules for applying log entries).
  */
 function forget({ args, state: { history, revision }, db, out }: Execution): void {
   const upTo = Math.min(Number(args.text(2)), revision);
@@ -28,5 +29,8 @@ function stop({ state: { history }, db, out }: Execution): void {
   out.integer(isKept ? 1 : 0);
 }
 
-/** Maximum number of removals in the history that one command frees, which takes about 3 ms. */
+/**
+ * Maximum number of compacted key deletions that one command frees per database. They take about 3 ms; other
+ * changes cost far less.
+ */
 const removalsFreedAtOnce = 3_000;

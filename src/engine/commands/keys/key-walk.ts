@@ -116,7 +116,8 @@ export class KeyWalk {
  */
 export function readPattern(x: Execution, index: number): Glob | undefined {
   const { keyPatternBytesMax, spareGlobSteps } = x.state.limits;
-  // Matching one key cannot be interrupted, so it must not outlast the script or transaction.
+  // Matching one key cannot be interrupted, so limit it to the CPU budget that the script or transaction has
+  // left.
   const spareSteps = Math.min(spareGlobSteps, x.workLeft / stepsPerPatternStep);
   if (x.args.lengthOf(index) <= keyPatternBytesMax) return new Glob(x.args.copyOf(index), spareSteps);
   x.out.error(`TOO_LARGE a pattern may have ${keyPatternBytesMax} bytes`);
@@ -126,8 +127,8 @@ export function readPattern(x: Execution, index: number): Glob | undefined {
 export const patternTooCostly: string = `TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;
 
 /**
- * Runs `steps`, which advances `walk` and writes the reply. Most calls end within their first batch. The others
- * continue as a job that sees the changes made between its slices.
+ * Runs `steps`, which advances `walk` and writes the reply. Most calls end within their first batch. The
+ * others continue in time slices, and see the changes that other commands make in between.
  */
 export function runWalk(x: Execution, walk: KeyWalk, steps: Steps): void {
   let counted = 0;

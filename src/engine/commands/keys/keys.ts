@@ -41,7 +41,7 @@ function del(x: Execution): void {
   x.out.integer(removed);
 }
 
-/** The number of keys from which DEL removes their deadlines in bulk. */
+/** With at least this many keys, DEL removes their expiry times in bulk. */
 const bulkKeysMin = 64;
 
 function exists(x: Execution): void {

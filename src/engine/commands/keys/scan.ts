@@ -16,7 +16,7 @@ function scan(x: Execution): void {
   if (cursor === undefined) return;
   const wanted = readScanOptions(x, 2, "type");
   if (wanted === undefined) return;
-  // Other commands reuse the scratch writer between slices.
+  // A scan of several batches needs its own writer, because other commands reuse `x.scratch` in between.
   const isOneBatch = wanted.count <= fewKeys || !hasProductionSizes(x);
   const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, isOneBatch ? x.scratch : new ReplyWriter());
   walk.kind = wanted.kind;

@@ -27,7 +27,10 @@ export function* sortByWords(
   return isDescending ? order.reverse() : order;
 }
 
-/** The loops over all items are in plain functions, which V8 optimizes sooner and better than generators. */
+/**
+ * Sorts `order` in place. The loops over all items are in plain functions, which V8 optimizes sooner and
+ * better than generators.
+ */
 function* sort(order: Uint32Array, items: SortKeys, budget: Budget): Steps {
   const words = new Uint32Array(order.length);
   const sorting: Sorting = { items, order, words, order2: noWords, words2: noWords };
@@ -68,7 +71,10 @@ function readWords({ items, order, words }: Sorting, from: number, to: number, p
   for (let i = from; i < to; i++) words[i] = items.wordAt(order[i]!, position);
 }
 
-/** Moves the item at `to` to its place in the sorted range [from, to), and returns the steps used. */
+/**
+ * Moves the item at `to` to its place in the sorted range [from, to), and returns the CPU cost, in the steps
+ * of costs.ts.
+ */
 function insert({ items, order, words }: Sorting, from: number, to: number, position: number): number {
   const moving = order[to]!;
   const word = words[to]!;

@@ -43,7 +43,9 @@ export class SortPatterns {
     }
   }
 
-  /** Returns the steps to apply pattern `i` to an element of `bytes` bytes. */
+  /**
+   * Returns the CPU cost, in the steps of costs.ts, of applying pattern `i` to an element of `bytes` bytes.
+   */
   stepsFor(i: number, bytes: number): number {
     const offsets = this.#offsets;
     const star = offsets[3 * i + 1]!;

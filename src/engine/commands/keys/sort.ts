@@ -45,8 +45,8 @@ interface SortOptions {
 function sort(x: Execution): void {
   const options = readOptions(x);
   if (options === undefined) return;
-  // Unlike other new limits, this one also applies when old log entries are replayed, because an overlong key
-  // corrupts the index of earlier releases.
+  // Limits added by a later release normally do not apply when old log entries are replayed. This one does,
+  // because in earlier releases an overlong key corrupted the key index.
   if (options.store > 0 && x.args.lengthOf(options.store) > limits.keyBytesMax) {
     x.out.error(`TOO_LARGE a key may have ${limits.keyBytesMax} bytes`);
     return;
@@ -219,7 +219,7 @@ class SortTask implements RetryJob {
   }
 }
 
-/** Estimates the steps to apply the BY and GET patterns, which multiply the work. */
+/** Estimates the CPU cost, in the steps of costs.ts, of applying the BY and GET patterns to the elements. */
 function stepsOfPatterns(
   { count: elements, bytes }: Elements,
   { by, gets, offset, count }: SortOptions,

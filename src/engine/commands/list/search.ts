@@ -164,8 +164,9 @@ function* findMatches(
 ): Steps<number[]> {
   const isFromEnd = rank < 0;
   const compared = Math.min(most || opened.count, opened.count);
-  // More matches would not fit in a reply, where an index takes at least 4 bytes. The second bound keeps the
-  // array within the size that V8 supports: in a list that long, an index counts as 11 bytes.
+  // More matches would not fit in a reply, where an index takes at least 4 bytes. The bound 2^26 keeps the
+  // array within the size that V8 supports. It truncates no reply: in a list that long, an index counts as 11
+  // bytes, so `replyMatches` rejects that many.
   const wanted = Math.min(count || opened.count, x.state.limits.listingBytesMax / 4 + 1, 2 ** 26);
   const needle = readArgument(x, 2, new Span());
   const found: number[] = [];

@@ -181,7 +181,7 @@ function prepare(x: Execution, code: string): Loaded | string {
  */
 const legacyMetadataBytesMax = 69_206_016; // 66 MiB
 
-/** Whether all libraries together may not have `bytes` bytes of names, descriptions and flags. */
+/** Whether `bytes` bytes of function names, descriptions and flags exceed the limit for all libraries. */
 function isTooMuchMetadata(x: Execution, bytes: number): boolean {
   return isContained(x) && bytes > limits.scriptsBytesMax;
 }
@@ -347,7 +347,8 @@ function add(x: Execution, codes: readonly string[], policy: string): string {
     for (const name of namesOf(library)) names.add(name);
   }
   const bytes = added.reduce((sum, { code }) => sum + code.length, 0);
-  // Engine versions before 8 also counted the libraries that are replaced.
+  // Before engine version 8 (the version of the rules for applying log entries), the libraries that are
+  // replaced also count towards the limit.
   const keptBytes = (isContained(x) ? remaining : kept).reduce((sum, library) => sum + library.bytes, 0);
   if (bytes + keptBytes > limits.scriptsBytesMax)
     return `TOO_LARGE all libraries of functions may have ${limits.scriptsBytesMax} bytes`;

@@ -79,8 +79,8 @@ function run(x: Execution, name: string, program: Program, keyCount: number, may
 }
 
 /**
- * Counts the work of compiling a script or a library, so that the work limit caps how many a transaction can
- * compile.
+ * Adds the estimated CPU cost of compiling a script or a library, so that a transaction's time limit caps how
+ * many it can compile.
  */
 export function chargeCompilation(
   x: Execution,
@@ -112,7 +112,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
     return program;
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
-    // An invalid script is not cached, so each attempt costs work.
+    // An invalid script is not cached, so count the CPU cost of each attempt.
     if (!rules.isLegacy)
       x.work += (stepsPerCompiledByte / 2) * text.length + stepsPerGeneratedByte * codeLength;
     const isShebang = !String(error.value).startsWith("user_script:");
@@ -137,8 +137,8 @@ function load(x: Execution): void {
 }
 
 /**
- * KVORUM SCRIPTTIME ms: sets the time limit of scripts and transactions. A cluster member writes it to the log for CONFIG SET
- * busy-reply-threshold.
+ * KVORUM SCRIPTTIME ms: sets the time limit of scripts and transactions. A cluster member writes it to the
+ * Raft log for CONFIG SET busy-reply-threshold.
  */
 function setTime({ args, state, out }: Execution): void {
   state.scriptTime.setLimit(Number(args.text(2)));

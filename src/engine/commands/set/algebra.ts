@@ -265,7 +265,7 @@ function readLimit(x: Execution, first: number): number | undefined {
 /**
  * Reads each member of `set` into `member` and calls `visit`. Stops and returns false if `visit` returns
  * false. `lookups` is the number of other sets in which `visit` looks up each member, and is used to count
- * the work.
+ * the CPU cost.
  */
 function* eachMember(set: MemberSet, lookups: number, budget: Budget, visit: () => boolean): Gathering {
   set.elements.seekRank(0);

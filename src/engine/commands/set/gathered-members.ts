@@ -128,8 +128,8 @@ export class GatheredMembers {
   }
 
   /**
-   * Returns the 32-bit word at position `place` of a member's radix sort key. It holds up to three bytes of
-   * the member, and their count in the lowest byte, so comparing the words orders the members bytewise.
+   * Returns the 32-bit word at `position` of a member's radix sort key. It holds up to three bytes of the
+   * member, and their count in the lowest byte, so comparing the words orders the members bytewise.
    */
   wordAt(index: number, position: number): number {
     const at = this.#starts[index]! + position * 3;
