@@ -63,7 +63,7 @@ const pollIntervalMs = 200;
  *   another member has a list without this node           ClusterExistsError: this directory is new and has to join
  *
  * There can be only one list, because only the member with the lowest id creates it, and writes it to disk
- * before others see it.
+ * before others see it. An incarnation is the random ID of a member's data directory.
  */
 export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   const { listed, clock, logger, isWanted } = parts;

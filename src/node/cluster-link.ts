@@ -141,7 +141,10 @@ export class ClusterLink {
     };
   }
 
-  /** Advertises a new client address. A wildcard cannot be advertised, but it includes the previous host. */
+  /**
+   * Advertises a new client address. A wildcard host cannot be advertised, so the previous host is kept: the
+   * wildcard listens on it too.
+   */
   moveClientAddress({ host, port }: Address): void {
     const previous = this.#advertised.client;
     const client = formatAddress({

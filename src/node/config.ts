@@ -25,7 +25,10 @@ export interface ConfigReading {
   readonly warnings: readonly string[];
 }
 
-/** Builds a node's configuration from flags, variables and the file. Throws a ConfigError that lists all invalid values. */
+/**
+ * Builds a node's configuration from flags, environment variables and the configuration file. Throws a
+ * ConfigError that lists all invalid values.
+ */
 export function readConfig(input: ConfigInput): ConfigReading {
   const { values, sources, warnings } = readSettings(input);
   const config = toConfig(values, sources, input.environment);

@@ -6,7 +6,10 @@ import type { ServerContext } from "../server/context.ts";
 
 const retryMs = 500;
 
-/** Startup tasks for the user "default". Both need a leader, so they are retried until they succeed or the node stops. */
+/**
+ * Startup tasks for the user "default": resetting it, and checking that `requirepass` is in effect. Both need
+ * a leader, so they are retried until they succeed or the node stops.
+ */
 export class DefaultUser {
   readonly #server: ServerContext;
   readonly #isStopping: () => boolean;

@@ -238,8 +238,8 @@ export class MembershipManager {
   }
 
   /**
-   * Returns whether the membership is newer than log index `from` and no longer includes this node with its
-   * current data directory. If so, calls `removed`.
+   * Returns whether the given membership is newer than log index `from` and no longer includes this node with
+   * its current data directory. If so, stops the node through `MembershipParts.removed`.
    */
   #isRemoved({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
     const { nodeId, incarnation } = this.#parts.directory.identity;
@@ -257,7 +257,7 @@ export class MembershipManager {
   }
 
   /**
-   * Returns whether the only voter has lost the log entry that added this node, and if so calls `removed`.
+   * Returns whether the only voter has lost the log entry that added this node, and if so stops the node.
    * This can happen with `fsync interval` if the voter's machine crashes before the next fsync.
    */
   #isJoinLost({ members }: Pick<Who, "members">, { id, syncsLate }: Hello): boolean {

@@ -57,8 +57,8 @@ export interface NodeConfig {
   readonly snapshotLogBytes: number;
   readonly insecure: boolean;
   /**
-   * Whether --reset-default-user was given. It is only a flag, so that it cannot be left in a file or the
-   * environment by accident.
+   * Whether --reset-default-user was given. It exists only as a command-line flag, so that it cannot be left
+   * in a file or the environment by accident.
    */
   readonly resetsDefaultUser?: boolean;
   readonly loglevel: LogLevel;

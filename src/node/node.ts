@@ -276,7 +276,8 @@ async function durable(
   const boots = await PeerBoots.open(directory.disk, config.data);
   const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
   const raft = raftConfigOf(config);
-  // A thread cannot use a dialer that the embedding program has supplied, and must not bypass it.
+  // The liveness thread reports to the other members while a command blocks the main thread. It cannot use a
+  // custom dialer of the embedding program and must not bypass one, so it is then disabled.
   const liveness =
     platform.dialer === systemPlatform.dialer
       ? new LivenessThread({

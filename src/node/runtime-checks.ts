@@ -25,7 +25,10 @@ export function checkStack(logger: Logger): void {
   }
 }
 
-/** Logs an error if the JavaScript heap is smaller than Lua scripts may need, whose limit is the same on all members. */
+/**
+ * Logs an error if the JavaScript heap is smaller than Lua scripts may need. Their memory limit is the same
+ * on all members, so it cannot adapt to a small heap.
+ */
 export function checkHeap(logger: Logger): void {
   const [actual, needed] = [getHeapStatistics().heap_size_limit, limits.heapBytesMin].map((bytes) =>
     Math.floor(bytes / 2 ** 20),

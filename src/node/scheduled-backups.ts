@@ -203,8 +203,8 @@ export class ScheduledBackups implements BackupState {
 }
 
 /**
- * Returns the delay before a failed backup is retried. It grows with the store, because each attempt takes a
- * full snapshot.
+ * Returns the delay before a failed backup is retried. It grows with the size of the data, because each
+ * attempt takes a full snapshot.
  */
 function retryMsFor(storeBytes: number): number {
   const delayMs = limits.backupRetryMsMin + storeBytes / limits.backupRetryBytesPerMs;

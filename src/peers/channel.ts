@@ -2,8 +2,8 @@ import type { PeerMessage } from "./message.ts";
 
 /**
  * The separate connections from one member to another: latency-sensitive messages (urgent), large messages
- * (bulk), snapshot transfers, Pub/Sub messages (relay), and those of the liveness thread. Separating them
- * avoids head-of-line blocking.
+ * (bulk), snapshot transfers, Pub/Sub messages (relay), and signals that the sender is alive while a command
+ * blocks its main thread (liveness). Separating them avoids head-of-line blocking.
  */
 export const channels = ["urgent", "bulk", "snapshot", "relay", "liveness"] as const;
 

@@ -22,15 +22,16 @@ export interface Peers {
    */
   engineVersionOf?(id: NodeId): number | undefined;
   /**
-   * Called at each tick and on each change of role. If the calls stop because a command blocks this thread,
-   * the transport may send `busy` messages with the last status.
+   * Called at each Raft tick and on each change of role. If the calls stop because a command blocks this
+   * thread, the transport may send `busy` messages with the last status, which postpone the other members'
+   * timeouts.
    */
   report?(status: MemberStatus): void;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
 }
 
-/** What the transport needs to know to speak for a member that is busy. */
+/** The status that the transport sends in `busy` messages while a command blocks the member's main thread. */
 export interface MemberStatus {
   /** The member's term; 0 if it does not take part in consensus. */
   readonly term: number;

@@ -1,8 +1,9 @@
 import { limits } from "../base/limits.ts";
 
 /**
- * Allocates the buffers for received log entries. Those of a large write share blocks that double in size up
- * to `limits.bulkBlockBytes`, which causes fewer garbage collections than one buffer each.
+ * Allocates the buffers for received log entries. The entries that carry the parts of a large write share
+ * blocks that double in size up to `limits.bulkBlockBytes`, which causes fewer garbage collections than one
+ * buffer per entry.
  */
 export class EntryBlocks {
   /** Weak, so that a block is freed with its last entry, and the next one starts small again. */

@@ -61,7 +61,10 @@ export interface Hello {
    * relay them.
    */
   readonly relay?: number;
-  /** Set if the node accepts the liveness channel and its `busy` messages. */
+  /**
+   * Set if the node accepts the liveness channel, on which a member sends `busy` messages while a command
+   * blocks its main thread.
+   */
   readonly liveness?: true;
   /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;

@@ -24,8 +24,9 @@ export interface LinkParts
 }
 
 /**
- * The outbound connections to one member, one per channel. The Pub/Sub relay connection and that of the
- * liveness thread are only opened if the member has advertised support for them.
+ * The outbound connections to one member, one per channel. The Pub/Sub relay connection and the liveness
+ * connection (which reports that a command blocks this node) are only opened if the member has advertised
+ * support for them.
  */
 export class Link {
   readonly #id: NodeId;
@@ -110,9 +111,12 @@ export class Link {
     for (const lane of this.#all) lane.reconnectNow();
   }
 
-  /** Reconnects the snapshot channel, which is usually idle, so that the member receives a new greeting. */
+  /**
+   * Reconnects the snapshot channel, which is usually idle, so that the member receives a new Hello message
+   * with this node's current addresses.
+   */
   greetAgain(): void {
-    // A handshake in progress carries the outdated greeting, so it is restarted too.
+    // A handshake in progress carries the outdated Hello message, so it is restarted too.
     for (const lane of this.#all) if (!lane.isOpen) lane.restartHandshake();
     const snapshot = this.#lanes.get("snapshot")!;
     if (snapshot.isOpen) snapshot.reset("this node's addresses have changed");

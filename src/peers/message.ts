@@ -88,7 +88,10 @@ export interface ForwardReply extends Envelope {
   readonly refusal: string | undefined;
 }
 
-/** Asks a member where its log ends, for quorum reads and WAIT. */
+/**
+ * Asks a member where its log ends, for quorum reads and WAIT. The reply (LogEnd) echoes `boot`, the sender's
+ * boot counter, and `round`, the number of its polling round, so that stale replies can be ignored.
+ */
 export interface LogEndRequest extends Envelope {
   readonly type: "logEndRequest";
   readonly boot: number;

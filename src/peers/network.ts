@@ -49,7 +49,10 @@ export interface NetworkParts {
    * directory.
    */
   readonly boots: Boots;
-  /** Speaks for this node while a command blocks it. It is closed with the network. */
+  /**
+   * The thread that tells the other members that this node is alive while a command blocks its main thread.
+   * It is closed with the network.
+   */
   readonly liveness?: LivenessThread | undefined;
   /** Called with the reason whenever an attempt to connect to a member fails. */
   readonly connectFailed?: (reason: string) => void;
@@ -372,7 +375,7 @@ export class PeerNetwork implements Peers, Relay {
     );
     this.#incoming.add(incoming);
     this.#parts.logger.debug(`the ${purpose} channel from ${id} is open`);
-    // The liveness thread repeats an earlier greeting, whose addresses may be outdated.
+    // The liveness thread reuses an earlier Hello message, whose addresses may be outdated.
     if (purpose !== "liveness") this.#onInboundHello(hello);
     return incoming;
   }

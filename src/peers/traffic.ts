@@ -20,8 +20,8 @@ export class PeerTraffic {
 }
 
 /**
- * Returns a message that measures the round-trip time. It is a LogEndRequest, because members of every release
- * answer that immediately and echo its `boot` and `round`. The round is the time of sending.
+ * Returns a message that measures the round-trip time. It is a LogEndRequest, because members of every
+ * release answer that immediately and echo its `boot` and `round`. Here `round` holds the send time.
  */
 export function probeOf(ends: Ends, nowMs: number): PeerMessage {
   return { type: "logEndRequest", ...ends, boot: probeBoot, round: Math.floor(nowMs * ticksPerMs) };
@@ -29,5 +29,5 @@ export function probeOf(ends: Ends, nowMs: number): PeerMessage {
 
 /** A boot counter that no node reaches, which marks a probe. */
 const probeBoot = 2 ** 48 - 1;
-/** Times are sent in units of 10 µs, so that the 48 bits of a round last for 89 years. */
+/** Times are sent in units of 10 µs, so that the 48-bit field `round` lasts for 89 years. */
 const ticksPerMs = 100;

@@ -21,7 +21,10 @@ export interface Clock {
   readonly movedMs?: number;
   /** Runs `task` once after `delayMs`. The timer keeps the process alive only if `keepsAlive` is true. */
   after(delayMs: number, task: () => void, keepsAlive?: boolean): Timer;
-  /** Runs `task` every `intervalMs`, give or take 50 ms for a multiple of 100. The timer does not keep the process alive. */
+  /**
+   * Runs `task` every `intervalMs`. If that is a multiple of 100, a run may shift by up to 50 ms, so that
+   * timers share one wakeup. The timer does not keep the process alive.
+   */
   every(intervalMs: number, task: () => void): Timer;
   /** Runs `task` in the next event loop iteration, after pending I/O. */
   nextTurn(task: () => void): void;

@@ -71,7 +71,10 @@ function readOpenFilesMax(): number {
 /** Length of one measurement period. `recentDelayMsMax` covers the current period and the previous two. */
 const periodMs = 30_000;
 
-/** Measures how late the node's periodic timers fire. A timer of its own would wake up an idle node. */
+/**
+ * Measures event loop delay as how late the node's existing periodic timers fire. A dedicated sampling timer
+ * would wake up an idle node.
+ */
 function watchLoop(): LoopWatch {
   let resetMs = performance.now();
   let currentMs = 0;

@@ -3,7 +3,10 @@ import type { Timer } from "./clock.ts";
 /** Periodic timers whose interval is a multiple of this fire together, so that they cost one wakeup. */
 const gridMs = 100;
 
-/** Receives the time at which a periodic timer was due, as `performance.now()`, whenever one fires. */
+/**
+ * Callbacks that run whenever a periodic timer fires. Each receives the time at which the timer was due, on
+ * the `performance.now()` clock.
+ */
 export const timerObservers: Set<(dueMs: number) => void> = new Set();
 
 /** Runs `task` every `intervalMs`, without keeping the process alive. */

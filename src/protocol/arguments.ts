@@ -81,7 +81,7 @@ export class Arguments {
     this.count = 0;
   }
 
-  /** Releases the memory of a large command: its bytes, and the offsets of very many arguments. */
+  /** Releases the memory of a large command: drops its bytes, and shrinks oversized offset arrays. */
   release(): void {
     if (this.to - this.from > limits.wholeArgumentBytesMax) this.clear();
     if (this.start.length <= limits.argumentsKept) return;

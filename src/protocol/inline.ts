@@ -36,12 +36,12 @@ export class InlineSplitter {
     return true;
   }
 
-  /** Offset in `#words` just past the last copied byte. */
+  /** Offset in `#unquoted` just past the last copied byte. */
   #filled = 0;
 
   /**
-   * Copies the argument at offset `p` into `#words` at offset `to`. Returns its end offset in the line, or -1
-   * for invalid quoting.
+   * Copies the argument at offset `p` into `#unquoted` at offset `to`. Returns its end offset in the line, or
+   * -1 for invalid quoting.
    */
   #readArgument(bytes: Buffer, p: number, end: number, to: number): number {
     let at = p;

@@ -15,9 +15,9 @@ export class Lookahead {
   readonly end: Int32Array = new Int32Array(lookaheadMax);
 
   /**
-   * Scans some of the commands in bytes [at, end). Returns the offset of the first command that it left for the
-   * next call, or `end` if the rest is incomplete, not RESP, or not worth scanning. `gapBytes` is the number of
-   * other bytes between two commands.
+   * Scans up to `lookaheadMax` commands in bytes [at, end). Returns the offset of the first command that it
+   * left for the next call, or `end` if the rest is incomplete, not RESP, or not worth scanning. `gapBytes`
+   * is the number of bytes to skip between two commands, as in the payload of a log entry.
    */
   scan(bytes: Buffer, at: number, end: number, gapBytes: number = 0): number {
     let p = at;
@@ -48,7 +48,7 @@ export class Lookahead {
 
 /** The number of commands in one scan. It exceeds the number of cache misses that a CPU core can overlap. */
 export const lookaheadMax = 32;
-/** A command with more arguments takes much longer than the lookup of its key. */
+/** Scanning stops at a command with more arguments, because it takes much longer than its key lookup. */
 const argumentsMax = 32;
-/** A key that turns out to be missing is hashed twice, which is too costly for a longer one. */
+/** Longer keys are not prefetched, because a key that turns out to be missing is hashed a second time. */
 const keyBytesMax = 128;

@@ -12,7 +12,7 @@ const bytesAroundBulk = 8;
 
 /**
  * Runs one time slice of a command that takes several event loop iterations. Returns true once the reply is
- * written, or once the command is abandoned because `isGone` says that the client has disconnected.
+ * written, or once the command is abandoned because its client has disconnected (`isDisconnected`).
  */
 type Slice = (isDisconnected?: boolean) => boolean;
 
@@ -201,7 +201,10 @@ export class ReplyWriter {
    */
   ranInScript(_command: Command, _args: Arguments, _db: number, _error: string | undefined): void {}
 
-  /** Called by the engine when it rejects a command of such a script. `command` is undefined if it is unknown. */
+  /**
+   * Called by the engine when it rejects a command from a script whose reply goes to this writer. `_command`
+   * is undefined if the command is unknown.
+   */
   rejectedInScript(_command: Command | undefined, _error: string): void {}
 
   /**
@@ -225,7 +228,10 @@ export class ReplyWriter {
     this.truncate(this.#transactionAt);
   }
 
-  /** Called when a script or transaction whose reply goes to this writer has exceeded its budget. */
+  /**
+   * Called when a script or transaction whose reply goes to this writer was aborted for exceeding its budget
+   * (a deterministic limit on its CPU cost).
+   */
   exceededBudget(): void {}
 
   /** Called after a transaction's reply has been written. */

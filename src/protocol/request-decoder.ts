@@ -85,7 +85,7 @@ export class RequestDecoder {
     if (this.#declaredCount === 0) this.args.release();
   }
 
-  /** Reads the header `*N\r\n` of a command. #announced stays 0 if the command has no arguments. */
+  /** Reads the header `*N\r\n` of a command. `#declaredCount` stays 0 if the command has no arguments. */
   #header(bytes: Buffer, at: number, end: number): Found {
     const size = readNumber(bytes, at + 1, end);
     if (size === incomplete) return this.#partial(at);
@@ -240,7 +240,10 @@ export class RequestDecoder {
   }
 }
 
-/** Returns the error for a command whose argument `index` has `size` bytes and ends at `commandBytes`, or "". */
+/**
+ * Returns the TOO_LARGE error if argument `index`, of `size` bytes, or the command up to the end of that
+ * argument (`commandBytes`) exceeds its limit. Otherwise returns "".
+ */
 function sizeRefusal(args: Arguments, index: number, size: number, commandBytes: number): string {
   const limit = argumentBytesMax(args, index);
   if (size > limit) return `TOO_LARGE an argument may have ${limit} bytes, this one has ${size}`;

@@ -8,7 +8,10 @@ export interface Sample {
   readonly commandMsMax: number;
 }
 
-/** A thread that has not ticked for this many of the longest commands is hung, even if it keeps starting new ones. */
+/**
+ * A thread that has not ticked for this multiple of `commandMsMax` counts as hung, even if it keeps starting
+ * new commands.
+ */
 const consecutiveCommandsMax = 4;
 
 /** Decides from periodic samples whether the main thread is busy, as opposed to responsive or hung. */
@@ -19,7 +22,10 @@ export class BusyDetector {
   /** When a new tick was last seen. */
   #tickedMs = 0;
 
-  /** Returns true if the main thread has not ticked since the last sample, and a command within its limit is the reason. */
+  /**
+   * Returns true if the main thread has not ticked since the last sample because it is executing a command
+   * that has run for less than `commandMsMax`.
+   */
   isBusy(sample: Sample, nowMs: number): boolean {
     const last = this.#last;
     this.#last = sample;

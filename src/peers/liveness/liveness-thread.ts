@@ -62,7 +62,9 @@ export class LivenessThread {
   readonly #status = new SharedStatus();
   readonly #stopFollowingCertificates: (() => void) | undefined;
   #worker: Worker | undefined;
-  /** The instructions that give a new thread its connections. */
+  /**
+   * The "connect" instruction for each member, kept so that a restarted thread can open the same connections.
+   */
   readonly #connections = new Map<NodeId, Instruction>();
   /** The pending restart of a failed thread. */
   #restart: Timer | undefined;

@@ -6,7 +6,10 @@ const ticksAt = 0;
 const roleAt = 1;
 const commandMsMaxAt = 2;
 
-/** The main thread's latest `MemberStatus`, in memory that the liveness thread reads without its help. */
+/**
+ * The main thread's latest `MemberStatus`, in shared memory, so that the liveness thread can read it while
+ * the main thread is blocked.
+ */
 export class SharedStatus {
   readonly buffer: SharedArrayBuffer;
   readonly #cells: BigInt64Array;

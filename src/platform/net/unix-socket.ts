@@ -19,7 +19,8 @@ export async function bindUnixSocket(server: net.Server, path: string, mode: num
     if (lstatSync(dirname(path), { throwIfNoEntry: false }) === undefined)
       throw new Error("its directory does not exist");
     await removeStaleSocket(path);
-    // A client that connected before the chmod would stay connected. Only the main thread may set the umask.
+    // Create the socket with owner-only access, because a client that connected before the chmod would stay
+    // connected. Only the main thread may set the umask.
     const umask = mode !== 0 && isMainThread ? process.umask(0o077) : undefined;
     try {
       server.listen({ path, backlog: 1024 });

@@ -43,7 +43,8 @@ export interface CommandDefinition {
    */
   readonly keyUse?: readonly KeyUse[];
   /**
-   * Computes how the command uses its key if that depends on its options. `keyUse` is then the upper bound.
+   * Computes how the command uses its key if that depends on its options. `keyUse` then describes the
+   * broadest possible use.
    */
   readonly keyUseByOptions?: KeyUseByOptions;
   readonly group: CommandGroup;
@@ -100,8 +101,8 @@ export interface CommandDefinition {
   /** Set if a RESP2 client may send the command while it is subscribed. */
   readonly whileSubscribed?: true;
   /**
-   * Overrides whether CLIENT PAUSE WRITE pauses the command. It pauses PFCOUNT, which may write in Redis, but
-   * not SCRIPT LOAD.
+   * Overrides whether CLIENT PAUSE WRITE pauses the command. True for PFCOUNT, which may write in Redis;
+   * false for SCRIPT LOAD.
    */
   readonly pausesAsWrite?: boolean;
   /**
@@ -127,8 +128,8 @@ export interface CommandDefinition {
    */
   readonly reaches?: KeyReach;
   /**
-   * The option that makes an engine command block on a key. If absent, a command with the "blocking" flag can
-   * always block.
+   * The option that makes a read or write command block on a key. If absent, a command with the "blocking"
+   * flag can always block.
    */
   readonly waitsWith?: "block";
   /**

@@ -3,7 +3,7 @@ import { container, family, help } from "../family.ts";
 
 /**
  * Minimum engine version (the cluster-wide version of the command semantics) for MULTI to queue Pub/Sub
- * commands. It equals `applications` in engine/version.ts.
+ * commands. It equals `introducedIn.applications` in engine/version.ts.
  */
 const queuedSince = 7;
 
