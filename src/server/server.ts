@@ -403,7 +403,8 @@ export class Server implements ServerContext {
     this.access.enforce();
     this.budget.recentRevisions.sample(this.replica.store.revision, this.coarseMs);
     this.#history.trim();
-    // After a pause, clients only seem idle: what they sent meanwhile has not been read yet.
+    // After the event loop was blocked, clients only seem idle, because their input has not been read yet.
+    // Skip the timeouts for one tick.
     this.#hasSkippedTimeouts =
       !this.#hasSkippedTimeouts && this.coarseMs - lastMs > coarseTickMs + limits.longPauseMs;
     if (this.#hasSkippedTimeouts) return;

@@ -16,7 +16,10 @@ interface Target extends Pick<Replica, "trouble"> {
   readonly store: Pick<Store, "scripting" | "finishesWithin">;
 }
 
-/** The recent aborts of the connections that one user has opened from one host. Times are monotonic. */
+/**
+ * The scripts and transactions of one user and host that were recently aborted for exceeding the time limit.
+ * Times are monotonic.
+ */
 interface Offender {
   /** The IDs of the first few connections with an aborted call. */
   readonly connections: Set<number>;
@@ -30,13 +33,17 @@ interface Offender {
   hasPassedTrial: boolean;
 }
 
-/** Number of connections with an aborted call from which newer connections are delayed too, and all of them. */
+/**
+ * Once this many connections of a user and host have had an aborted call, newer connections are delayed too.
+ * At `poolFrom` connections, all are delayed.
+ */
 const reconnectingFrom = 2;
 const poolFrom = 4;
 
 /**
- * Keeps a client that repeats aborted scripts or transactions from holding the cluster. From its second abort on,
- * its long calls wait for several times the time limit. Nothing fails because of that.
+ * Keeps a client from stalling the cluster with scripts or transactions that repeatedly exceed the time limit
+ * (`busy-reply-threshold`) and are aborted. From its second abort on, its long calls are delayed by a
+ * multiple of that limit. They are never rejected.
  *
  * A call is long if a trial run on this node, which is always rolled back, exceeds a small share of the time
  * limit. The client's short calls therefore still run, and changing the script's text does not help.
@@ -54,7 +61,7 @@ export class Throttle {
     this.#replica = replica;
   }
 
-  /** Records that a script or transaction of this client exceeded its budget. */
+  /** Records that a script or transaction of this client was aborted for exceeding the time limit. */
   recordAbort({ state }: Client): void {
     const nowMs = this.#clock.monotonicMs();
     const { limitMs } = this.#replica().store.scripting;
@@ -139,7 +146,7 @@ export class Throttle {
   }
 }
 
-/** A trial run gets this fraction of the time limit: 100 ms by default. */
+/** The time limit is divided by this to get the limit of a trial run: 100 ms by default. */
 const trialsPerLimit = 50;
 
 /** Returns the user and the host of a connection, without the port. */

@@ -88,8 +88,8 @@ export const bytesOrPercent: SettingType<number> = {
 };
 
 /**
- * A case-insensitive enum of `words`. `redisAliases` maps Redis' values to their closest equivalents; CONFIG
- * GET reports the first Redis value that maps to the current one.
+ * A case-insensitive enum of `choices`. `redisAliases` maps Redis' values to their closest equivalents;
+ * CONFIG GET reports the first Redis value that maps to the current one.
  */
 export function oneOf<const T extends string>(
   choices: readonly T[],

@@ -19,8 +19,9 @@ export interface ChangeBatch {
   /** Total size of the keys and values in `changes`. */
   readonly bytes: number;
   /**
-   * Set if a watcher with `encodePart` receives a large revision. It has the number of changes and the results of
-   * that function for all of them, while `changes` has only the last ones.
+   * Set if a watcher with `encodePart` receives a revision so large that it was read in parts. `count` is its
+   * total number of changes, and `encoded` has each encoder's output for all of them. `changes` then holds
+   * only the last part.
    */
   readonly parts?: { readonly count: number; readonly encoded: ReadonlyMap<PartEncoder, readonly Buffer[]> };
 }

@@ -9,13 +9,13 @@ export interface HistoryLimits {
   readonly countedBytesMax?: number;
   /** Maximum age of a change in ms; 0 for no limit. */
   readonly msMax: number;
-  /** Later revisions are recent, and are kept even if they exceed the size limit. See `RecentRevisions`. */
+  /** Revisions after this one are recent, and may be kept beyond the size limit. See `RecentRevisions`. */
   readonly recentAfter?: number;
 }
 
 /**
  * Tracks which revisions were written in the last `limits.largeRevisionKeptMs`. It uses the local clock,
- * because cluster time does not advance without writes.
+ * because the timestamps of log entries do not advance without writes.
  */
 export class RecentRevisions {
   /** The latest revision that is no longer recent. */
@@ -62,8 +62,8 @@ export function overdueChanges(
   const overdue: Compaction[] = [];
   for (const { db, bytes, allowedBytes } of allowancesOf(changes, bytesMax, countedBytesMax)) {
     const first = changes.firstKnown(db);
-    // The revision at the boundary may be larger than the allowance. Spare it while it is recent, so that
-    // watches can read it, unless it takes memory that writes are waiting for.
+    // The newest revision to be compacted may by itself exceed the allowance. Keep it while it is recent, so
+    // that watches can read it, unless maxmemory limits this history and writes may need the memory.
     const maySpare = countedBytesMax >= bytesMax || (db !== 0 && db === changes.etcdDatabase);
     const sparing = (boundary: number): number =>
       maySpare && boundary > recentAfter ? boundary - 1 : boundary;
@@ -110,7 +110,10 @@ function allowancesOf(changes: ChangeReader, bytesMax: number, countedBytesMax: 
   return all;
 }
 
-/** Fraction of the size limit at which compaction starts. The rest is for writes that precede it in the log. */
+/**
+ * Fraction of the size limit at which compaction starts. The rest is headroom for the writes that are applied
+ * before the compaction's log entry.
+ */
 const totalShare = 0.9;
 /** Fraction of the size limit that the etcd database may use. */
 const etcdShare = 0.8;

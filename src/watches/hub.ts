@@ -120,11 +120,17 @@ class Feed {
   #next: number;
   /** The number of changes of revision `#next` that have been read, if it is read in parts. */
   #offset = 0;
-  /** How many more matches than changes those parts had. */
+  /**
+   * The number of (change, matching group) pairs in the parts of revision `#next` read so far, minus the
+   * number of changes. It is carried over to the next part, and counts toward `matchesPerTurn`.
+   */
   #extraMatches = 0;
   /** The lagging group that is reading a large revision. Others wait for it, which bounds the memory. */
   #collecting: Group | undefined;
-  /** The large revisions that groups have reached since `#collecting` began. They are not read again until it ends. */
+  /**
+   * The revisions found to be large (read in parts) since `#collecting` started. Other groups that reach one
+   * of them wait until `#collecting` has finished.
+   */
   readonly #awaited = new Set<number>();
 
   constructor(db: number, parts: HubParts) {

@@ -62,5 +62,8 @@ function memoryOf({ key, state, previous }: KeyChange): number {
   return key.length + (state?.value.length ?? 0) + (previous?.value.length ?? 0) + changeOverheadBytes;
 }
 
-/** Counted for the objects of one change: twice their size, so that they take at most 1 GiB of the heap. */
+/**
+ * The overhead counted for each unencoded change. It is twice the size of its objects, so that they take at
+ * most half of `limits.watchRevisionBytesMax` on the heap.
+ */
 const changeOverheadBytes = 800;

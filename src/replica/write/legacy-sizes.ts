@@ -8,8 +8,9 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { execCommand } from "../../protocol/commands/table.ts";
 
 /**
- * Returns the lowest engine version whose members can replicate, execute and snapshot a write of this size.
- * These are the limits that earlier releases enforced on their own clients.
+ * Returns the lowest engine version (version of the rules for applying log entries) whose members can
+ * replicate, execute and snapshot a write of this size. The thresholds are the limits that earlier releases
+ * enforced on their own clients.
  */
 export function versionForSize(command: Command, args: Arguments): number {
   const bytes = args.to - args.from;
@@ -43,5 +44,8 @@ const legacy = limitsOf(introducedIn.applications);
 const transactionCommandsMax = 10_000;
 const argumentBytesMax = 67_108_864; // 64 MiB
 const itemBytesMax = 25_165_824; // 24 MiB
-/** The command groups that accepted an argument larger than an element. "generic" is listed for RESTORE. */
+/**
+ * The command groups in which earlier releases accepted an argument larger than `legacy.elementBytesMax`.
+ * "generic" is listed for RESTORE.
+ */
 const groupsWithLongValues: readonly string[] = ["string", "bitmap", "generic"];

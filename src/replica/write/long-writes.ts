@@ -193,7 +193,10 @@ class LongWrite implements Origin {
     if (this.hasRefused) origin.drain();
   }
 
-  /** Tells the members to release the stored parts. Under older engine versions, they expire instead. */
+  /**
+   * Tells the members to release the stored parts. While the cluster's engine version (version of the rules
+   * for applying entries) is too old for KVORUM ABORT, the parts expire instead.
+   */
   #offerAbort(): void {
     const { engine, queue, condition } = this.#parts;
     const { id, quorum } = this.#upload;

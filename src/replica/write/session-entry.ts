@@ -3,7 +3,7 @@ import { batchHeaderBytes } from "../../engine/executor/batch.ts";
 /**
  * The payload of an entry that opens the session that deduplicates a node's batches. Layout, by byte offset:
  *
- *     0   f64   cluster time of the entry, at the same offset as in a batch of commands
+ *     0   f64   timestamp of the entry, at the same offset as in a batch of commands
  *     8   u32   idle timeout of the session, in ms
  *     12  …     label of the session: `nodeId:incarnation:boot`, in UTF-8
  */

@@ -11,13 +11,13 @@ export interface Split {
   /** The index of the argument that `bytes` holds, or 0 if it holds the whole command. */
   readonly index: number;
   readonly bytes: Buffer;
-  /** The space that each member reserves in front of the bytes. */
+  /** The space that each member reserves in front of `bytes`, for the other arguments and a record header. */
   readonly headroom: number;
 }
 
 /**
- * Decides how a write is split under an engine version. Returns undefined if it goes into one log entry.
- * `args` is the write as it is logged.
+ * Decides how a write is split across log entries. Returns undefined if it goes into one. `args` is the write
+ * as it is logged, and `version` is the cluster's engine version (version of the rules for applying entries).
  *
  * If one argument accounts for the size, only that is split, so that SET can store the assembled buffer
  * without a copy. Any other large write, such as a transaction, is split as a whole.

@@ -5,8 +5,8 @@ import type { Clock } from "../../platform/clock.ts";
 import { FULL, type Origin, type Verdict } from "../contract.ts";
 
 /**
- * Runs a time-sliced write on an in-memory node, for a few milliseconds per event loop iteration. Other
- * writes wait until it is done.
+ * Runs a long write on an in-memory node in small steps (slices), for a few milliseconds per event loop
+ * iteration. Other writes wait until it is done.
  */
 export class WriteInSlices {
   readonly #clock: Clock;

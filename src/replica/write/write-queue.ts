@@ -139,7 +139,10 @@ export class WriteQueue {
     if (this.open.isEmpty) this.open.sinceMs = this.#clock.monotonicMs();
   }
 
-  /** Seals the open batch at cluster time `timeMs` and opens a new one. */
+  /**
+   * Seals the open batch and opens a new one. `timeMs` is the cluster time (the clock of log entry
+   * timestamps).
+   */
   seal(timeMs: number): Batch {
     const batch = this.open;
     batch.sealedBytes = batch.bytes;
@@ -226,7 +229,9 @@ export class WriteQueue {
     for (const origin of waiting) if (!origin.isGone) origin.drain();
   }
 
-  /** Answers all commands with an error, in order: `error` if they were proposed, `others` if not. */
+  /**
+   * Answers all commands with an error, in order: `error` if they were proposed, `unproposedError` if not.
+   */
   failAll(error: string, unproposedError: string): void {
     const failed = [...this.#sealed.splice(0), this.open];
     this.#sealedBytes = 0;

@@ -14,7 +14,7 @@ export class LoginReport {
     this.#clock = clock;
   }
 
-  /** Records a failed login. `who` describes the user and the addresses for the log. */
+  /** Records a failed login. `description` names the user and the addresses for the log. */
   failed(description: string): void {
     this.#last = description;
     this.#unlogged++;

@@ -161,8 +161,8 @@ writer.protocol = 3;
 export const noChanges: ChangeBatch = { changes: [], bytes: 0 };
 
 /**
- * Writes the changes of a batch as an array. For a large revision, it writes only the array's header and returns
- * the encoded elements, which the caller must append.
+ * Writes the changes of a batch as an array. If they were already encoded in parts (for a revision with very
+ * many changes), writes only the array's header and returns those parts, which the caller must append.
  */
 export function writeChanges(out: ReplyWriter, { changes, parts }: ChangeBatch): readonly Buffer[] {
   out.array(parts?.count ?? changes.length);

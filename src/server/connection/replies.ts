@@ -48,7 +48,7 @@ export class ClientReplies extends ReplyWriter {
   #errorsBefore = 0;
   /** Whether the running command has blocked. */
   #isBlocking = false;
-  /** The engine's copy of that command's arguments, if it has one. */
+  /** The engine's copy of the blocked command's arguments, if it has made one. */
   #blockedArgs: Arguments | undefined;
   /** Completes the statistics of the command whose reply is outstanding. */
   #onAnswered: (() => void) | undefined;
@@ -75,7 +75,10 @@ export class ClientReplies extends ReplyWriter {
     this.#connection = connection;
   }
 
-  /** On a small machine, a reply stops growing once it is certain to exceed `maxmemory-clients`. */
+  /**
+   * The size at which a reply stops growing. A low `maxmemory-clients` reduces it, because a larger reply
+   * would disconnect the client anyway.
+   */
   protected override get bytesMax(): number {
     const { clientBytesMax } = this.#server.settings;
     return Math.min(limits.outputBytesMax, Math.max(clientBytesMax, limits.outputBytesMax / 4));
@@ -188,7 +191,10 @@ export class ClientReplies extends ReplyWriter {
     record?.();
   }
 
-  /** Tracks the keys of a read-only command for CLIENT TRACKING. Those of a script wait for its first read. */
+  /**
+   * Tracks the keys of a read-only command for CLIENT TRACKING. A script's declared keys are tracked when it
+   * executes its first read.
+   */
   #trackKeys(tracker: Tracker, command: Command, args: Arguments): void {
     if (!tracker.tracksReads) return;
     if (command.script !== undefined) this.#script = { command, args, areKeysTracked: false };

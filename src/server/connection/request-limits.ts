@@ -10,8 +10,8 @@ export function isShort(args: Arguments): boolean {
 
 /**
  * Returns the error for a request that is too large for its command, or "" if it is within all limits. The
- * decoder has already enforced the limits that apply to every command. `elementBytesMax` is the limit of the
- * cluster's engine version.
+ * decoder has already enforced the limits that apply to every command. `elementBytesMax` is the size of the
+ * largest Pub/Sub message that all members accept.
  */
 export function oversizedRequest(command: Command, args: Arguments, elementBytesMax: number): string {
   if (command.isWrite && hasLongKey(command, args)) return keyTooLong;

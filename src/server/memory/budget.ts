@@ -39,8 +39,9 @@ export class MemoryBudget {
   }
 
   /**
-   * The memory of a reserved etcd database and its history, which does not count toward maxmemory. Redis commands
-   * are not checked against `etcd-quota`, so the keys above it do count, and so do the leases, which both APIs grant.
+   * The memory of a database reserved for etcd clients and of its history, which does not count toward
+   * maxmemory. Keys in excess of `etcd-quota` are left out, because Redis commands can write them without a
+   * quota check. So are leases, which both APIs grant. Both therefore count toward maxmemory.
    */
   get etcdBytes(): number {
     const { store } = this.#replica;
@@ -54,7 +55,10 @@ export class MemoryBudget {
     return this.etcdSize.usedBytes >= this.#etcdQuotaBytes;
   }
 
-  /** What etcd calls the size of the database, in total and in use. While database 0 is shared, that is all data. */
+  /**
+   * What etcd calls the size of the database, in total and in use. If etcd and Redis clients share database 0
+   * (`etcd-database` is 0), it covers all data.
+   */
   get etcdSize(): Readonly<Record<"bytes" | "usedBytes", number>> {
     const { store } = this.#replica;
     if (store.etcdDatabase === 0)
@@ -64,7 +68,10 @@ export class MemoryBudget {
     return { bytes, usedBytes: bytes - gapBytes };
   }
 
-  /** The limit on `etcdSize`: `etcd-quota`, or maxmemory while database 0 is shared. 0 means no limit. */
+  /**
+   * The limit on `etcdSize`: `etcd-quota`, or maxmemory if `etcd-database` is 0. A result of 0 means no
+   * limit.
+   */
   get etcdLimitBytes(): number {
     const { maxmemoryBytes, etcdQuotaBytes } = this.#settings;
     return this.#replica.store.etcdDatabase === 0 ? maxmemoryBytes : etcdQuotaBytes;

@@ -31,7 +31,7 @@ export class EtcdDatabase {
   readonly #listeners: (() => void)[] = [];
   readonly #held = new Set<Waiter>();
   #isProposing = false;
-  /** The database that the listeners know. */
+  /** The etcd database at the time of the last notification of the listeners. */
   #notified = 0;
   #loggedConflict: string | undefined;
 

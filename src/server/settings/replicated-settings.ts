@@ -29,7 +29,7 @@ export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"
   readonly nodeId: string;
 }
 
-/** The settings that this file replicates. `EtcdDatabase` has stricter rules for its one. */
+/** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
 const clusterSettings = settings.filter(({ scope, key }) => scope === "cluster" && key !== "etcdDatabase");
 /**
  * The memory limit and eviction settings. They are replicated together, because a policy is useless without

@@ -84,7 +84,10 @@ export class Stats {
     return sum(this.errors.values());
   }
 
-  /** Counts an error reply under its first word, or under ERR if that word is too long or there are too many different ones. */
+  /**
+   * Counts an error reply under its code (its first word). Uses ERR instead if the code is too long, or if it
+   * is new and the limit on distinct codes is reached.
+   */
   noteError(text: string): void {
     const [word = ""] = text.slice(0, limits.errorCodeBytesMax + 1).split(" ", 1);
     const isWithinLimits = this.errors.size < limits.errorCodesMax && word.length <= limits.errorCodeBytesMax;

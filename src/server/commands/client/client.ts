@@ -61,8 +61,8 @@ function setInfo({ out, state }: ClientContext, args: Arguments): void {
 }
 
 /**
- * CLIENT CAPA, as in Valkey. Its only capability, "redirect", says that the client can follow a REDIRECT error
- * to the primary. Members forward writes to the leader instead, so it only appears in CLIENT LIST.
+ * CLIENT CAPA, as in Valkey. Its only capability, "redirect", says that the client can follow a REDIRECT
+ * error to the primary. kvorum never sends that error, so the capability only appears in CLIENT LIST.
  */
 function capabilities({ out, state }: ClientContext, args: Arguments): void {
   for (let i = 2; i < args.count; i++) if (args.is(i, "redirect")) state.followsRedirects = true;

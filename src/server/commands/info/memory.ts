@@ -20,7 +20,7 @@ interface MemoryMetrics {
   readonly keys: number;
   /** The value of maxmemory; 0 means no limit. */
   readonly most: number;
-  /** The part of `used` that a reserved etcd database takes, outside maxmemory. */
+  /** The part of `used` that belongs to a database reserved for etcd clients. maxmemory excludes it. */
   readonly etcd?: number;
 }
 
