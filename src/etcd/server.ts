@@ -48,8 +48,9 @@ const standaloneCluster: EtcdClusterOptions = { secret: "", changes: () => undef
 const pollIntervalMs = 100;
 
 /**
- * Matches the methods that change keys. They need the history, because clients read and watch from the
- * revisions in their responses. Ranges and watches start it themselves, and no other method needs it.
+ * Matches the methods that change keys. They need the key history (past revisions of keys, recorded only on
+ * demand), because clients read and watch from the revisions in their responses. Ranges and watches start the
+ * history themselves, and no other method needs it.
  */
 const writesKeys = /^\/(etcdserverpb\.KV\/(?!Range$)|v3lockpb\.|v3electionpb\.)/;
 
@@ -201,15 +202,15 @@ export class EtcdServer implements CallHost {
     call.refused(permissionsChanged);
   }
 
-  /** Whether the history of the etcd database exists, or this node has already requested it. */
+  /** Whether key history is recorded for the etcd database, or this node has already requested that. */
   get #hasHistory(): boolean {
     const { history, etcdDatabase } = this.#server.replica.store;
     return this.#isStartingHistory || history.firstKnown(etcdDatabase) !== 0;
   }
 
   /**
-   * Starts the history. The command enters the log before the write that needs it. If it fails, for lack of a
-   * leader or of free space, the next write retries.
+   * Starts recording key history. The "keep" command enters the log before the write that needs the history.
+   * If it fails, for lack of a leader or of free space, the next write retries.
    */
   #startHistory(): void {
     this.#isStartingHistory = true;
@@ -248,7 +249,8 @@ export class EtcdServer implements CallHost {
       isUnauthenticated: () => client.isUnauthenticated,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
-      // Resuming executes reads, which must not happen in the middle of sending or of another command.
+      // Ending the congestion executes delayed reads. Defer that, so that they do not run in the middle of a
+      // send or of another command.
       congestionChanged: (one) => {
         if (one.isCongested) client.setCongested(true);
         else this.clock.nextTurn(() => client.setCongested(one.isCongested));

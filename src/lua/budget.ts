@@ -35,9 +35,15 @@ interface Budget {
   /** Estimated bytes of the script's values, including garbage that memory.ts has not refunded yet. */
   bytes: number;
   bytesMax: number;
-  /** An object that was created while `bytes` was below this may be older than the running call. */
+  /**
+   * Threshold of the write barrier (`touch` in memory.ts). An object that was created while `bytes` was below
+   * this may be older than the running call, so writes to it are recorded.
+   */
   oldBelow: number;
-  /** Whether garbage can no longer be refunded, because a coroutine may hold values that cannot be listed. */
+  /**
+   * Whether memory.ts has stopped refunding the memory of unreachable values. Set once the script creates a
+   * coroutine, whose variables cannot be inspected.
+   */
   keepsGarbage: boolean;
 }
 
@@ -47,7 +53,10 @@ interface Budget {
  */
 export const idleSteps = 1_000_000_000;
 
-/** The value of `bytes` outside a script. What is created there, such as a library, is older than any script. */
+/**
+ * The value of `bytes` outside a script. It is negative, so that memory.ts treats objects created there, such
+ * as libraries, as older than any script.
+ */
 const idleBytes = -(2 ** 30);
 
 /**
@@ -148,7 +157,7 @@ export function allocate(bytes: number): void {
     throw new OutOfMemory(`${budget.rules.memoryBytes / 2 ** 20} MiB of memory`);
 }
 
-/** Charges memory that is never refunded, because a measurement would not find it. */
+/** Charges memory that is never refunded, because the reachability scan in memory.ts cannot see it. */
 export function allocateForever(bytes: number): void {
   budget.bytesMax -= bytes;
   allocate(0);

@@ -1,16 +1,17 @@
 import { allocate, budget, spend, stringHeaderBytes } from "./budget.ts";
 import type { LuaFunction } from "./value.ts";
 
-// Refunds the memory of garbage. The real garbage collector cannot decide that, because it runs at different
-// times on each member, so a loop that has allocated a lot measures what is still reachable.
+// Refunds the memory of unreachable values to the script's budget. V8's garbage collector cannot be used for
+// that, because it runs at different times on each member. Instead, a loop that has allocated a lot measures
+// what is still reachable.
 //
-// A function can only list its own variables. Everything that was counted when it was called, its `base`,
-// therefore stays counted, and only younger objects are measured. Those are reachable from its variables, or
-// from old objects that were written since the call, which a write barrier records.
+// A function can only list its own variables. The bytes that were counted when it was called (its `base`)
+// therefore stay counted, and only objects created since then (young objects) are measured. Those are
+// reachable from its variables, or from old objects modified since the call, which a write barrier records.
 
 /** An object that references Lua values. */
 export interface Container {
-  /** `budget.bytes` when the object was created. It is old for every call with a higher base. */
+  /** `budget.bytes` when the object was created. It counts as old in calls that began at a higher value. */
   born: number;
   /** Passes each value that it references to `visit`, and returns its own size in bytes. */
   measure(visit: (value: unknown) => void): number;
@@ -36,7 +37,7 @@ const stepsPerContainer = 100;
 const recorded = 2 ** 31 - 1;
 const measured = -(2 ** 31);
 
-/** The old containers that were written, each with its original `born`. */
+/** The old containers that the write barrier has recorded as modified, each with its original `born`. */
 let written: (readonly [Container, number])[] = [];
 /** Values that the runtime references until the script ends. */
 const retained: unknown[] = [];
@@ -48,7 +49,10 @@ export function touch(container: Container): void {
   container.born = recorded;
 }
 
-/** The variables of one block that closures have captured. V8 keeps them all alive as long as any such closure. */
+/**
+ * The variables of one block that closures have captured. V8 keeps them all alive as long as any of those
+ * closures is alive.
+ */
 export class Scope implements Container {
   born: number = budget.bytes;
   /** Returns the enclosing scope and the current values of the variables. */
@@ -74,7 +78,8 @@ export function closure(callee: Closure, captured: unknown): LuaFunction {
 
 /** Counts a value as reachable until the script ends. */
 export function retain(value: unknown): void {
-  // Code that runs outside the budget does not run on every member.
+  // `bytes` is negative outside a script's budget. Code that runs there, such as filling a cache, does not
+  // run on every member, so it must not affect the measurement.
   if (budget.bytes >= 0) retained.push(value);
 }
 
@@ -92,7 +97,7 @@ export function refundGarbage(base: number, roots: readonly unknown[]): number {
   for (const [container] of old) measurement.add(container);
   measurement.visit(roots);
   measurement.visit(retained);
-  // A string that is referenced twice is measured twice, so the count of allocations may be the lower bound.
+  // A string that is referenced twice is measured twice, so the result may exceed the bytes charged so far.
   const bytes = Math.min(budget.bytes, base + measurement.finish());
   for (const [container] of old) container.born = recorded;
   budget.bytes = bytes;

@@ -6,7 +6,7 @@ const piecesMax = 8_192;
 /** Length from which V8 represents a substring as a view of the whole string. */
 const viewLengthMin = 13;
 
-/** Returns a copy of a string that keeps no longer string alive, of which it may be a view. */
+/** Returns a copy of `text`, which may be a V8 sliced string that keeps a much longer string in memory. */
 export function detached(text: string): string {
   return text.length < viewLengthMin ? text : ` ${text}`.slice(1);
 }

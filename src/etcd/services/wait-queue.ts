@@ -137,7 +137,7 @@ export class WaitQueue {
     throw errorOfInterruption(end);
   }
 
-  /** Reads the queue's keys sorted by create revision, up to `createdMax`; 0 means no limit. */
+  /** Reads the queue's keys sorted by create revision, up to revision `createdMax` (0 for no maximum). */
   #read(order: number, limit: bigint, createdMax: bigint): Promise<Replied<"range">> {
     return this.#call.client.request("range", {
       key: this.#prefix,

@@ -4,8 +4,9 @@ import type { KeyRange, Watch, Watcher, Watches } from "../../watches/contract.t
 type Server = Pick<ServerContext, "watches" | "replica" | "etcdDatabase">;
 
 /**
- * Opens the watches of the etcd API in the database that `etcd-database` selects, whichever one their ranges name.
- * If the setting changes, they end, and their clients resume in the new database.
+ * Opens the watches of the etcd API in the database that the `etcd-database` setting selects, ignoring the
+ * `db` of their ranges. If the setting changes, the watches end, and their clients resume in the new
+ * database.
  */
 export class DatabaseWatches implements Watches {
   readonly #server: Server;

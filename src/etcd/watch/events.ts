@@ -41,8 +41,8 @@ export class WatchEvents {
   }
 
   /**
-   * Returns the bytes to send for a batch with `parts`: gRPC messages, or lines of JSON. All watches share the
-   * buffers that contain events.
+   * Returns the bytes to send for a large revision, whose events are already encoded in `batch.parts`: gRPC
+   * messages, or lines of JSON. All watches share the buffers that contain events.
    */
   largeResponseOf(batch: ChangeBatch, watchId: bigint, options: EventOptions): Buffer[] {
     const parts = batch.parts!.encoded.get(partEncoderOf(options))!;

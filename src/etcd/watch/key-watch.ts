@@ -63,8 +63,9 @@ export class KeyWatch implements Watcher {
   }
 
   /**
-   * Whether the watch starts later than the revision after `revision`. It must then get no progress notification,
-   * because its client would resume from that and receive events from before the start.
+   * Whether the watch's start revision is greater than `revision + 1`. It must then get no progress
+   * notification, because its client would resume from the notified revision and receive events from before
+   * the start revision.
    */
   isInFuture(revision: number): boolean {
     return this.#startRevision > revision + 1;

@@ -239,8 +239,8 @@ export class SnapshotStore {
   }
 
   #keep(path: string, meta: SnapshotMeta): Promise<void> {
-    // A newer snapshot was received meanwhile and the log restarts after it, so the log cannot continue this
-    // one.
+    // A newer snapshot was received meanwhile and the log restarts after it, so the entries that follow this
+    // snapshot are no longer in the log.
     if (meta.index < (this.newest()?.index ?? 0)) {
       reached("own-snapshot-overtaken");
       const reason = `the snapshot up to entry ${meta.index} is outdated: a later one was received meanwhile`;
@@ -252,8 +252,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Makes the received snapshot the only one. The log restarts after it, so older snapshots could not be
-   * continued from the log.
+   * Makes the received snapshot the only one. The log restarts after it, so it lacks the entries that would
+   * have to be replayed after an older snapshot.
    */
   #keepReceived(path: string, meta: SnapshotMeta): Promise<void> {
     const file = fileOf(meta);

@@ -141,7 +141,8 @@ class Scan implements ScannedLog {
     if (afterSegment === "" && (segments[0]?.firstSequence ?? 1) === 1)
       this.runs.reset({ term: 0, index: 0 }, 0);
     for (const [i, segment] of segments.entries()) {
-      // The first record of the last segment may be torn, so it says nothing about the segment before it.
+      // Skipping a segment relies on the first record of the next one. In the last segment that record may be
+      // torn, so the last two segments are always read.
       const isSkipped = i + 2 < segments.length && (await this.#skipIfCovered(segment, segments[i + 1]!));
       if (!isSkipped) await this.#readSegment(segment, segments[i + 1]);
     }

@@ -42,7 +42,7 @@ export class SegmentList {
 
   /**
    * Reads the segment headers. `clusterId` defaults to that of the first segment. Segments with file names up
-   * to and including `behind` are skipped.
+   * to and including `afterName` are skipped.
    */
   static async read(
     disk: Disk,

@@ -28,7 +28,10 @@ export class Segment {
   lastSequence: number;
   /** True after a read from this segment has failed. No more records are appended to it. */
   isDamaged = false;
-  /** The first entry, while the records have not been read. There is no index then, and `end` is an upper bound. */
+  /**
+   * If startup skipped this segment and its records have not been read since: the term and index of its first
+   * entry. The sparse index is then empty, and `end` is only an upper bound.
+   */
   unreadFrom: EntryId | undefined;
 
   #markSequences: number[] = [];
@@ -68,7 +71,7 @@ export class Segment {
     this.end = this.header.fileBytes;
   }
 
-  /** Takes over the index of a copy of this segment to which all skipped records were added. */
+  /** Completes a skipped segment with the sparse index of `copy`, which was built by reading its records. */
   adoptIndex(copy: Segment): void {
     this.unreadFrom = undefined;
     this.end = copy.end;

@@ -17,7 +17,10 @@ import {
 export interface TruncatedEnd {
   /** Error text with the file name and the problem. */
   readonly description: string;
-  /** Repairs one file; durable when this resolves. Absent if no segment is left, so that a new log must be created. */
+  /**
+   * Repairs or removes the last segment file; durable when this resolves. Absent if there is no segment, in
+   * which case a new log must be created.
+   */
   readonly repair?: () => Promise<void>;
 }
 

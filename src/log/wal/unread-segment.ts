@@ -11,9 +11,10 @@ import { segmentHeaderBytes } from "./segment-header.ts";
 import { Window } from "./window.ts";
 
 /**
- * Returns the first entry of `segment` if startup need not read its records: a snapshot up to `coveredIndex` has
- * them all, and the first records of the segment and of `next` have the same term and as many indexes as records
- * between them. All entries in between then have that term.
+ * Returns the first entry of `segment` if startup can skip its records, otherwise undefined. It can if the
+ * snapshot (up to `coveredIndex`) covers them all, and the first records of `segment` and `next` have the
+ * same term and differ by as much in log index as in sequence number. All entries in between then have that
+ * term.
  */
 export async function firstEntryIfCovered(
   disk: Disk,
@@ -41,9 +42,10 @@ function readFirstEntry(disk: Disk, segment: Segment): Promise<EntryId | undefin
 }
 
 /**
- * Reads the record headers of a segment that startup has skipped, and builds its index. Throws KvorumError if one
- * is corrupt. Returns the sequence number of the last record that is not the entry that startup assumed, or 0.
- * There is such a record only if a snapshot was installed in the middle of the segment.
+ * Reads the record headers of a segment that startup has skipped, and builds its sparse index. Throws
+ * KvorumError if one is corrupt. Startup assumed consecutive entries of one term, starting with `first`.
+ * Returns the sequence number of the last record that differs from that, or 0 if none does. One can only
+ * differ if a snapshot was installed in the middle of the segment.
  */
 export function indexSegment(disk: Disk, segment: Segment, first: EntryId): Promise<number> {
   const { path, header, firstSequence } = segment;

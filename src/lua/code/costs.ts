@@ -26,8 +26,8 @@ export class Cost {
 }
 
 /**
- * Returns the factor by which the costs of a function of this many tokens are multiplied. V8 does not optimize
- * a function of more than a few thousand, and the code of a much larger one also exceeds the CPU caches.
+ * Returns the cost multiplier for a function whose source has `tokens` tokens. V8 does not optimize a
+ * function of more than a few thousand tokens, and the code of a much larger one also exceeds the CPU caches.
  */
 export function slownessOf(tokens: number): number {
   if (tokens < 2_500) return 1;

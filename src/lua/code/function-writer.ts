@@ -41,7 +41,10 @@ export interface ScriptWriter {
   nextId(): number;
   /** Registers a constant and returns its identifier in the generated code. */
   nameOf(constant: Value): string;
-  /** Counts and returns code that lists variables. It can be hundreds of times as long as its source. */
+  /**
+   * Adds generated code that lists variables to the estimated code length, and returns it. Such code can be
+   * hundreds of times as long as its Lua source.
+   */
   countList(code: string): string;
   /** Counts an operation, so that a script with too many is refused before all of its code is generated. */
   countOperation(): void;
@@ -99,7 +102,8 @@ export class FunctionWriter {
     this.roots = new Roots(script, scope);
     for (const variable of tree.parameters) {
       this.#count(variable);
-      // The value that the caller passed is older than the call.
+      // The memory of an argument was counted before this call and is not measured again. A parameter is
+      // therefore only a root if it is reassigned.
       if (variable.isReassigned && !variable.isCaptured) this.roots.add(nameOfVariable(variable));
     }
   }
@@ -125,7 +129,8 @@ export class FunctionWriter {
   get steps(): number {
     const { steps, items } = this.cost;
     if (this.script.rules.isLegacy) return steps;
-    // Creating tables and closures takes place outside the function, at the usual speed.
+    // Apply the multiplier for large functions only to the function's own code. Tables and closures are
+    // created by runtime code, which is not slowed down.
     const ownSteps = Math.min(steps, costs.round + costs.index * items);
     return steps + ownSteps * (slownessOf(this.tree.tokens) - 1);
   }
@@ -149,7 +154,7 @@ export class FunctionWriter {
     return text + this.roots.writeBase(this.#inArray.size > 0, arrays.T > 0);
   }
 
-  /** Generates the check at the start of a loop iteration that refunds garbage. */
+  /** Generates the check at the start of a loop iteration that refunds the memory of unreachable values. */
   writeRefund(): string {
     return this.roots.writeRefund(Math.min(this.temporaries, registersMax));
   }

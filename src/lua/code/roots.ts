@@ -2,7 +2,7 @@ import { measurementBytesMin } from "../memory.ts";
 import type { Variable } from "../syntax/tree.ts";
 import type { ScriptWriter } from "./function-writer.ts";
 
-/** The code for the scope of a function that no captured variable encloses. */
+/** The code emitted in place of a `Scope` when no enclosing block has variables captured by closures. */
 export const noScope = "undefined";
 
 /** What to restore at the end of a block. */
@@ -12,11 +12,11 @@ export interface BlockStart {
 }
 
 /**
- * Tracks the variables of one function that are in scope, and generates the code with which its loops pass them
- * to `refundGarbage` (../memory.ts). Old log entries need none of that code.
+ * Tracks the variables of one function that are in scope, and generates the code with which its loops pass
+ * them to `refundGarbage` (../memory.ts). That code is omitted when replaying log entries of release 0.1.0.
  *
- * In the generated code, `m` is the base of the call, `n` the value of `budget.bytes` at which it measures next,
- * and `A` holds its spill arrays.
+ * In the generated code, `m` is the value of `budget.bytes` at the start of the call, `n` the value above
+ * which `refundGarbage` is called next, and `A` holds the spill arrays (`V` and `T`).
  */
 export class Roots {
   /** The code for the innermost `Scope`. */
@@ -80,7 +80,10 @@ export class Roots {
     return text;
   }
 
-  /** Generates the check at the start of a loop iteration. It also clears that many `temporaries`. */
+  /**
+   * Generates the check at the start of a loop iteration that calls `refundGarbage` when it is due.
+   * `temporaries` is the number of temporary variables to clear before that call.
+   */
   writeRefund(temporaries: number): string {
     if (!this.#isOn) return "";
     this.#hasLoop = true;

@@ -13,7 +13,10 @@ import { textAt, wrongType } from "./arguments.ts";
 const stepsPerCharacter = 100;
 const stepsToCompile = 50_000;
 
-/** Charges for the generated code. Old log entries pay only for code beyond five times the length of the source. */
+/**
+ * Charges for the generated code. Log entries of release 0.1.0 are charged steps only for code beyond five
+ * times the length of the source.
+ */
 function payForCode(length: number, textLength: number): void {
   spendExtra(budget.rules.isLegacy ? 20 * Math.max(length - 5 * textLength, 0) : 60 * length);
   allocateForever(2_000 + 4 * length + textLength);
@@ -23,7 +26,7 @@ function payForCode(length: number, textLength: number): void {
 export function loadFunctions(globals: Globals): Readonly<Record<string, Value>> {
   const load = (code: string | StringBuilder, source: string): Values => {
     spend(stepsToCompile + stepsPerCharacter * code.length);
-    // The compiled code keeps its name.
+    // The compiled function retains the chunk name, `source`.
     allocateForever(source.length);
     const text = code.toString();
     try {

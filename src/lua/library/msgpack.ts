@@ -73,7 +73,8 @@ function packTable(text: StringBuilder, table: Table, depth: number): void {
   const isArray = most === count;
   if (count < 16) text.add(String.fromCharCode((isArray ? 0x90 : 0x80) | count));
   else text.add(head(count, isArray ? arrayCodes : mapCodes));
-  // Slot order is not index order for items in the hash part, but old log entries were packed that way.
+  // Pack arrays in index order. Log entries of release 0.1.0 must be replayed with slot order, which differs
+  // for items in the table's hash part.
   if (isArray && !budget.rules.isLegacy) {
     for (let key = 1; key <= count; key++) pack(text, table.get(key), depth);
     return;

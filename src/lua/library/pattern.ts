@@ -49,7 +49,7 @@ function isFirstUse(source: string): boolean {
   return true;
 }
 
-/** Call this when a script has ended. */
+/** Clears the set of patterns that the script has used. Call this when a script has ended. */
 export function forgetPatterns(): void {
   if (used.size > 0) used.clear();
 }

@@ -13,7 +13,8 @@ export type FrameBody = Generator<number, Values, Values>;
  */
 export interface HeapFunction {
   /**
-   * Creates the generator. Arguments: the upvalues, then the parameters, then an array of the `...` values.
+   * Creates the generator. Arguments: the enclosing `Scope` (if any), the upvalues, the parameters, then an
+   * array of the `...` values.
    */
   readonly begin: (...inputs: unknown[]) => FrameBody;
   /** Native stack used while this function is the innermost frame, in machine words. */

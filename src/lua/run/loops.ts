@@ -22,7 +22,10 @@ export function next(value: Value, key?: Value): Values {
   return position < 0 ? undefined : [value.keyAt(position), value.valueAt(position)];
 }
 
-/** The iterator function that ipairs() returns. As in Lua 5.1 it ignores `__index`, except in old log entries. */
+/**
+ * The iterator function that ipairs() returns. As in Lua 5.1 it ignores `__index`, except when replaying log
+ * entries of release 0.1.0.
+ */
 export function nextOfList(table: Value, key: Value): Values {
   const position = (typeof key === "number" ? key : looseNumber(key)) + 1;
   let value: Value;
