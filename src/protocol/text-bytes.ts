@@ -71,7 +71,7 @@ function writeInTwo(buffer: Buffer, at: number, value: number): number {
 
 /**
  * Encodes the strings in from[at, end), each preceded by a length byte, as RESP bulk strings at offset
- * `place` of `to`. The caller must ensure capacity. Returns the offset after the last one.
+ * `targetOffset` of `to`. The caller must ensure capacity. Returns the offset after the last one.
  */
 export function writeBulks(
   from: DataView,

@@ -19,7 +19,10 @@ export interface TrackingParts {
   readonly keysMax: () => number;
 }
 
-/** A read that follows changes of its own transaction. Those must not end the tracking of its key. */
+/**
+ * A read in a transaction that has already made changes. Its key is tracked only at commit, so that those
+ * earlier changes do not invalidate it.
+ */
 interface DeferredRead {
   readonly key: string;
   readonly tracker: Tracker;

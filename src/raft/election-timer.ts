@@ -70,7 +70,7 @@ export class ElectionTimer {
     return electionTicksMin - 1 + this.#randomUpTo(electionTicksMax - electionTicksMin);
   }
 
-  /** Returns a random integer from 1 to `most`, inclusive. */
+  /** Returns a random integer from 1 to `max`, inclusive. */
   #randomUpTo(max: number): number {
     return 1 + this.#config.random(max);
   }

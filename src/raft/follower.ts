@@ -117,9 +117,9 @@ export class Follower implements RoleState {
   }
 
   /**
-   * Makes the leader probe this log, by rejecting the index after `countedIndex`, which the leader believes
-   * this member to have. Otherwise an idle leader would send only heartbeats, which neither confirm those
-   * entries nor reveal that they are lost.
+   * Makes the leader probe this log, by rejecting the index after `countedIndex`. The leader believes that
+   * this member has all entries up to `countedIndex`. Otherwise an idle leader would send only heartbeats,
+   * which neither confirm those entries nor reveal that they are lost.
    */
   #requestProbe(to: NodeId, countedIndex: LogIndex): void {
     const { id, term, log } = this.#raft;

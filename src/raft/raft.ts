@@ -146,7 +146,7 @@ export class Raft {
     return this.#state instanceof Leader ? this.#state : undefined;
   }
 
-  /** Returns the ticks since `at` that count toward a timeout, which excludes the margin. */
+  /** Returns the ticks since `at` that count toward a timeout, which excludes `RawNode.marginTicks`. */
   ticksSince(at: number): number {
     return this.now - at - this.timer.marginTicks;
   }
@@ -254,7 +254,7 @@ export class Raft {
     } else if (isLeader && id === this.#leaderId) {
       reached("busy-leader-awaited");
       this.timer.restart();
-      // A busy leader cannot check its quorum, so its last confirmation stays valid.
+      // A busy leader cannot send heartbeats, so keep trusting its last report that it has a quorum.
       if (this.#isSticky) this.recordConfirmation();
     }
   }

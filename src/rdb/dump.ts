@@ -61,7 +61,7 @@ export function dialectOfDump(bytes: Buffer, to: number): Dialect | undefined {
   return dialectOf(versionOfDump(bytes, to));
 }
 
-/** Whether the payload has a later RDB version than that of Redis 7.4, the last that release 0.1.0 reads. */
+/** Whether the payload has an RDB version above 12 (Redis 7.4), which kvorum 0.1.0 cannot read. */
 export function isRecentDump(bytes: Buffer, from: number, to: number): boolean {
   return to - from >= dumpFooterBytes && versionOfDump(bytes, to) > redis7Version;
 }

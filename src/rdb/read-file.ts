@@ -131,7 +131,8 @@ function* readHead(input: RdbInput): Steps<number> {
     input.refuse(
       `version ${version} of the format is newer than ${newest}, which kvorum reads: import from the running server`,
     );
-  // Like Redis, accept newer types than the version implies. `kvorum export` writes the header before it knows them.
+  // Like Redis, accept newer value types than the version implies. `kvorum export` writes the header before
+  // it knows which types the file will contain.
   input.dialect = valkey === undefined ? "redis8" : "valkey";
   input.at += headBytes;
   return version;

@@ -124,7 +124,8 @@ function* readGroup(input: RdbInput, type: number, size: StreamLimits): Steps<Gr
     const id = rawId(input);
     const deliveredAt = input.int64();
     size.count("pending", streamIdBytes);
-    // XNACK FATAL sets the count to 2^63 − 1. Older encodings keep the rounding that old log entries rely on.
+    // XNACK FATAL sets the delivery count to 2^63 − 1, which needs 64-bit precision. In older encodings it is
+    // still rounded to a double, so that old log entries replay with the same result.
     const deliveries = yield* type >= valueTypes.stream4 ? readInt64(input) : readLength(input);
     pending.set(String(id), { id, deliveredAt, deliveries });
   }
@@ -148,7 +149,10 @@ function* readGroup(input: RdbInput, type: number, size: StreamLimits): Steps<Gr
   return { name, lastId, read, consumers, released };
 }
 
-/** Reads a list of IDs, and moves their entries out of a group's pending entries, `unassigned`. */
+/**
+ * Reads a list of IDs, and removes and returns their entries from `unassigned`, the group's pending entries
+ * that have no owner yet.
+ */
 function* takePending(input: RdbInput, unassigned: Map<string, PendingValue>): Steps<PendingValue[]> {
   const taken: PendingValue[] = [];
   for (let left = yield* readLength(input); left > 0; left--) {

@@ -52,8 +52,8 @@ export class Condition {
   }
 
   /**
-   * Records that recovery has finished. A sole voter (`isAlone`) stays in "starting" until it has applied the
-   * rest of its log.
+   * Records that recovery has finished. A sole voter (`isSoleVoter`) stays in "starting" until it has applied
+   * the rest of its log.
    */
   loaded(isSoleVoter: boolean): void {
     assert(this.#stage === "loading", "a member starts once");

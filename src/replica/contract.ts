@@ -69,7 +69,7 @@ export interface Replica {
   readonly leads: boolean;
 
   /**
-   * Counts, for WAIT, the other members that durably store every entry applied here so far. Calls `heard`
+   * Counts, for WAIT, the other members that durably store every entry applied here so far. Calls `onCount`
    * with the current count immediately, and again whenever it grows, until `end` is called on the result.
    */
   countHolders(onCount: (others: number) => void): Count;
@@ -85,7 +85,10 @@ export interface PauseStats {
   readonly longMs: number;
   /** Total duration of the pauses that interrupted the last second of service. */
   readonly recentMs: number;
-  /** Returns the age at which an operation has timed out: `timeoutMs` plus the pauses within that age. */
+  /**
+   * Returns `timeoutMs` lengthened by recent pauses, up to a limit, so that they do not count toward the
+   * timeout. An operation that started longer ago than the result has timed out.
+   */
   extend(timeoutMs: number): number;
 }
 
@@ -311,7 +314,9 @@ export interface Store {
   readonly events: Changes;
   /** Reads past changes of keys by revision, for watches. */
   readonly history: ChangeReader;
-  /** The engine version in effect; see engine/version.ts. */
+  /**
+   * The engine version (the version of the rules for applying log entries) in effect; see engine/version.ts.
+   */
   readonly version: number;
   /** The ACL users of the cluster. */
   readonly users: Users;
@@ -347,8 +352,9 @@ export interface Store {
   /** The cluster-wide settings, which are replicated through the log. */
   readonly settings: Omit<StoredSettings, "set" | "reload">;
   /**
-   * Whether a script or transaction would finish within `ms` of counted time, according to a trial run on this
-   * member that changes nothing. Returns undefined while a long write prevents a trial run.
+   * Whether a script or transaction would finish within `ms` of counted time (a deterministic estimate of CPU
+   * time), according to a trial run on this member that changes nothing. Returns undefined while a long write
+   * prevents a trial run.
    */
   finishesWithin(ms: number, request: Pick<Request, "command" | "args" | "db">): boolean | undefined;
   /** Whether a command runs a script that cannot change a key. */

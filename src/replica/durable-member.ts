@@ -119,7 +119,10 @@ export class DurableMember implements Persistence, FailureHandler {
     );
   }
 
-  /** Answers all accepted commands, then stops. With `saves`, takes a final snapshot if that speeds up the next start. */
+  /**
+   * Answers all accepted commands, then stops. With `takesSnapshot`, takes a final snapshot if that speeds up
+   * the next start.
+   */
   async close(takesSnapshot: boolean): Promise<void> {
     const { directory } = this.#parts;
     this.#loader.isAborted = true;

@@ -88,7 +88,8 @@ export class MemoryReplica implements Replica {
       const slice = this.#engine.executor.execute(command, args, db, origin.out);
       if (slice === undefined) return DONE;
       if (command.isLogged) {
-        // The first slice runs in the next event loop iteration, but the write already holds its keys open.
+        // The first time slice runs in the next event loop iteration, but the write has already looked up its
+        // keys, so their records must not move.
         this.#engine.isWritingInSlices = true;
         this.#longWrite.begin(origin, slice);
       } else this.#longReads.add(origin, slice);
@@ -181,8 +182,9 @@ export class MemoryReplica implements Replica {
   }
 
   /**
-   * Returns the cluster time, after extending the leases that could not be renewed since the last call. A
-   * write that runs in slices counts as a pause, because there are no calls meanwhile.
+   * Returns the cluster time (the time base of TTLs), after extending the leases that could not be renewed
+   * during a pause. A write that spans several event loop iterations counts as a pause, because this method
+   * is not called while it runs.
    */
   #timeAfterPauses(): number {
     const engine = this.#engine;

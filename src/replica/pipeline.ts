@@ -267,7 +267,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     return !isAwaited && !isMaintaining && !this.loop.isBehind && !hasDeadline(engine, timeMs + sleepMsMax);
   }
 
-  /** Counts the time since the last tick as a pause, if one entry was being applied in slices throughout. */
+  /** Counts the time since the last tick as a pause, if the same entry was being applied throughout. */
   #observeLongEntry(): void {
     const index = this.loop.isBetweenEntries ? 0 : this.progress.applied.index + 1;
     const nowMs = this.#clock.monotonicMs();
@@ -353,7 +353,10 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     }
   }
 
-  /** Appends a forwarded batch. A new leader keeps it until it can, which is sooner than the sender would retry. */
+  /**
+   * Appends a forwarded batch. A new leader that cannot append yet buffers it, which is faster than waiting
+   * for the sender's retry.
+   */
   #forwarded(message: Forward): void {
     if (!this.#outages.isTakingOver) this.consensus.send(this.#proposer.forwarded(message));
     else this.#earlyForwards.set(message.from, { ...message, payload: Buffer.from(message.payload) });

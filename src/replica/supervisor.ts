@@ -153,7 +153,10 @@ export class Supervisor implements SnapshotInstaller {
     if (this.#isSaveDueAfterSkip) persistence.save(true).catch(() => {});
   }
 
-  /** Answers all accepted commands and ends the background tasks. With `saves`, takes a final snapshot if the log has newer entries. */
+  /**
+   * Answers all accepted commands and ends the background tasks. With `takesSnapshot`, takes a final snapshot
+   * if the log has newer entries.
+   */
   async close(takesSnapshot: boolean): Promise<void> {
     const { snapshotter, guard } = this;
     const { persistence } = this.#parts;

@@ -43,11 +43,11 @@ export class Applier {
    * done.
    */
   #continuation: Slice | undefined;
-  /** Receives the reply of the command in `#rest`. */
+  /** Receives the reply of the command in `#continuation`. */
   #continuationOut: ReplyWriter = this.#dropped;
-  /** The partial reply of the command in `#rest`, if the replies of its batch are buffered. */
+  /** The partial reply of the command in `#continuation`, if the replies of its batch are buffered. */
   #continuationReply: Buffer[] = [];
-  /** Whether the command in `#rest` is a read, which is not in the log. */
+  /** Whether the command in `#continuation` is a read, which is not in the log. */
   #isContinuationRead = false;
   /** 1-based position of the current write in its entry. */
   #position = 0;
@@ -251,7 +251,7 @@ export class Applier {
     return this.isTurnOver;
   }
 
-  /** Continues the command in `#rest` until the time slice ends. Returns whether it is done. */
+  /** Continues the command in `#continuation` until the time slice ends. Returns whether it is done. */
   #runContinuation(): boolean {
     while (this.#continuation !== undefined) {
       if (this.#runSlice(this.#continuation)) this.#continuation = undefined;

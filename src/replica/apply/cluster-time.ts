@@ -22,7 +22,8 @@ import type { NodeId } from "../../raft/types.ts";
  *     voters' clocks        1 h   1 h   0 h      1 h     most were stepped: the offset is corrected
  *     voters' clocks        1 h   0 h   (0 h)    0 h     two voters: the state's offset breaks the tie
  *
- * In engine version 1 the offset is always 0, and cluster time slews toward wall time however far off it is.
+ * In engine version 1 (the oldest rules for applying log entries) the offset is always 0, and cluster time
+ * slews toward wall time however far off it is.
  *
  * A follower uses the highest time that a leader has sent it, plus the monotonic time since then. It ignores
  * its own wall clock, which may be far off, even at the moment when it becomes leader.
@@ -38,7 +39,7 @@ export class ClusterTime {
   #knownMs = 0;
   /**
    * The offset from cluster time to the wall clock, observed after the wall clock jumped. It has been steady
-   * since the monotonic time `#setAtMs`.
+   * since the monotonic time `#steppedAtMs`.
    */
   #steppedOffsetMs = 0;
   #steppedAtMs = Number.POSITIVE_INFINITY;

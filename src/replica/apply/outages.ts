@@ -20,8 +20,9 @@ export interface OutagesParts {
 }
 
 /**
- * Keeps time without a leader from expiring leases. Every member tracks until when the cluster had a leader. A
- * new leader logs the time since then, before any entry of its term advances cluster time:
+ * Keeps leases from expiring because of an outage, a period without a leader. Every member tracks when the
+ * cluster last had one. A new leader logs a lease extension for the time since then, before any entry of its
+ * term advances cluster time (the clock that timestamps log entries):
  *
  *     last contact ──── outage ──── elected, no-op applied ─► KVORUM EXTEND ─► clients' entries
  *
@@ -47,7 +48,7 @@ export class Outages {
     const { applied } = progress;
     if (this.#compensatedTerm === consensus.term || applied.term === consensus.term || !consensus.leads)
       return false;
-    // The no-op that began this term is always unapplied here.
+    // Unapplied entries may grant leases too. One of them does not count: the no-op that began this term.
     return hasLeases(engine) || consensus.status().lastIndex - applied.index > 1;
   }
 
@@ -69,7 +70,8 @@ export class Outages {
     const { engine, consensus } = this.#parts;
     const { term, pauses } = consensus;
     if (!consensus.leads) return undefined;
-    // An outage begins before the leader steps down. An entry from that time could be committed after it.
+    // A leader that does not hear from a quorum may already be in an outage. An entry appended now could be
+    // committed afterwards, and would expire leases that could not be renewed.
     if (this.#compensatedTerm === term)
       return engine.leases.earliest <= timeMs && consensus.roster.quorumSilentMs > 0
         ? "notLeader"

@@ -86,7 +86,10 @@ export class OwnEntries {
     return undefined;
   }
 
-  /** Proposes KVORUM EXTEND if there was a long pause before cluster time `timeMs`, and something may need it. */
+  /**
+   * Proposes KVORUM EXTEND if a long pause may have kept leases or sessions from being renewed. `timeMs` is
+   * the current cluster time (the clock that timestamps log entries).
+   */
   #extendLeases(timeMs: number): void {
     const { engine, consensus, progress } = this.#parts;
     const pauseMs = consensus.pauses.uncompensatedMs();

@@ -172,12 +172,16 @@ export class Consensus {
 
   /** Advances the core's clock. Must be called every `tickMs`, or after `idleMs` if that is not 0. */
   tick(): void {
-    // The event loop is still observed after a failure, which would otherwise look like one long block.
+    // Keep sampling the event loop after consensus has stopped. Otherwise all the time since then would count
+    // as one long pause.
     if (this.#isStopped) this.pauses.awakeMs();
     this.#input(noInput);
   }
 
-  /** How long the core needs no tick: until the next heartbeat is due, if they arrive on time. Otherwise 0. */
+  /**
+   * How long the next tick may be deferred: until the next heartbeat is due. It is 0 if there is no leader,
+   * heartbeats or their replies are late, or a log write or leadership transfer is in progress.
+   */
   get idleMs(): number {
     const { leaderId, ticksToHeartbeat } = this.#node;
     const heartbeatMs = this.#parts.config.heartbeatTicks * tickMs;
@@ -376,7 +380,9 @@ export class Consensus {
     this.#report();
   }
 
-  /** Tells the transport what to say about this member if a command blocks it. */
+  /**
+   * Gives the transport the state for the "busy" messages that it sends while a command blocks this member.
+   */
   #report(): void {
     const { peers, commandMsMax } = this.#parts;
     const term = this.#isStopped ? 0 : this.term;
@@ -457,7 +463,7 @@ export class Consensus {
   #busy(message: Busy): void {
     const { from, term, isLeader } = message;
     this.#node.reportBusy(from, term, isLeader);
-    // Without a leader, clients wait for an election and not for this command.
+    // Without a leader, clients wait for an election and not for the command that blocks the sender.
     if (term !== this.term || this.leaderId === undefined) return;
     // The sender notices a block after one or two heartbeat intervals, and reports it once per interval.
     this.pauses.waited(3 * this.#parts.config.heartbeatTicks * tickMs);

@@ -23,14 +23,15 @@ interface Period {
  * Maximum number of remembered pauses. Timeouts reach back a few seconds, in which far fewer pauses fit.
  */
 const periodsMax = 1_024;
-/** A timeout grows by at most this many of the longest commands, so that no client waits forever. */
+/** A timeout grows by at most this many times `commandMsMax`, so that no client waits forever. */
 const awaitedCommandsMax = 4;
 const recentServiceMs = 1_000;
 
 /**
  * Tracks the periods in which this member could not serve clients although nothing had failed, so that
  * timeouts do not count them. Either its own event loop was blocked (by a long command, a garbage collection
- * or a lack of CPU), or it waited for a long command that runs elsewhere or in slices.
+ * or a lack of CPU), or it waited for a long command that runs on another member or across several event loop
+ * iterations.
  */
 export class Pauses implements PauseStats {
   longCount = 0;

@@ -28,8 +28,8 @@ interface Pending {
  *
  *     begin ──► hard state ──► snapshot ──► entries ──► persisted
  *
- * While a hard state or a snapshot is being saved, which is rare, later writes wait. Entries are appended
- * without waiting for earlier entries. So the log never has a higher term than the hard state, and a node
+ * Entries are appended without waiting for earlier entries. But while a hard state or a snapshot is being
+ * saved, which is rare, later writes wait. So the log never has a higher term than the hard state, and a node
  * that finds one at startup knows that it has lost its vote (log/README.md). Nothing is reported after a
  * failure.
  */

@@ -122,7 +122,8 @@ export class SnapshotSender {
 
   #ended(to: NodeId, meta: SnapshotMeta, result: TransferResult): void {
     this.#transfers.delete(to);
-    // The Raft core would take this report for the failure of the new transfer, and replace that one too.
+    // Do not report a replaced transfer. The Raft core would conclude that the new one has failed, and
+    // restart it too.
     if (result === "replaced") return;
     if (result === "rejected") void this.#verify(to, meta);
     else if (typeof result === "object") this.#unreadable(to, meta, result.readError);

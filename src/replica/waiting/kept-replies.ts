@@ -57,7 +57,7 @@ export class KeptReplies {
     this.#kept.push({ origin, batch, reply, index: this.#applyingIndex, sinceMs });
   }
 
-  /** Writes the replies that are ready. Those buffered before `lateMs`, in monotonic ms, become errors. */
+  /** Writes the replies that are ready. Those buffered before `cutoffMs`, in monotonic ms, become errors. */
   release(cutoffMs: number): void {
     if (this.#kept.length === 0) return;
     const kept = this.#kept;

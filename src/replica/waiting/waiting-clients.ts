@@ -293,7 +293,7 @@ export class WaitingClients implements Callers, WaitingCommands {
 
   /**
    * Submits an internal write, and calls `done` once it is applied or may have been. CLUSTERDOWN and
-   * NOREPLICAS errors are retried if `isRepeated`, and passed to `done` otherwise.
+   * NOREPLICAS errors are retried if `retriesOnError`, and passed to `done` otherwise.
    */
   #write(args: Arguments, db: number, done: (reply: Reply) => void = () => {}, retriesOnError = true): void {
     const write: Call = new Call(this.#log, args, { db }, (reply) => {
