@@ -163,7 +163,10 @@ export function countOccurrences(
   }
 }
 
-/** Like `combineBits`, for `alignedWords` and the start of `words`. Aligned words are faster than a DataView. */
+/**
+ * Combines `alignedWords` into the start of `words`, with the same masks as `combineBits`. Reading aligned
+ * words is faster than using a DataView.
+ */
 function combineAligned(words: Int32Array, differing: number, common: number): void {
   const other = alignedWords;
   for (let i = 0; i < other.length; i++) {

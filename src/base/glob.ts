@@ -30,8 +30,8 @@ export class Glob {
   #spareSteps: number;
 
   /**
-   * `pattern` is not copied, so the caller must not modify it. All matches together may exceed their step limit
-   * by `spareSteps`.
+   * `pattern` is not copied, so the caller must not modify it. `spareSteps` is a reserve of steps, shared by
+   * all calls of `matches`, that a match draws on when it exceeds `maxSteps`.
    */
   constructor(pattern: Uint8Array, spareSteps: number = 0) {
     this.#spareSteps = spareSteps;

@@ -18,8 +18,8 @@ export class Histogram {
   }
 
   /**
-   * Number of events that took at most 2 ** `power` µs. A fractional power is rounded to the nearest bucket. The
-   * highest power also includes all longer events.
+   * Number of events that took at most 2 ** `power` µs. A fractional power is rounded to the nearest bucket.
+   * From `powerMax` on, the count also includes all longer events.
    */
   countUpTo(power: number): number {
     const last = Math.min(lastBucket, Math.round(power * bucketsPerPower));

@@ -56,7 +56,10 @@ export const clientLimits = {
    * if the client then reads nothing for `etcdStalledMsMax`.
    */
   etcdOutputBytesMax: 268_435_456, // 256 MiB
-  /** Long enough for a client to decode a response of the maximum size before it reads the next one. */
+  /**
+   * How long an etcd client above `etcdOutputBytesMax` may read nothing before it is disconnected. It is long
+   * enough to decode a response of the maximum size.
+   */
   etcdStalledMsMax: 30_000,
   /**
    * Default output buffer limits for Pub/Sub clients, as in Redis. A client is disconnected immediately above
@@ -73,8 +76,8 @@ export const clientLimits = {
   /** Maximum number of Pub/Sub subscriptions on a node, across all clients. They use about 512 MiB. */
   subscriptionsMax: 1_000_000,
   /**
-   * Maximum total length of the channel names and patterns of those subscriptions. Every member keeps the names
-   * of all members on its JavaScript heap.
+   * Maximum total length of the channel names and patterns subscribed to on a node. Every member keeps the
+   * subscribed names of all members on its JavaScript heap.
    */
   subscribedBytesMax: 134_217_728, // 128 MiB
   /**
@@ -194,8 +197,9 @@ export const clientLimits = {
   /** Number of samples that LATENCY HISTORY keeps per event, as in Redis. */
   latencySamples: 160,
   /**
-   * A client that repeats aborted scripts or transactions waits this many times `busy-reply-threshold` before
-   * its next long one. The delay doubles up to the maximum, at which the client gets 6% of the cluster's time.
+   * If a client's scripts or transactions repeatedly exceed `busy-reply-threshold`, its next long one is
+   * delayed by this multiple of the threshold. The factor doubles with each delay up to the maximum, at which
+   * the client gets 6% of the cluster's time.
    */
   throttleFactorMin: 4,
   throttleFactorMax: 16,

@@ -31,18 +31,19 @@ export const commandLimits = {
    */
   itemBytesMax: 4_194_304, // 4 MiB
   /**
-   * A write argument longer than this is split across several log entries on its own, so that a string value
-   * can be stored without another copy.
+   * If a write's longest argument exceeds this, that argument is replicated in parts, separately from the
+   * rest of the command, so that a string value can be stored without another copy.
    */
   wholeArgumentBytesMax: 1_048_576, // 1 MiB
   /**
-   * Size of one part of a split write. Parts from several clients share a log entry of about `batchBytesMax`.
+   * Size of one part of a split write (a large write that is replicated in several log entries). Parts from
+   * several clients share a log entry of about `batchBytesMax`.
    */
   partBytes: 262_144, // 256 KiB
   /**
-   * Maximum size of the blocks of memory that hold a large write while it is queued, logged and replicated. V8
-   * starts a full garbage collection whenever about 8 MiB of buffers have been allocated, however few they are,
-   * and these collections would otherwise cost more than all copies of the write.
+   * Maximum size of the blocks of memory that hold a large write while it is queued, logged and replicated.
+   * Large blocks mean fewer full garbage collections: V8 starts one after an allocation that brings the new
+   * buffers to about 8 MiB. With small buffers, they would cost more than all copying of the write.
    */
   bulkBlockBytes: 33_554_432, // 32 MiB
   /**
@@ -57,7 +58,7 @@ export const commandLimits = {
   /**
    * Maximum memory on each member for partially received split writes. It is enough for one of the largest
    * transactions from each of three nodes. This and `longArgumentMsMax` are enforced while applying log
-   * entries, so a change needs a new engine version.
+   * entries, so a change needs a new engine version (the version of the rules for applying log entries).
    */
   longArgumentsBytesMax: 4_294_967_296, // 4 GiB
   /**
@@ -135,7 +136,10 @@ export const commandLimits = {
   replyLineBytesMax: 65_536, // 64 KiB
   /** Maximum size of a whole reply that the client decodes. It exceeds `outputBytesMax`. */
   replyBytesMax: 1_140_850_688, // 1088 MiB
-  /** Maximum size of a bulk string in such a reply. JavaScript strings are limited to just under 512 MiB. */
+  /**
+   * Maximum size of a bulk string in a reply that the client decodes. JavaScript strings are limited to just
+   * under 512 MiB.
+   */
   replyBulkBytesMax: 535_822_336, // 511 MiB
 
   /**

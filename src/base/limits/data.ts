@@ -1,6 +1,6 @@
 /**
  * Limits on keys and collections in memory, and on how much of them one command, log entry or time slice
- * processes.
+ * processes. A time slice is the part of a long operation that runs before it yields to the event loop.
  */
 export const dataLimits = {
   /** Number of databases (SELECT 0 to 15), as in the default Redis configuration. */
@@ -102,9 +102,10 @@ export const dataLimits = {
    */
   historyValueBytesMax: 2_097_152, // 2 MiB
   /**
-   * Bytes of overwritten values that one log entry copies to the history. Further values of Redis clients are
-   * omitted unless they are small. Compaction needs an entry of its own, and a pipeline of SETBIT would copy
-   * gigabytes before that. It decides the result of log entries.
+   * Maximum bytes of overwritten values that one log entry copies to the change history. Beyond it, only
+   * small values and those of etcd keys are copied. The history is compacted only by a later entry, so a
+   * pipeline of SETBIT could otherwise copy gigabytes first. All members must use the same value, because it
+   * affects the result of applying log entries.
    */
   historyEntryBytesMax: 67_108_864, // 64 MiB
   /**
@@ -113,9 +114,10 @@ export const dataLimits = {
    */
   smallCollectionBytesMax: 4_096,
   /**
-   * Number of elements that one command must add to a set, hash or sorted set, or remove from a sorted set,
-   * before it may build new trees. For fewer, a search per element is as fast. It decides the counted work, so
-   * a change needs a new engine version.
+   * Minimum number of elements that one command must add to a set, hash or sorted set, or remove from a
+   * sorted set, before it may rebuild the tree instead of changing it in place. For fewer, a search per
+   * element is as fast. It affects the deterministic estimate of CPU cost, so a change needs a new engine
+   * version (the version of the rules for applying log entries).
    */
   rebuildChangesMin: 1_000,
   /**
@@ -131,11 +133,14 @@ export const dataLimits = {
   /** The size of the parts in which a large etcd response is built and sent. */
   etcdPartOfResponseBytes: 1_048_576, // 1 MiB
   /**
-   * The work of one time slice of an etcd request, in short elements. It covers 5,000 keys or 4 MB, so that
-   * a page of a Kubernetes list needs only one.
+   * Work budget for one time slice of an etcd request, expressed as a number of short collection elements. It
+   * covers 5,000 keys or 4 MB, so that a page of a Kubernetes list needs only one slice.
    */
   etcdElementsPerSlice: 10_000,
-  /** Maximum bytes that an etcd request overwrites or deletes in one step. Copying them to the history takes about 20 ms. */
+  /**
+   * Maximum bytes that an etcd request overwrites or deletes without yielding. Copying them to the change
+   * history takes about 20 ms.
+   */
   etcdChangedBytesAtOnce: 16_777_216, // 16 MiB
   /**
    * Maximum number of elements that SINTER, ZUNION and similar commands process without yielding (2 to 5 ms
@@ -155,14 +160,16 @@ export const dataLimits = {
   /** Maximum time that one long-running read may use per event loop iteration before it yields. */
   readMsPerTurn: 2,
   /**
-   * Work limit, in steps of about 1 ns, for a command outside a transaction that does not run in slices, such as
-   * BITOP or XREADGROUP. It blocks all clients of a member, so it gets as much time as a script. This and the
-   * next two limits are enforced while applying log entries, so a change needs a new engine version.
+   * Work limit, in steps (deterministic CPU cost units of about 1 ns), for a command that runs outside a
+   * transaction and never yields, such as BITOP or XREADGROUP. It blocks all clients of a member, so it gets
+   * as much time as a script. This, `slicedWorkMax` and `multipliedBytesMax` are enforced while applying log
+   * entries, so a change needs a new engine version.
    */
   atOnceWorkMax: 5_000_000_000,
   /**
-   * Work limit for a set operation or SORT that runs in slices. Reads continue meanwhile, but writes wait. It
-   * covers more than ten million elements, and stops requests whose keys or patterns multiply the work.
+   * Work limit, in steps, for a set operation or SORT that runs in time slices. Reads continue meanwhile, but
+   * writes wait. It covers more than ten million elements, and stops requests whose keys or patterns multiply
+   * the work.
    */
   slicedWorkMax: 30_000_000_000,
   /**

@@ -168,21 +168,24 @@ export const memberLimits = {
   peerSilentTicksMax: 6,
   /**
    * A command counts as hung after `hungCommandFactor` times `busy-reply-threshold`, or after
-   * `hungCommandMsMin` if that is longer. The other members then stop waiting for its member. Counted time is
-   * within a factor of two of CPU time, and the rest allows for an overloaded machine.
+   * `hungCommandMsMin` if that is longer. The other members then stop waiting for the member that executes
+   * it. The threshold applies to a deterministic estimate of CPU time, which may be off by a factor of two;
+   * the rest of the factor allows for an overloaded machine.
    */
   hungCommandFactor: 12,
   hungCommandMsMin: 60_000,
   /**
-   * A pause of this length is counted in the metrics and extends leases. The shortest practical lease, 500 ms
-   * renewed at a third of its TTL, survives a shorter one.
+   * If the event loop is blocked for at least this long, the pause is counted in the metrics and leases are
+   * extended by its duration. The shortest practical lease, 500 ms renewed at a third of its TTL, survives a
+   * shorter pause without that.
    */
   longPauseMs: 250,
-  /** A blocked event loop is logged from this duration on, at which clients notice it. */
+  /** A message is logged if the event loop is blocked for at least this long, which clients notice. */
   loggedPauseMs: 1_000,
   /**
-   * After a long pause, leases and sessions are extended unless they have this much time left, which is ample
-   * for a waiting renewal to reach the log. It decides the result of log entries.
+   * After a pause of at least `longPauseMs`, leases and sessions are extended unless they have more than this
+   * much time left, which is ample for a pending renewal to reach the log. All members must use the same
+   * value, because it affects the result of applying log entries.
    */
   renewalGraceMs: 1_000,
   /**
@@ -191,8 +194,9 @@ export const memberLimits = {
    */
   outageGraceMsMax: 120_000,
   /**
-   * Maximum number of leases that one pause or outage extends, earliest first. That takes a few seconds, and is more
-   * than a cluster can renew in such a time. It decides the result of log entries.
+   * Maximum number of leases that are extended after one pause or outage, in order of expiry. Extending this
+   * many takes a few seconds, and a cluster could not renew as many in that time. All members must use the
+   * same value, because it affects the result of applying log entries.
    */
   extendedLeasesMax: 250_000,
   /**

@@ -73,7 +73,10 @@ export const programLimits = {
    * holds up to `http2HeaderBytesMax` of headers.
    */
   unauthenticatedCallsMax: 16,
-  /** A revision with more changes than about this many is read for watches in several event loop iterations. */
+  /**
+   * If one revision has more than about this many changes, watches read it in parts, over several event loop
+   * iterations.
+   */
   changesPerPart: 1_000,
   /**
    * Maximum size of the events of one revision for one watch, which must fit in a gRPC message. Beyond it, the
@@ -81,8 +84,8 @@ export const programLimits = {
    */
   watchRevisionBytesMax: 2_000_000_000,
   /**
-   * How long the size limit of the history spares a revision that does not fit. It lets watches read a delete
-   * of millions of keys, which may be larger than the whole limit.
+   * How long a revision is kept in the change history even though it exceeds the history's size limit. This
+   * lets watches read a delete of millions of keys, which may be larger than the whole limit.
    */
   largeRevisionKeptMs: 60_000,
   /** Maximum number of concurrent etcd requests to hash the store. Each is CPU-intensive. */
@@ -94,7 +97,8 @@ export const programLimits = {
   etcdWatchesMax: 100_000,
   /**
    * Maximum bytes of requests queued on one etcd connection while the store applies backpressure. Further
-   * requests are rejected. It has the same reason as `etcdPartBytesMax`.
+   * requests are rejected. It allows the 200 concurrent writes of a Kubernetes API server to have the maximum
+   * size.
    */
   etcdHeldBytesMax: 536_870_912, // 512 MiB
   /**

@@ -1,24 +1,28 @@
 /**
- * Time, memory and stack limits of scripts and transactions. They are enforced while applying log entries, so a change needs
- * a new engine version (the version of the rules by which all members apply entries).
+ * Time, memory and stack limits of scripts and transactions. They are enforced while applying log entries, so
+ * a change needs a new engine version (the version of the rules for applying log entries).
  */
 export const scriptLimits = {
   /**
-   * Default work budget of a script or transaction, in steps of about 1 ns (see src/engine/costs.ts). One that
-   * exceeds it is rolled back. It covers what Redis executes in two seconds, and equals Redis' default for
-   * `busy-reply-threshold`, the setting that changes it.
+   * Default work budget of a script or transaction, in steps: deterministic CPU cost units of about 1 ns (see
+   * src/engine/costs.ts). One that exceeds it is rolled back. The `busy-reply-threshold` setting changes the
+   * budget, and has the same default (5 s) as in Redis. It covers what Redis executes in two seconds.
    */
   transactionWorkMax: 5_000_000_000,
   /** Minimum work budget of a transaction, however low `busy-reply-threshold` is set for scripts. */
   transactionWorkMin: 20_000_000,
   /**
-   * Maximum work of the writes and published messages of a script or transaction, whatever its time limit. It
-   * bounds the memory for new data, the undo log and pending notifications (see `heldWork`).
+   * Maximum work, in steps, of the writes and published messages of a script or transaction, whatever its
+   * time limit. It bounds the memory for new data, the undo log and pending notifications (see `heldWork` in
+   * src/engine/executor/work.ts).
    */
   transactionWriteWorkMax: 5_000_000_000,
   /** Maximum value of `busy-reply-threshold`. All other clients wait while a script runs. */
   scriptMsMax: 60_000,
-  /** Lowest time limit to which a burst of aborts reduces the following calls. Typical scripts need a tenth. */
+  /**
+   * When scripts exceed their time limit in quick succession, the limit for later calls is reduced, but not
+   * below this. A typical script needs a tenth of it.
+   */
   reducedScriptMsMin: 2,
   /** Work budget for the top-level code of a function library while it is loaded: 500 ms, as in Redis. */
   libraryLoadWorkMax: 500_000_000,
@@ -27,7 +31,10 @@ export const scriptLimits = {
    * million small tables, and keeps a script within Node.js' default heap.
    */
   scriptMemoryBytesMax: 805_306_368, // 768 MiB
-  /** Minimum size of the JavaScript heap that a node needs for scripts. Their memory is only an estimate. */
+  /**
+   * Minimum size of the JavaScript heap that a node needs for scripts. It is twice `scriptMemoryBytesMax`,
+   * because the memory usage of a script is only estimated.
+   */
   heapBytesMin: 1_610_612_736, // 1.5 GiB
   /** Maximum length of a string that a script can create. It equals the maximum size of a value. */
   scriptStringLengthMax: 67_108_864, // 64 MiB

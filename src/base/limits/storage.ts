@@ -13,8 +13,8 @@ export const storageLimits = {
 
   /**
    * Maximum element count and uncompressed size of a value in one DUMP or RESTORE. Such a value takes a few
-   * seconds. These and the next three limits are enforced while applying log entries, so a change needs a new
-   * engine version.
+   * seconds. All `dump…` limits are enforced while applying log entries, so a change needs a new engine
+   * version (the version of the rules for applying log entries).
    */
   dumpElementsMax: 20_000_000,
   dumpBytesMax: 268_435_456, // 256 MiB
@@ -24,8 +24,8 @@ export const storageLimits = {
    */
   dumpPayloadBytesMax: 524_288_000, // 500 MiB
   /**
-   * Maximum entries of a stream, or fields of a hash with field TTLs, in one DUMP or RESTORE. These are not
-   * restored in slices, so that many block all clients for 10 to 20 seconds.
+   * Maximum entries of a stream, or fields of a hash with field TTLs, in one DUMP or RESTORE. Such values are
+   * restored without yielding, so one of this size blocks all clients for 10 to 20 seconds.
    */
   dumpUnslicedElementsMax: 5_000_000,
   /**

@@ -40,8 +40,9 @@ export const writeLimits = {
    */
   waiterBytesMax: 1_048_576, // 1 MiB
   /**
-   * The newest blocked commands are held as objects instead of rows, up to this many keys in total and this size
-   * each. Writing all their rows at once takes a few milliseconds. No reply depends on these limits.
+   * The newest blocked commands are kept as JavaScript objects, and only later written as rows to the
+   * internal tables. These limit their total number of keys and the size of each command. Writing all their
+   * rows at once takes a few milliseconds. The limits do not affect any reply.
    */
   recentWaiterKeysMax: 1_024,
   recentWaiterBytesMax: 512,

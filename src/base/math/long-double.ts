@@ -122,9 +122,9 @@ function timesPowerOfTen(digits: bigint, tens: number): LongDouble | undefined {
 }
 
 /**
- * Rounds to a 64-bit mantissa. Returns undefined on overflow. `more` is the sticky bit: the exact magnitude
- * exceeds `mantissa` by less than one unit in the last place. If it is set, `mantissa` must have more than 64
- * bits.
+ * Rounds to a 64-bit mantissa. Returns undefined on overflow. `isInexact` is the sticky bit: the exact
+ * magnitude exceeds `mantissa` by less than one unit in the last place. If it is set, `mantissa` must have
+ * more than 64 bits.
  */
 function round(mantissa: bigint, exponent: number, isInexact: boolean): LongDouble | undefined {
   const negative = mantissa < 0n;

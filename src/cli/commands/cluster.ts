@@ -100,8 +100,8 @@ const pollIntervalMs = 200;
 const leaderMsMax = 1_000;
 const nodesMax = 9;
 /**
- * The highest base port. Earlier releases expect the peer port to be the client port + 10000, which must be a
- * valid port even for the ninth node.
+ * The highest base port. Earlier kvorum releases expect the peer port to be the client port + 10000, which
+ * must be a valid port even for the last of `nodesMax` nodes.
  */
 const basePortMax = 55_527;
 /** The optional services. Each node gets one port per service, counting up from the default port. */

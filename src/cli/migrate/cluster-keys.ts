@@ -62,7 +62,10 @@ export class ClusterKeys {
     return Number(await this.ask(db, ["DBSIZE"]));
   }
 
-  /** Returns the setting `etcd-database`. It is 0 for a release that lacks it. */
+  /**
+   * Returns the number of the database that the cluster's etcd API serves (the `etcd-database` setting), or 0
+   * if the server's release lacks that setting.
+   */
   async etcdDatabase(): Promise<number> {
     const info = await this.call(0, ["INFO", "server"]);
     return Number(/^etcd_database:(\d+)/m.exec(String(info))?.[1] ?? 0);

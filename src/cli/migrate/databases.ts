@@ -14,8 +14,8 @@ export function refusalToEmpty(): KvorumError {
 }
 
 /**
- * Returns the databases in which a key that a Redis source lacks is deleted by --delete and reported by --verify.
- * Like FLUSHALL, that excludes a database that is reserved for etcd clients.
+ * Returns the databases in which --delete removes, and --verify reports, the keys that a Redis source lacks.
+ * As with FLUSHALL, these are all databases except one that is reserved for etcd clients.
  */
 export async function mirroredDatabases(cluster: ClusterKeys): Promise<number[]> {
   const reserved = await cluster.etcdDatabase();

@@ -85,7 +85,8 @@ export class Fingerprint implements ValueSink {
             this.#words("consumer", name);
             for (const { id, deliveries } of pending) this.#words(id, Number(deliveries));
           }
-          // XPENDING does not show the order of release, so a stream that is read in pages has them by ID.
+          // Sort the entries released by XNACK by ID. A stream that is read in pages has them in that order,
+          // because XPENDING does not show the order in which they were released.
           for (const { id, deliveries } of group.released.toSorted((a, b) => a.id.compare(b.id)))
             this.#words("released", id, Number(deliveries));
         }

@@ -139,8 +139,8 @@ export function results(reply: Reply, commands: readonly Command<unknown>[]): un
 }
 
 /**
- * Recursively converts Buffers to strings. If any command in a transaction asks for bytes, all its replies
- * are decoded as bytes.
+ * Recursively converts Buffers to strings. This is needed in a transaction: if any of its commands asks for
+ * bytes, the whole EXEC reply is decoded as bytes.
  */
 function inText(reply: Reply): Reply {
   if (Buffer.isBuffer(reply)) return reply.toString();

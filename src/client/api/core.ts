@@ -281,7 +281,9 @@ export class ClientCore implements Coordinator, Listening {
     await this.#cluster.close();
   }
 
-  /** Closes the write session on the server, which would otherwise keep it until it expires. */
+  /**
+   * Closes the session that deduplicates retried writes. The server would otherwise keep it until it expires.
+   */
   async #closeSession(): Promise<void> {
     const id = this.#dispatcher.sessionId;
     const node = this.#cluster.leader;

@@ -66,7 +66,8 @@ export class ReplayStore implements KeySource {
     if (refusal !== "") return new ReplyError(refusal);
     const isStreamRestore =
       command.name === "restore" && isStreamDump(args.bytes, args.start[3]!, args.end[3]!);
-    // With the real clock, RESTORE would drop a stream whose expiration time has passed.
+    // A stream is restored with the real wall clock, so RESTORE would drop it if its expiry time has passed.
+    // Restore it without a TTL instead, and then set the expiry time.
     if (
       isStreamRestore &&
       args.text(2) !== "0" &&

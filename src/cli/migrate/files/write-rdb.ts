@@ -143,7 +143,7 @@ async function readLarge(
 
 class FileOfKeys {
   keys = 0;
-  /** Whether released stream entries were assigned to a consumer, because the server lacks XNACK. */
+  /** Whether stream entries released by XNACK were assigned to a consumer, because Valkey lacks XNACK. */
   hasAssignedReleased = false;
   readonly #server: ServerKind;
   readonly #out: DiskFile;
@@ -180,7 +180,10 @@ class FileOfKeys {
     }
   }
 
-  /** For Valkey, assigns released entries to a consumer. Their delivery time of 0 lets others claim them. */
+  /**
+   * For Valkey, assigns the pending entries that XNACK has released to a consumer with an empty name. Their
+   * delivery time of 0 lets other consumers claim them.
+   */
   readonly #adaptStream = (state: StreamState): StreamState => {
     if (this.#server === "redis") return state;
     const groups = state.groups.map((group) => {

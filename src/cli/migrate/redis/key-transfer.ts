@@ -278,7 +278,10 @@ function totalOf(databases: Databases): number {
   return [...databases.values()].reduce((sum, keys) => sum + keys, 0);
 }
 
-/** Whether a payload may hold the state of XADD IDMP. RESTORE would drop it without a report. */
+/**
+ * Whether a payload may hold a stream's idempotent IDs (XADD IDMP). The cluster's RESTORE would drop them
+ * silently, so such a payload is decoded here in order to report the loss.
+ */
 function mayHaveIdempotentIds(dump: Buffer): boolean {
   return isRecentDump(dump, 0, dump.length) && isStreamDump(dump, 0, dump.length);
 }

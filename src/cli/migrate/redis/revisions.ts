@@ -32,8 +32,8 @@ export async function raiseRevision(
  * describes the gap.
  */
 export async function checkRevision(cluster: ClusterKeys, sourceRevision: number): Promise<string> {
-  // Every etcd API reply starts with the revision. Unlike a range request, this one does not build a key
-  // index.
+  // Only the revision is needed, and every reply to the ETCD command starts with it. A range request would
+  // make the server build its ordered key index, which this request does not.
   const reply = await cluster.call(0, ["ETCD", "LEASETIMETOLIVE", ""]);
   if (reply instanceof ReplyError) return `the revision ${sourceRevision}: ${reply.message}`;
   const revision = readU48(reply as Buffer, 0);

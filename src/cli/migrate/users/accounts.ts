@@ -42,8 +42,7 @@ export function rolesIn(list: Reply): RulesByName {
 export const requirepass: readonly string[] = ["CONFIG", "GET", "requirepass"];
 
 /**
- * Whether the reply to the `requirepass` command shows a password. An error reply is treated as if one were
- * set.
+ * Whether the reply to CONFIG GET requirepass shows a password. An error reply is treated as if one were set.
  */
 export function hasRequirepass(reply: Reply): boolean {
   return reply instanceof ReplyError || String(replyFieldsOf(reply).requirepass ?? "") !== "";
