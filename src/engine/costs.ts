@@ -2,8 +2,9 @@
  * The cost of each operation in steps. A step is about one nanosecond, measured in a database larger than the CPU caches;
  * `npm run bench -- --only command-cost` compares the counts with real time. The Lua interpreter has its own costs.
  *
- * Step counts decide where a transaction or script is aborted, so they are part of the replicated behaviour: they depend only
- * on requests and values, never on a clock or a memory address, and changing one requires a new engine version.
+ * Step counts decide where a transaction or script is aborted, so they are part of the replicated behaviour:
+ * they depend only on requests and values, never on a clock or a memory address, and changing one requires a
+ * new engine version (the version of the rules for applying log entries, see version.ts).
  */
 
 export const stepsPerMs = 1_000_000;
@@ -70,12 +71,15 @@ export const stepsPerLookup = 400;
 export const stepsPerSearchedElement = 4;
 /** Steps to add, remove or move one element in a large hash or sorted set. */
 export const stepsPerChange = 1_000;
-/** Computing the XXH3 digest of a value: the fixed part, and each byte. */
+/** Steps to compute the XXH3 digest of a value: a fixed cost, plus `stepsPerDigestedByte` per byte. */
 export const stepsPerDigest = 1_000;
 export const stepsPerDigestedByte = 1;
-/** Moving a pending entry in the delivery order of its consumer group, for XNACK and XREADGROUP CLAIM. */
+/**
+ * Steps to move a pending entry in its consumer group's index by delivery time, for XNACK and XREADGROUP
+ * CLAIM.
+ */
 export const stepsPerOrderedDelivery = 8_000;
-/** Adding an older pending entry to that order. */
+/** Steps to add an already pending entry to its consumer group's index by delivery time. */
 export const stepsPerBackfilledEntry = 2_500;
 /** Steps per element that LREM removes, including the seek back to its position. */
 export const stepsPerListRemoval = 250;

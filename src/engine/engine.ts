@@ -10,7 +10,10 @@ import { introducedIn } from "./version.ts";
 export class Engine extends State {
   readonly executor: Executor = new Executor(this, commandTable);
 
-  /** Also serves the blocked commands that the new time has made ready, such as XREADGROUP CLAIM. */
+  /**
+   * Like `State.advance`, and then serves the blocked commands that have become ready by time `now`, such as
+   * XREADGROUP CLAIM.
+   */
   override advance(now: number, limit: number): number {
     const removed = super.advance(now, limit);
     if (this.waiters.hasReady && this.version >= introducedIn.productionSizes) this.executor.serveWaiters();

@@ -29,7 +29,10 @@ const originalLimits = {
   etcdResponseBytesMax: 134_217_728,
 };
 
-/** Limits of the same versions that no longer exist. The work limits and the size of a reply replaced them. */
+/**
+ * Limits of individual commands that apply only before `introducedIn.productionSizes`. General limits on CPU
+ * cost and reply size replaced them.
+ */
 const removedLimits = {
   /** Total bytes of the sources of BITOP. */
   bitopBytesMax: 33_554_432,
@@ -57,7 +60,10 @@ const removedLimits = {
   trimmedReferencesMax: 10_000,
 };
 
-/** The limits that depend on the engine version. `limits` documents each one and has its current value. */
+/**
+ * The limits that depend on the engine version (the version of the rules for applying log entries). `limits`
+ * documents each one and has its current value.
+ */
 export type ReplicatedLimits = Readonly<typeof originalLimits & typeof removedLimits>;
 
 const earlierLimits: ReplicatedLimits = { ...originalLimits, ...removedLimits };

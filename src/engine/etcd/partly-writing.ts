@@ -6,7 +6,8 @@ import type { State } from "../state/state.ts";
  * the databases that it changes, whose readers wait until it ends. `steps` must not throw.
  */
 export function* partlyWriting(state: State, databases: number, steps: Steps<unknown>): Steps {
-  // Leave the handler's first attempt, which is abandoned at its first yield and must change nothing.
+  // Yield before any change. `replyingInSlices` first tries a request without time slices, and at the first
+  // yield discards that attempt and starts again.
   yield;
   state.partlyWritten = databases;
   yield* steps;

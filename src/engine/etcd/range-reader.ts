@@ -11,8 +11,8 @@ import { compacted } from "./fault.ts";
 export class ReadOvertaken extends Error {}
 
 /**
- * Reads keys as of one revision, in time slices. If writes run between the slices, it continues in the
- * history.
+ * Reads keys as of one revision, in time slices. If writes run between the slices, it reads the remaining
+ * keys from the MVCC history.
  */
 export class RangeReader {
   readonly budget: Budget;

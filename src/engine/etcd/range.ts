@@ -34,8 +34,8 @@ export function keyRangeOf(key: Buffer, rangeEnd: Buffer | undefined): KeyRange 
 
 interface RangeOptions {
   /**
-   * Whether the read is outside any transaction. Only then may it use this member's cache of key counts per
-   * range (`state.listings`), and may a range with a limit end early if the response is full.
+   * Whether the read is outside any transaction. Only such a read may use this member's cache of key counts
+   * per range (`state.listings`), or return fewer keys than its limit because the response is full.
    */
   readonly isCommitted?: boolean;
   readonly spend?: Spend;
@@ -48,7 +48,7 @@ interface RangeOptions {
 /**
  * Writes fields 2 to 4 of etcd's RangeResponse. `revision` is the store's current one, which inside a
  * transaction includes its earlier writes. Throws EtcdFault if the requested revision is compacted or in the
- * future, and ReadOvertaken.
+ * future. Throws ReadOvertaken if keys change during the read and the history lacks their old versions.
  */
 export function writeRange(
   state: State,

@@ -59,7 +59,7 @@ export function withoutCommands(payload: Buffer): Buffer {
 
 /** Reads the commands of an entry one after the other. `args` is reused: copy what must outlive the next command. */
 export class BatchReader {
-  /** Cluster time of the entry. */
+  /** The entry's timestamp (cluster time), as Unix time in ms. */
   timeMs = 0;
   /** Session ID of the node that numbered the batch, or 0 if the batch is not numbered. */
   session = 0;

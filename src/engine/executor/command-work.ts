@@ -4,11 +4,13 @@ import type { Execution } from "./execution.ts";
 import { abortIfOutOfWork, isOutOfWork } from "./work.ts";
 
 /**
- * Returns the most steps that one command may use. Outside a transaction there is no rollback, so a handler
- * applies this limit before its first change, or stops at a point from which the client can continue.
+ * Returns the maximum steps (units of CPU cost, see costs.ts) that one command may use. Outside a transaction
+ * there is no rollback, so a handler applies this limit before its first change, or stops at a point from
+ * which the client can continue.
  */
 export function workMaxOf(x: Execution, isSliced: boolean = false): number {
-  // Earlier engine versions had no such limit, which matters wherever the result is replicated.
+  // Engine versions before 8 had no such limit. Writes and transactions must give the same result on every
+  // member, so they stay unlimited under those versions.
   if (!hasProductionSizes(x) && (x.command.isWrite || !x.maySlice)) return Number.POSITIVE_INFINITY;
   if (isSliced) return limits.slicedWorkMax;
   // A transaction or script may have been given more time.
@@ -16,7 +18,10 @@ export function workMaxOf(x: Execution, isSliced: boolean = false): number {
   return isBudgeted ? Math.max(x.workLeft, limits.atOnceWorkMax) : limits.atOnceWorkMax;
 }
 
-/** Whether the work limits and the size of a reply have replaced the limits of individual commands. */
+/**
+ * Whether the cluster's engine version (the rules for applying log entries) is at least 8. From then on,
+ * general limits on CPU cost and reply size replace the limits of individual commands (replicated-limits.ts).
+ */
 export function hasProductionSizes({ state }: Execution): boolean {
   return state.version >= introducedIn.productionSizes;
 }
@@ -47,8 +52,8 @@ function wouldTakeLonger({ command }: Execution, workMax: number): string {
 }
 
 /**
- * Whether a command that returns its result in batches, such as XREADGROUP, must end this batch because it is
- * out of time or its reply of `bytes` bytes is full.
+ * Whether a command that returns its result in batches, such as XREADGROUP, must end this batch because it
+ * has reached its work limit or its reply of `bytes` bytes is full.
  */
 export function isBatchFull(x: Execution, bytes: number): boolean {
   if (isOutOfWork(x)) return true;

@@ -24,7 +24,10 @@ export interface Execution {
   /** The selected database. */
   readonly keyspace: Keyspace;
   readonly db: number;
-  /** Cluster time of the log entry or the read, as Unix time in ms. */
+  /**
+   * Cluster time, as Unix time in ms: the timestamp of the log entry, or for a read, an estimate of the
+   * timestamp that an entry would get now.
+   */
   readonly now: number;
   /** Temporary buffer for reply items whose count must be written before them. Clear it before use. */
   readonly scratch: ReplyWriter;
@@ -45,8 +48,9 @@ export interface Execution {
    */
   work: number;
   /**
-   * Further steps of CPU time, which engine versions before 8 ignore. They count towards the time limit of a
-   * transaction or script when the command ends, but not towards the memory that it holds (`heldWork`).
+   * Additional steps of CPU cost, which engine versions (rules for applying log entries) before 8 ignore.
+   * They count towards the time limit of a transaction or script when the command ends, but not towards the
+   * memory that it holds (`heldWork`).
    */
   extraWork: number;
   /**
@@ -69,7 +73,10 @@ export interface NestedExecutor {
   readonly branch: Branch;
   /** Whether `command` is an engine command that the cluster's engine version supports. */
   has(command: Command): boolean;
-  /** Whether the current engine version defines the command, be it an engine command or a local one. */
+  /**
+   * Whether the current engine version defines the command. Unlike `has`, this includes commands that are
+   * handled outside the engine.
+   */
   isDefined(command: Command): boolean;
   /**
    * Executes the write or transaction that the running command, such as SESSION ID, wraps. Only the inner

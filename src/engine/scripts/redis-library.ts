@@ -66,7 +66,10 @@ function log(...args: Value[]): Value[] {
   return none;
 }
 
-/** Joins the words of a log line, up to its maximum length. All of them might not fit into one string. */
+/**
+ * Joins the words of a log line, up to its maximum length. Each word is truncated first, since together they
+ * could exceed V8's maximum string length.
+ */
 function lineOf(words: readonly (string | number)[]): string {
   const line = words.map((word) => String(word).slice(0, lineBytesMax)).join(" ");
   return line.slice(0, lineBytesMax);
@@ -108,8 +111,8 @@ const logLevels = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 
 type Api = Readonly<Record<string, Value>>;
 
 /**
- * Calls `make` for the legacy rules and for the current ones, with the members of the Lua `redis` table that
- * state their Redis version. Returns a function that selects the result.
+ * Calls `make` twice with the REDIS_VERSION fields of the Lua `redis` table: for the Lua rules of release
+ * 0.1.0, and for the current ones. Returns a function that selects the result for the given rules.
  */
 export function byRedisVersion<T>(make: (version: Api) => T): (rules: Rules) => T {
   const makeFor = (version: string): T =>

@@ -41,7 +41,10 @@ export class ScriptClient {
   callerOut: ReplyWriter = this.out;
   readonly args: Arguments = new Arguments();
   readonly #reader = new ReplyReader();
-  /** The errors of commands, which are not counted again if the script passes them on to its client. */
+  /**
+   * Errors of called commands. They are already in the error statistics, so they are not counted again if the
+   * script passes them on to its client.
+   */
   readonly #countedErrors = new WeakSet<Table>();
   #bytes: Buffer = Buffer.allocUnsafeSlow(retainedBytesMax);
 
@@ -117,8 +120,9 @@ export class ScriptClient {
   }
 
   /**
-   * The command or subcommand in `args`. A command of a later engine version is unknown, as it is to the
-   * members of earlier releases, because a script can store the error.
+   * The command or subcommand in `args`. A command that needs a later engine version (version.ts) is treated
+   * as unknown. Members on earlier releases do not know it, and all must return the same error, because a
+   * script can store it.
    */
   #find(): Command | undefined {
     const top = findCommand(this.args);
@@ -225,7 +229,10 @@ export class ScriptClient {
   }
 }
 
-/** Only a reply, such as that of DUMP, can give a script so long a string. */
+/**
+ * The error for an oversized argument. A script can get such a long string only from a reply, such as that of
+ * DUMP.
+ */
 const valueTooLong = `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
 const commandTooLong = `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
 
@@ -240,7 +247,10 @@ function lastKeyOf({ lastKey }: Command, { count }: Arguments): number {
   return lastKey < 0 ? count + lastKey : lastKey;
 }
 
-/** The arities of release 0.1.0 that have changed since. They decide which error a script gets, and it can store that. */
+/**
+ * The arities of release 0.1.0 that have changed since. A script can store the error that it gets, so old log
+ * entries must replay with the old arities.
+ */
 const legacyArities: ReadonlyMap<string, Pick<Command, "arity">> = new Map([
   ["backup|begin", { arity: 2 }],
   ["kvorum|join", { arity: -5 }],

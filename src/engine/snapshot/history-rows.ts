@@ -47,7 +47,8 @@ export function* loadHistoryRows({ history, keyspaces }: State, source: Tables):
     const prefixBytes = replacedKeyOf(db, changes.readValue(key)).length;
     if (keyspace === undefined || !replaced.seek(tables.replaced, rowKey.number(revision))) continue;
     if (!isVersion(replaced.readValue(previous))) refuseChunk(0, "a damaged row of the history");
-    // The rows do not mark removals. A change is one if the key did not exist before its next change, or now.
+    // The rows do not mark removals. A change removed its key if the key's next change has no previous
+    // version. Without a next change, it did so if the key does not exist now.
     replaced.next();
     const hasNext = replaced.isAt(tables.replaced) && replaced.readKey(row).beginsWith(rowKey, prefixBytes);
     const isRemoval = hasNext

@@ -36,7 +36,10 @@ import { RowsPart } from "./rows-part.ts";
 export class SnapshotImage {
   /** The store revision that this snapshot represents. */
   readonly revision: number;
-  /** Cluster time at the start of the snapshot, as Unix time in ms, or 0 if no entry had been applied. */
+  /**
+   * Cluster time (the timestamp of the last applied log entry) at the start of the snapshot, as Unix time in
+   * ms, or 0 if no entry had been applied.
+   */
   readonly now: number;
   /**
    * Whether the image is for the background check that all members have the same state. If so, starting

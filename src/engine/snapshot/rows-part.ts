@@ -9,13 +9,16 @@ import type { ChunkQueue } from "./chunk.ts";
 import { addHistoryRows } from "./history-rows.ts";
 import { journalChunks } from "./journal-chunk.ts";
 
-/** The part of an image that comes from the system tables and the history. */
+/** The part of a snapshot (`SnapshotImage`) that comes from the system tables and the history. */
 export class RowsPart {
   readonly #state: State;
   readonly #chunks: ChunkQueue;
   /** The changes that are not compacted, by database. */
   readonly #journals = new Map<number, JournalReader>();
-  /** For engine versions without the journal: the rows of the history, which precede those of all other tables. */
+  /**
+   * The history converted to table rows, for snapshot formats before `introducedIn.historyJournal`. These
+   * rows precede those of all other tables.
+   */
   #historyRows: Tables | undefined;
   /** Does the remaining work, and yields the cost of each step; undefined after the end. */
   #steps: Iterator<number, void> | undefined;

@@ -82,7 +82,10 @@ export class Databases {
     for (const keyspace of this.keyspaces) this.#empty(keyspace, false);
   }
 
-  /** Does background work in the next database (round robin), or, if that has none, in the last busy one. Returns whether there was any. */
+  /**
+   * Runs one maintenance step in the next database (round robin). If that database is idle, runs it in the
+   * one that last had work. Returns whether any work was done.
+   */
   maintain(): boolean {
     this.#lastChecked = (this.#lastChecked + 1) % limits.databases;
     if (!this.keyspaces[this.#lastChecked]!.maintain()) return this.keyspaces[this.#lastBusy]!.maintain();

@@ -3,7 +3,10 @@ import { removeExpiredFields } from "../structures/collections/field-expiry.ts";
 import { type ChangeNames, type Changes, defaultRemovalEvent, expiry } from "./changes.ts";
 import type { Leases } from "./leases.ts";
 
-/** Removes the keys, hash fields and leases that have expired by cluster time, in deadline order. */
+/**
+ * Removes the keys, hash fields and leases that have expired by cluster time (the timestamp of log entries),
+ * earliest first.
+ */
 export class Expiry {
   /** Number of expired keys removed since startup. */
   keys = 0;

@@ -45,8 +45,9 @@ export function walkedByDifference(counts: readonly number[]): number {
 }
 
 /**
- * Estimates the steps to read the sets in the records `handles`. `walked` is the index of the set whose members
- * are hashed again for each of the others, or -1 for a merge. There, each member passes through a heap of all sets.
+ * Estimates the steps (units of CPU cost, see costs.ts) to read the sets in the records `handles`. `walked`
+ * is the index of the set whose members are hashed and looked up in each of the others. It is -1 for a merge,
+ * in which each member passes through a heap with one entry per set.
  */
 export function stepsToCombine(
   { keyspace: { arena } }: Execution,

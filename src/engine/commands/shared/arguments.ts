@@ -13,8 +13,8 @@ export function readInteger(x: Execution, index: number): Int64 | undefined {
 }
 
 /**
- * Reads an argument as an integer of at least `least`. Otherwise replies with `error` and returns undefined.
- * Numbers beyond 2^53 lose precision, which is harmless since no collection is that large.
+ * Reads an argument as an integer of at least `minimum`. Otherwise replies with `error` and returns
+ * undefined. Numbers beyond 2^53 lose precision, which is harmless since no collection is that large.
  */
 export function readCount(x: Execution, index: number, minimum: number, error: string): number | undefined {
   const { args } = x;

@@ -64,8 +64,8 @@ export class ElementReply {
   /**
    * Fast path that copies `count` short elements straight from a pack (a compact collection or a tree leaf).
    * Returns false, and writes nothing, if they are not short or would exceed a limit. The slow path then
-   * finds the exact element that exceeds it: all members must stop at the same one, but their leaf boundaries
-   * differ.
+   * finds the exact element that exceeds it: all cluster members must stop at the same one, but their leaf
+   * boundaries differ.
    */
   #copyFromPack(pack: Pack, count: number): boolean {
     const end = pack.prefixBytes === 0 ? pack.afterShortTexts(pack.at, count) : 0;

@@ -17,9 +17,9 @@ import { readArgument } from "./arguments.ts";
 import { buildHash, buildSet, buildSortedSet, encodings } from "./stored-members.ts";
 
 /**
- * Whether the remaining elements of a command, at argument `first` and every `step` arguments after it, should
- * be merged into the collection. A handler adds elements one by one until this holds, which creates the key
- * and settles its encoding. A command that changes nothing never merges.
+ * Whether the remaining elements of a command, at argument `first` and every `step` arguments after it,
+ * should be merged into the collection. A handler adds elements one by one until this returns true. By then
+ * the key exists and has its final encoding. A command that changes nothing never merges.
  */
 export function shouldMerge(x: Execution, elements: Elements, first: number, step: number): boolean {
   return (
@@ -42,8 +42,9 @@ export function shouldRebuild(x: Execution, { isTree, count, bytes }: Elements, 
 }
 
 /**
- * A rebuild copies the stored elements. These are the most per change for which that is worthwhile. They decide
- * the counted work, so changing them requires a new engine version.
+ * A rebuild copies the stored elements. It pays off up to this many stored elements and bytes per change.
+ * Both values affect a command's estimated CPU cost, which must be equal on all cluster members, so changing
+ * them requires a new engine version (version.ts).
  */
 const copiedElementsPerChange = 3;
 const copiedBytesPerChange = 256;

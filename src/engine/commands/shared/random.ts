@@ -8,8 +8,8 @@ import { bulkBytes, refuseLength } from "./element-reply.ts";
 import { syntaxError } from "./errors.ts";
 
 /**
- * Returns a pseudo-random 32-bit number. It is derived from the cluster time and the counter `x.draws`, so
- * that a transaction gets the same numbers on every cluster member.
+ * Returns a pseudo-random 32-bit number. It is derived from the cluster time (the timestamp of the log entry
+ * or read) and the counter `x.draws`, so that a transaction gets the same numbers on every cluster member.
  */
 export function draw(x: Execution): number {
   x.draws = (x.draws + 1) | 0;

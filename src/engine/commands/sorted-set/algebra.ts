@@ -41,7 +41,10 @@ import { ScoredSet } from "./scored-set.ts";
 interface Operation {
   /** Estimates the work, as a number of member lookups, for input sets of the given sizes. */
   readonly elements: (counts: readonly number[]) => number;
-  /** Returns the index of the set whose members are looked up in the others, or -1. Omitted if there is never one. */
+  /**
+   * Returns the index of the set whose members are looked up in the others, or -1. Omitted for a union, which
+   * does no such lookups.
+   */
   readonly walked?: (counts: readonly number[]) => number;
   /** Computes the operation and collects its members in `task.result`. */
   readonly gather: (task: UnionTask, budget: Budget) => Gathering;

@@ -102,7 +102,8 @@ function take(x: Execution, taking: PopRequest): void {
     isolation: "write",
     collection: zset,
     elements,
-    // Only BZMPOP needs an estimate: the others run in slices, or stop with their transaction.
+    // Only BZMPOP needs a cost estimate up front. The other pops run in time slices, or are aborted with
+    // their transaction when it exceeds its work limit.
     work: x.command.name === "bzmpop" ? elements * stepsPerChange : 0,
     from: taking.isMax ? zset.count - elements : 0,
     event: taking.isMax ? "zpopmax" : "zpopmin",

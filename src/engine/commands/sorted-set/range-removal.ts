@@ -81,7 +81,10 @@ function itemAt(elements: Elements, rank: number): Item {
   return item;
 }
 
-/** Compares the current entry of a member index, whose value is `score`, with an element in sorted set order. */
+/**
+ * Compares the current entry of a member index with an element, by score and then by member. The second
+ * parameter is the entry's value, which holds its score.
+ */
 function compareEntry(leaf: Pack, { view, from }: Span, { high, low, key }: Item): number {
   const order = compareScores(view.getInt32(from, true), view.getInt32(from + 4, true), high, low);
   return order !== 0 ? order : leaf.compareKey(leaf.at, key);

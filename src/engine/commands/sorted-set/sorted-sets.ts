@@ -179,7 +179,7 @@ function zrem(x: Execution): void {
     if (zset.remove(readArgument(x, i, member))) removed++;
   }
   x.work += stepsOfChanges(removed);
-  // The cost of a change covers half of its search.
+  // Charge a search per member after the first. The cost of each removal above already covers half a search.
   x.extraWork += Math.max(args.count - 3 - (removed >>> 1), 0) * searchSteps;
   out.integer(removed);
 }

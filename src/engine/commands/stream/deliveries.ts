@@ -103,7 +103,10 @@ function xreadgroup(x: Execution): void {
   }
 }
 
-/** Returns the cluster time from which the CLAIM option finds an entry of the open group, or Infinity. */
+/**
+ * Returns the earliest cluster time (log entry timestamp) at which the CLAIM option can claim an entry of the
+ * open group, or Infinity.
+ */
 function nextClaim(x: Execution, { minIdle }: Readonly<ReadOptions>): number {
   return minIdle < 0 ? Number.POSITIVE_INFINITY : claimableAt(x, stream, group.number, minIdle);
 }

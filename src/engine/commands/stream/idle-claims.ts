@@ -19,10 +19,11 @@ const walk = new EntryWalk();
 const id = new StreamId();
 
 /**
- * Returns the earliest cluster time at which XREADGROUP CLAIM finds an entry that has been idle for `minIdle`
- * ms; Infinity if the group has no pending entry. As in Redis, deleted entries stay pending and are ignored.
- * While the group's delivery order is incomplete, the result is at most the next millisecond, so that a blocked
- * command continues the backfill.
+ * Returns the earliest cluster time (log entry timestamp) at which XREADGROUP CLAIM finds an entry that has
+ * been idle for `minIdle` ms; Infinity if the group has no pending entry. As in Redis, deleted entries stay
+ * pending and are ignored. While the group's delivery order (its index of pending entries by delivery time)
+ * is incomplete, the result is at most the next millisecond, so that a blocked command is retried and
+ * continues to build it.
  */
 export function claimableAt(x: Execution, stream: Stream, group: number, minIdle: number): number {
   const retryAt = completeOrder(x, stream, group) ? Number.POSITIVE_INFINITY : x.now + 1;
@@ -34,7 +35,8 @@ export function claimableAt(x: Execution, stream: Stream, group: number, minIdle
 
 /**
  * Adds the group's older pending entries to its delivery order, and returns whether that is complete. It uses
- * at most half of the available time, so that the command and its transaction can finish and keep the progress.
+ * at most half of the command's work limit, so that the command and its transaction can finish and keep the
+ * progress.
  */
 function completeOrder(x: Execution, stream: Stream, group: number): boolean {
   if (isBackfilled(stream, group)) return true;
@@ -91,7 +93,7 @@ function loadPending(x: Execution, stream: Stream, group: number, rank: number):
   return walk.find(stream, readIdInOrder(stream, rank, id)) && pending.find(stream, group, id);
 }
 
-/** The idle time of the loaded entry. As in Redis, a released entry has been idle since 1970. */
+/** The idle time of the loaded entry. As in Redis, an entry released by XNACK has been idle since 1970. */
 function idleOf({ now, state }: Execution): number {
   return pending.isReleased ? now + state.wallAheadMs : now - pending.deliveredAt;
 }

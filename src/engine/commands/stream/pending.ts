@@ -153,7 +153,7 @@ function readId(): StreamId {
   return id.read(key.view, key.from);
 }
 
-/** Writes the name of the consumer that owns a pending entry, or an empty string if it is released. */
+/** Writes the name of the consumer that owns a pending entry, or an empty string if XNACK has released it. */
 export function replyOwner(x: Execution, stream: Stream, entry: Pending): void {
   if (entry.isReleased) {
     x.out.bulkText("");

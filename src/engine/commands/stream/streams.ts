@@ -78,15 +78,19 @@ function chooseId({ out, now, state }: Execution): boolean {
 }
 
 /**
- * Returns how many lookups a trim with DELREF or ACKED may do. Each counts as at most two changes. A
- * transaction gets enough to exceed its budget, so that it is rolled back rather than left partly trimmed.
+ * Returns how many lookups a trim with DELREF or ACKED may do. Each costs at most `2 * stepsPerChange`. In a
+ * transaction, the number is high enough to exceed the work limit, so that the trim is rolled back rather
+ * than left incomplete.
  */
 function lookupsMaxOf(x: Execution): number {
   const lookups = workMaxOf(x) / (x.maySlice ? 2 * stepsPerChange : stepsPerChange);
   return Math.min(x.state.limits.trimmedReferencesMax, lookups);
 }
 
-/** Whether the trim is an exact one with DELREF or ACKED that no work budget would roll back if it stopped early. */
+/**
+ * Whether the trim's cost must be checked before it starts. This applies to an exact trim with DELREF or
+ * ACKED that runs without a transaction's work limit, since nothing would roll it back if it stopped halfway.
+ */
 function isCheckedFirst(x: Execution): boolean {
   if (trim.references === "keepref" || trim.isApproximate) return false;
   return hasProductionSizes(x) && (x.maySlice || !Number.isFinite(x.workLeft));

@@ -150,7 +150,10 @@ function store(x: Execution, handle: number, text: string, options: Options, dea
   } else if (options.persist !== undefined) clearDeadline(x, findKey(x, 1));
 }
 
-/** Finds the options, and validates the increment. Like all readers below, replies with an error and returns undefined on invalid input. */
+/**
+ * Finds the options, and validates the increment. Like the other `read…` functions below, replies with an
+ * error and returns undefined on invalid input.
+ */
 function readOptions(x: Execution): Options | undefined {
   const { args } = x;
   const options: Options = {};

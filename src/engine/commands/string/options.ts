@@ -21,7 +21,10 @@ export const IFREV = 1024;
 export const IFNE = 2048;
 export const IFDEQ = 4096;
 export const IFDNE = 8192;
-/** The conditions of Redis 8.4, which need `introducedIn.productionSizes`. */
+/**
+ * The conditions of Redis 8.4, which are rejected until the cluster has upgraded to
+ * `introducedIn.productionSizes`.
+ */
 const newConditions: number = IFNE | IFDEQ | IFDNE;
 /** The conditions that read the old value, which must therefore be a string. */
 export const valueConditions: number = IFEQ | newConditions;

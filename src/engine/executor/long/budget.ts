@@ -13,9 +13,9 @@ interface Counter {
 export type Steps<Result = void> = Generator<void, Result>;
 
 /**
- * Limits the work of one slice, in steps (costs.ts). Bytes count too, so a slice covers fewer elements when
- * they are long. Each method returns true when the caller should yield, and then resets the budget for the
- * next slice.
+ * Limits the work of one time slice (the part of a long command that runs before other commands get a turn),
+ * in steps (costs.ts). Bytes count too, so a slice covers fewer elements when they are long. Each method
+ * returns true when the caller should yield, and then resets the budget for the next slice.
  */
 export class Budget {
   readonly #counter: Counter;

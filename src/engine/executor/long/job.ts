@@ -4,7 +4,7 @@ import type { Execution, Handler } from "../execution.ts";
 import type { Budget, Steps } from "./budget.ts";
 
 /**
- * How a command that runs in slices is isolated from concurrent commands:
+ * How a command that runs in time slices is isolated from concurrent commands:
  *
  *     snapshot  a read that sees the trees as of its start. Writes copy the nodes that it may still need
  *     retry     a read that restarts, with longer slices, if one of its keys changes
@@ -32,7 +32,10 @@ interface BaseJob<Opened> {
   readonly elements: number;
   /** Total bytes of the visited elements. Not needed with `collection`, which the runner measures. */
   readonly bytes?: number;
-  /** Number of member lookups that the job performs. Engine versions before 8 limit them. */
+  /**
+   * Number of member lookups that the job performs. Only engine versions (rules for applying log entries)
+   * before 8 limit them.
+   */
   readonly lookups?: number;
   /** Estimated steps of the job. The runner rejects it without starting if they exceed the work limit. */
   readonly work?: number;

@@ -10,7 +10,7 @@ import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts"
 import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 
-/** Runs one slice of a job. Returns true after the last one. */
+/** Runs one time slice of a job; other commands execute between slices. Returns true after the last one. */
 type Advance = () => boolean;
 
 /** Sets `x.slice` to run a job with its isolation (job.ts). */

@@ -117,7 +117,7 @@ export class Eviction {
   }
 
   /**
-   * Samples keys and returns the best eviction candidates: at most `most` keys, which free about `bytes`
+   * Samples keys and returns the best eviction candidates: at most `maxKeys` keys, which free about `bytes`
    * together. If the result is empty, check `isExhausted`.
    */
   choose(bytes: number, maxKeys: number): Victims[] {

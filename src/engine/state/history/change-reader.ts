@@ -18,8 +18,8 @@ export interface KeyChange {
   /** Whether the history lacks the large value of `state`. The change must then not be delivered. */
   readonly isValueOmitted: boolean;
   /**
-   * Whether the large value of `previous` has been compacted. A value over `limits.historyValueBytesMax` does
-   * not count: it is always empty.
+   * Whether the large value of `previous` has been compacted. False for a value over
+   * `limits.historyValueBytesMax`, which is never saved and always reads as empty.
    */
   readonly isPreviousOmitted: boolean;
 }
@@ -67,14 +67,18 @@ export class ChangeReader {
     return this.#state.history.bytesOf(db);
   }
 
-  /** The revision that was the latest `ageMs` ago in cluster time; 0 if it is not known. */
+  /**
+   * The revision that was the latest `ageMs` ago in cluster time (log entry timestamps); 0 if it is not
+   * known.
+   */
   revisionBefore(ageMs: number): number {
     return this.#state.writeTimes.revisionAt(this.#state.now - ageMs);
   }
 
   /**
-   * The revision up to which large values must be compacted to free `bytes`. Returns 0 unless such values make
-   * up most of the database's history, and the engine version can compact them separately.
+   * The revision up to which large values must be compacted to free `bytes`. Returns 0 unless such values
+   * make up most of the database's history, and the cluster's engine version (version.ts) supports compacting
+   * them separately.
    */
   revisionOfLargeValues(db: number, bytes: number): number {
     const { history, version: engineVersion } = this.#state;

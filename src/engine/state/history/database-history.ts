@@ -153,8 +153,9 @@ export class DatabaseHistory {
   }
 
   /**
-   * Frees the changes before a revision. `limit` bounds the work, in removals. Returns whether it freed them
-   * all. Must not be called in a transaction.
+   * Frees the changes before a revision. `limit` bounds the work: freeing a removal counts as 1, and any
+   * other change as a fraction of that. Returns whether it freed them all. Must not be called in a
+   * transaction.
    */
   dropBefore(revision: number, limit: number): boolean {
     const { journal, removals } = this;

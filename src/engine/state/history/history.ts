@@ -47,7 +47,10 @@ export class History {
   readonly #firstKnown: number[] = Array.from({ length: limits.databases }, () => 0);
   /** A bit set of the databases that may still have compacted changes, for `removeCompacted`. */
   #hasCompacted = 0;
-  /** The number of recorded changes for which `maintain` has not yet freed compacted ones. */
+  /**
+   * The number of new changes that `maintain` has not yet accounted for. Each makes it free two more
+   * compacted ones.
+   */
   #backlog = 0;
   #bytesUntilGrowth = growthBytes;
   /** The bytes of values that the current log entry has saved, and the part of them that `undo` would remove. */
@@ -215,7 +218,8 @@ export class History {
 
   /**
    * Appends the version in a record to the journal. A value over `limits.historyValueBytesMax` is omitted.
-   * Earlier engine versions cannot mark it as omitted, and compact the history before this revision instead.
+   * Engine versions (rules for applying log entries) before 8 cannot mark it as omitted, and compact the
+   * history before this revision instead.
    */
   #save(keyspace: Keyspace, handle: number, isRemoval: boolean): void {
     const { arena, db } = keyspace;
@@ -235,7 +239,10 @@ export class History {
     this.#recorded(key.length + length);
   }
 
-  /** Whether a value is omitted once its log entry has saved too much. etcd clients need all of theirs. */
+  /**
+   * Whether the value in `before` may be omitted once the log entry has saved more than
+   * `limits.historyEntryBytesMax`. Small values and those of keys written through the etcd API are exempt.
+   */
   #mayOmit({ arena }: Keyspace, handle: number): boolean {
     const isLarge = before.value.length > smallValueBytesMax;
     return isLarge && this.#parts.version >= introducedIn.historyJournal && !isEtcdKey(arena, handle);
@@ -280,7 +287,10 @@ export class History {
     return journal.at(journal.positionOfShare(share)).revision;
   }
 
-  /** Frees a few compacted changes, and two more for each recent change, so that they go faster than new ones arrive. Returns whether more are left. */
+  /**
+   * Frees a few compacted changes, and two more for each recent change, so that they are freed faster than
+   * new ones arrive. Returns whether more are left.
+   */
   maintain(): boolean {
     const backlog = Math.min(this.#backlog, backlogPerStep);
     this.#backlog = this.#hasCompacted === 0 ? 0 : this.#backlog - backlog;
@@ -337,7 +347,10 @@ const clearedBytesMax = 16_777_216;
 const freedPerStep = 32;
 /** Limits the work of one `maintain` after a large write to about 5 ms. */
 const backlogPerStep = 2_000;
-/** Values up to this size are always saved, since they are at most some dozen times larger than a command. */
+/**
+ * Values up to this size are always saved, since each is at most a few dozen times larger than the command
+ * that replaces it.
+ */
 const smallValueBytesMax = 1_024;
 /** The growth in bytes after which the size limit is checked again. */
 const growthBytes = 65_536;

@@ -91,7 +91,10 @@ export class ChangeJournal extends JournalReader {
     copyRange(source, sourceView, valueFrom, valueFrom + valueBytes, bytes, view, previousAt + metadataBytes);
   }
 
-  /** Adds an entry of `entryBytes` bytes, of which its page stores `inlineBytes`. They end at the returned page's `end`. */
+  /**
+   * Adds an entry of `entryBytes` bytes, of which its page stores `inlineBytes`. Returns the page; the caller
+   * writes the entry to the `inlineBytes` before its `end`.
+   */
   #addEntry(revision: number, entryBytes: number, inlineBytes: number): JournalPage {
     let page = this.#last;
     if (page === undefined || page.end + inlineBytes + slotBytes * (page.count + 1) > pageBytes) {
