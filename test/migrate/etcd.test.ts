@@ -1,5 +1,6 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { limits } from "../../src/base/limits.ts";
 import { Front } from "../support/etcd/front.ts";
 import { etcd, startEtcd } from "../support/etcd/real-etcd.ts";
 import { freePort } from "../support/redis-server.ts";
@@ -73,6 +74,16 @@ test("the same import again writes only what differs, and keeps the order", etcd
   const orders = async (keys: EtcdKeys) =>
     (await keys.orders()).map((order) => order.filter((line) => line.endsWith(" 77")));
   deepEqual(await orders(ours), await orders(theirs));
+});
+
+test("a refused key is reported with the database of etcd clients", etcd, async () => {
+  await using source = await startEtcd();
+  await using target = await Front.start({ etcdDatabase: 15 });
+  await using theirs = await EtcdKeys.connect(source.port);
+  await theirs.put("k".repeat(limits.keyBytesMax + 1), "1");
+  const { code, stderr } = await importFrom(`etcd://127.0.0.1:${source.port}`, target.redis.port);
+  equal(code, 1);
+  match(stderr, /, 1 key: "k+" in database 15$/m);
 });
 
 test("a source that is not etcd is rejected with the reason", async () => {

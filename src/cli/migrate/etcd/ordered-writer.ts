@@ -90,7 +90,7 @@ export class OrderedWriter {
       const { step, value } = copy;
       if (!isLast(step)) continue;
       const problem = refused.get(copy);
-      if (problem !== undefined) this.#report.add(problem, 0, value.key);
+      if (problem !== undefined) this.#report.add(problem, this.#target.db, value.key);
       else if (written.has(copy)) this.#report.copied++;
       else this.#report.same++;
     }
