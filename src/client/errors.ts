@@ -113,3 +113,25 @@ const reasons: Readonly<Record<string, string>> = {
   ETIMEDOUT: "WHERE does not answer",
   ECONNRESET: "WHERE closed the connection at once",
 };
+
+/**
+ * Whether a server rejected a connection for a reason that a retry cannot fix, such as a wrong password.
+ */
+export function isPermanentRefusal({ code, message }: ConnectionError): boolean {
+  return (
+    code === "REFUSED" && !/^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|ERR max number of clients)/.test(message)
+  );
+}
+
+/** Whether an error is transient: a retry on another member, or later on the same one, may succeed. */
+export function isTransientError(error: unknown): boolean {
+  return transientCodes.has((error as KvClientError).code);
+}
+
+/**
+ * REFUSED is transient in a `KvClientError`, because `refusedError` gives a permanent refusal the code of the
+ * server's reply.
+ */
+const transientCodes: ReadonlySet<string> = new Set(
+  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
+);

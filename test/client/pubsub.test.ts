@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { KvClient, type KvClientError } from "../../src/client/index.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { LiveServer } from "../support/server/live-server.ts";
+import { until } from "../support/until.ts";
 
 test("a subscription to channels or patterns yields text or bytes until the loop exits", async () => {
   await using node = await LiveServer.start();
@@ -57,6 +58,22 @@ test("a subscription that the server refuses, and a loop that is too slow, fail 
     (reason: KvClientError) => reason,
   );
   assert.equal(error?.code, "BUSY");
+});
+
+test("a subscription retries while the server has reached maxclients, but not a wrong password", async () => {
+  await using node = await LiveServer.start({ requirepass: "secret" });
+  const addresses = `127.0.0.1:${node.port}`;
+  await using other = new KvClient({ addresses, password: "wrong" });
+  await assert.rejects(other.subscribe("news").ready, { code: "WRONGPASS" });
+
+  await using client = new KvClient({ addresses, password: "secret" });
+  await client.call("CONFIG", "SET", "maxclients", 1);
+  await using news = client.subscribe("news");
+  await Promise.race([news.ready, until(() => node.server.stats.rejectedClients >= 3)]);
+  await client.call("CONFIG", "SET", "maxclients", 100);
+  await news.ready;
+  assert.equal(await client.publish("news", "hello"), 1);
+  assert.deepEqual((await news.next()).value, { channel: "news", message: "hello" });
 });
 
 test("a loop that polls a cached value does not starve its invalidation", async () => {

@@ -2,11 +2,17 @@ import { stayAwake } from "../../platform/awake.ts";
 import { pause } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ClientCluster } from "../cluster/cluster.ts";
-import { type ClientNode, isTransient } from "../cluster/node.ts";
+import type { ClientNode } from "../cluster/node.ts";
 import type { ClientEnvironment, Connection } from "../connection/connection.ts";
 import type { Coordinator } from "../coordination/keys.ts";
 import { SharedWatches } from "../coordination/shared-watches.ts";
-import { answeredError, ConnectionError, KvClientError, refusedError } from "../errors.ts";
+import {
+  answeredError,
+  ConnectionError,
+  isPermanentRefusal,
+  KvClientError,
+  refusedError,
+} from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
 import { ask } from "../operations/ask.ts";
 import { Dispatcher } from "../operations/dispatcher.ts";
@@ -265,7 +271,7 @@ export class ClientCore implements Coordinator, Listening {
     const lane = node.lane(asConfigured);
     const error = await lane.open();
     this.#refuseIfClosed();
-    if (error?.code === "REFUSED" && !isTransient(error.message)) throw refusedError(error, false);
+    if (error !== undefined && isPermanentRefusal(error)) throw refusedError(error, false);
     if (error !== undefined) throw this.#unreachableError(error);
     const reply = await ask(lane, ["PING"]).catch(rethrown);
     if (reply instanceof ReplyError && reply.code === "NOAUTH") throw answeredError(reply, false);
@@ -343,7 +349,7 @@ export class ClientCore implements Coordinator, Listening {
 /** Rethrows a `ConnectionError` as the `KvClientError` that callers expect. */
 function rethrown(error: unknown): never {
   if (!(error instanceof ConnectionError)) throw error;
-  if (error.code === "REFUSED" && !isTransient(error.message)) throw refusedError(error, false);
+  if (isPermanentRefusal(error)) throw refusedError(error, false);
   throw new KvClientError(error.code, error.message, error.applied, { cause: error });
 }
 

@@ -3,7 +3,7 @@ import type { Reply } from "../../protocol/reply.ts";
 import { type ClientEnvironment, type Connection, dialled } from "../connection/connection.ts";
 import { Lane, type Open } from "../connection/lane.ts";
 import { ConnectionPool } from "../connection/pool.ts";
-import { ConnectionError } from "../errors.ts";
+import { ConnectionError, isPermanentRefusal } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { Breaker } from "../operations/breaker.ts";
 import type { Consistency } from "../options/consistency.ts";
@@ -231,15 +231,10 @@ export class ClientNode {
    */
   #failed(error: ConnectionError, nowMs: number): void {
     this.#failure = error;
-    if (error.code === "REFUSED" && !isTransient(error.message)) this.breaker.succeeded();
+    if (isPermanentRefusal(error)) this.breaker.succeeded();
     else this.breaker.failed(nowMs);
   }
 }
 
 /** The idle time after which a push connection is checked with PING. */
 const listenerTestMs = 1_000;
-
-/** Whether a server's rejection is transient, so that a retry may succeed soon. */
-export function isTransient(message: string): boolean {
-  return /^(?:LOADING|BUSY|CLUSTERDOWN|MASTERDOWN|ERR max number of clients)/.test(message);
-}

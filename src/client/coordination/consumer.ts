@@ -1,8 +1,8 @@
 import { pairs } from "../api/collection.ts";
 import { list } from "../api/commands.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
-import type { KvClientError } from "../errors.ts";
-import { type Coordinator, either } from "./keys.ts";
+import { isTransientError, type KvClientError } from "../errors.ts";
+import { type Coordinator, either, pauseAfter } from "./keys.ts";
 
 export interface ConsumeOptions {
   /**
@@ -77,11 +77,10 @@ export class Consumer<T> {
         const late = this.#client.monotonicMs() < this.#nextClaimMs ? [] : await this.#lateEntries();
         return late.length > 0 ? late : await this.#newEntries();
       } catch (error) {
-        const { code } = error as KvClientError;
         if (this.#signal.aborted) break;
-        if (code === "NOGROUP") this.#lacksGroup = true;
-        else if (!transientCodes.has(code)) throw error;
-        await this.#client.pause(Math.min(50 * 2 ** failures, 2_000), this.#signal);
+        if ((error as KvClientError).code === "NOGROUP") this.#lacksGroup = true;
+        else if (!isTransientError(error)) throw error;
+        await pauseAfter(this.#client, failures, this.#signal);
       }
     }
     return [];
@@ -147,7 +146,3 @@ return redis.call('XGROUP', 'DELCONSUMER', KEYS[1], ARGV[1], ARGV[2])`;
 /** The BLOCK timeout of each read. It bounds how long an unresponsive member goes unnoticed. */
 const blockMs = 5_000;
 const graceMs = 2_000;
-/** Transient error codes: a retry on another member, or later on the same one, may succeed. */
-const transientCodes: ReadonlySet<string> = new Set(
-  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
-);

@@ -1,5 +1,5 @@
-import { type Coordinator, either } from "./keys.ts";
-import { isTransientError } from "./shared-watches.ts";
+import { isTransientError } from "../errors.ts";
+import { type Coordinator, either, pauseAfter } from "./keys.ts";
 
 /**
  * Makes the database start recording its change history, which it does from its first watch onward. Call this
@@ -42,11 +42,6 @@ export async function awaitHistoryUnlessEnded(
     if (ended?.aborted !== true) throw error;
   });
   return ended?.aborted !== true;
-}
-
-/** Waits before retrying a watch, with exponential backoff. */
-export function pauseAfter(client: Coordinator, failures: number, signal: AbortSignal): Promise<void> {
-  return client.pause(Math.min(50 * 2 ** failures, 2_000), signal);
 }
 
 /**

@@ -131,3 +131,8 @@ export function identityOf({ key, keyBytes }: NamedKey): string {
 export function either(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
   return AbortSignal.any(signals.filter((signal) => signal !== undefined));
 }
+
+/** Waits before a retry, with exponential backoff. */
+export function pauseAfter(client: Coordinator, failures: number, signal: AbortSignal): Promise<void> {
+  return client.pause(Math.min(50 * 2 ** failures, 2_000), signal);
+}

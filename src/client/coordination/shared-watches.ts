@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
-import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
+import { answeredError, ConnectionError, isTransientError, KvClientError } from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
 import type { Listener, Listening } from "../pubsub/listening.ts";
@@ -239,15 +239,6 @@ class WatchLine implements Listener {
     this.#connection?.destroy(unused());
   }
 }
-
-/** Whether an error is transient: a retry on another member, or later on the same one, may succeed. */
-export function isTransientError(error: unknown): boolean {
-  return transientCodes.has((error as KvClientError).code);
-}
-
-const transientCodes: ReadonlySet<string> = new Set(
-  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
-);
 
 function unused(): ConnectionError {
   return new ConnectionError("CLOSED", "no watch uses the connection any more");

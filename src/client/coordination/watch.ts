@@ -1,8 +1,8 @@
 import { limits } from "../../base/limits.ts";
 import type { Bulk } from "../api/commands.ts";
 import type { As } from "../api/keyspace.ts";
-import type { KvClientError } from "../errors.ts";
-import { beginHistory, pauseAfter } from "./history.ts";
+import { isTransientError, type KvClientError } from "../errors.ts";
+import { beginHistory } from "./history.ts";
 import {
   type CollectionType,
   type Coordinator,
@@ -12,12 +12,13 @@ import {
   type KeyEntry,
   type NamedKey,
   namedKey,
+  pauseAfter,
   type Reading,
   readKeys,
   valueIn,
 } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
-import { isTransientError, type RawChange } from "./shared-watches.ts";
+import type { RawChange } from "./shared-watches.ts";
 
 export interface WatchOptions extends As {
   /**

@@ -4,10 +4,16 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { ClientCluster } from "../cluster/cluster.ts";
 import { Freshness } from "../cluster/freshness.ts";
-import { type ClientNode, isTransient } from "../cluster/node.ts";
+import type { ClientNode } from "../cluster/node.ts";
 import { Router } from "../cluster/route.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
-import { answeredError, type ConnectionError, KvClientError, refusedError } from "../errors.ts";
+import {
+  answeredError,
+  type ConnectionError,
+  isPermanentRefusal,
+  KvClientError,
+  refusedError,
+} from "../errors.ts";
 import { linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
 import { aborts } from "./aborts.ts";
@@ -146,7 +152,7 @@ export class Dispatcher implements Owner {
     this.#left(operation);
     if (operation.isOver) return;
     operation.lastError = new KvClientError(error.code, error.message, error.applied, { cause: error });
-    if (error.code === "REFUSED" && !isTransient(error.message)) {
+    if (isPermanentRefusal(error)) {
       operation.fail(refusedError(error, operation.isInDoubt));
       return;
     }

@@ -2,7 +2,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Connection } from "../connection/connection.ts";
-import { answeredError, ConnectionError, type KvClientError } from "../errors.ts";
+import { answeredError, ConnectionError, isTransientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 
 /** Receives the push messages of a dedicated connection. */
@@ -40,7 +40,7 @@ export async function keepListening(
         failures = 0;
       });
     } catch (error) {
-      if (!transientCodes.has((error as KvClientError).code)) throw error;
+      if (!isTransientError(error)) throw error;
     }
     listener.broken?.();
     await client.pause(Math.min(20 * 2 ** failures++, 1_000), signal);
@@ -95,8 +95,3 @@ export function subscribe(
     if (refusal !== undefined) reject(refusal);
   });
 }
-
-/** Transient error codes: a retry on another member, or later on the same one, may succeed. */
-const transientCodes: ReadonlySet<string> = new Set(
-  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
-);
