@@ -479,24 +479,6 @@ export class Tree {
   }
 }
 
-/** Copies a tree, possibly into another keyspace. Returns the root of the copy. */
-export function copyTree(from: Nodes, to: Nodes, shape: Shape, root: number, height: number): number {
-  const node = new Node();
-  from.open(node, root, height === 0 ? shape : innerShapes[shape.prefixBytes]);
-  const copy = to.allocate(node.size);
-  const target = new Node();
-  to.open(target, copy, shape);
-  node.bytes.copy(target.bytes, target.first, node.first, node.end);
-  target.end = target.first + node.end - node.first;
-  target.count = node.count;
-  target.writeHeader();
-  if (height === 0) return copy;
-  to.open(target, copy, innerShapes[shape.prefixBytes]);
-  for (; target.slot < target.count; target.forward())
-    target.setChild(copyTree(from, to, shape, target.child, height - 1), target.below);
-  return copy;
-}
-
 /** Returns the slot size for a node with `bytes` of items, plus an eighth for growth. */
 function withHeadroom(bytes: number): number {
   return nodeHeaderBytes + bytes + (bytes >> 3);

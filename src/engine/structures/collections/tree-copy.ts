@@ -3,9 +3,8 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { isTree, kindOf, savedTreeBytes, secondShapes, treeShapes } from "../../storage/trees/head.ts";
 import type { Shape } from "../../storage/trees/item.ts";
-import { Node } from "../../storage/trees/nodes.ts";
+import { Node, type Nodes } from "../../storage/trees/nodes.ts";
 import { innerShapes } from "../../storage/trees/separator.ts";
-import { copyTree } from "../../storage/trees/tree.ts";
 
 /** One tree of a collection. `at` is the offset of its height and root in the collection's header. */
 interface Root {
@@ -61,8 +60,7 @@ export class TreeCopy {
       this.#bytes = 0;
       yield;
     }
-    // With height 0 only this node is copied, and it still points to the old children.
-    const copy = copyTree(this.#from.nodes, this.#to.nodes, shape, handle, 0);
+    const copy = copyNode(this.#from.nodes, this.#to.nodes, shape, handle);
     const node = new Node();
     this.#to.nodes.open(node, copy, innerShapes[shape.prefixBytes]);
     this.#bytes += node.size;
@@ -70,6 +68,20 @@ export class TreeCopy {
       node.setChild(yield* this.#copy(node.child, height - 1, shape), node.below);
     return copy;
   }
+}
+
+/** Copies one node and returns the handle of the copy. An inner node still points to the old children. */
+function copyNode(from: Nodes, to: Nodes, shape: Shape, handle: number): number {
+  const node = new Node();
+  from.open(node, handle, shape);
+  const copy = to.allocate(node.size);
+  const target = new Node();
+  to.open(target, copy, shape);
+  node.bytes.copy(target.bytes, target.first, node.first, node.end);
+  target.end = target.first + node.end - node.first;
+  target.count = node.count;
+  target.writeHeader();
+  return copy;
 }
 
 /**
