@@ -8,7 +8,8 @@ import type { Saver } from "../storage/keys/saver.ts";
 import { modifiedOf, recordLength } from "../storage/memory/record.ts";
 import { isTree } from "../storage/trees/head.ts";
 import { TreeWalk } from "../structures/collections/load.ts";
-import { type Chunk, ChunkQueue, partKind } from "./chunk.ts";
+import { partKind } from "./chunk.ts";
+import { type Chunk, ChunkQueue } from "./chunk-queue.ts";
 import { RowsPart } from "./rows-part.ts";
 
 /**

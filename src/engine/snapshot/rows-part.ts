@@ -5,7 +5,7 @@ import { Rows, Tables, tables } from "../state/tables/tables.ts";
 import { Span } from "../storage/trees/item.ts";
 import type { Pack } from "../storage/trees/pack.ts";
 import { introducedIn } from "../version.ts";
-import type { ChunkQueue } from "./chunk.ts";
+import type { ChunkQueue } from "./chunk-queue.ts";
 import { addHistoryRows } from "./history-rows.ts";
 import { journalChunks } from "./journal-chunk.ts";
 

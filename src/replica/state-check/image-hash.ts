@@ -1,7 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Engine } from "../../engine/engine.ts";
 import {
-  type Chunk,
   elementsKind,
   elementsStart,
   recordEnd,
@@ -9,6 +8,7 @@ import {
   rowsKind,
   sessionsKind,
 } from "../../engine/snapshot/chunk.ts";
+import type { Chunk } from "../../engine/snapshot/chunk-queue.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { readSession } from "../../engine/state/sessions/session-chunk.ts";
 import { crc32 } from "../../platform/crc32.ts";
