@@ -3,7 +3,7 @@ import { limits } from "../base/limits.ts";
 import { type Clock, pause, type Timer } from "../platform/clock.ts";
 import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Random } from "../platform/random.ts";
-import { OutputPool } from "../protocol/reply-writer.ts";
+import { OutputPool } from "../protocol/output-pool.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { PortGuard } from "../server/access/port-guard.ts";
 import { topologyOf } from "../server/cluster/topology.ts";

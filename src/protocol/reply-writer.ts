@@ -2,6 +2,7 @@ import { limits } from "../base/limits.ts";
 import { copyBytes, copyRange, viewOf } from "../base/words.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Command } from "./commands/definition.ts";
+import { OutputPool } from "./output-pool.ts";
 import type { PushMessage } from "./push-message.ts";
 import { singleLine, writeBulks, writeNumber, writeText } from "./text-bytes.ts";
 
@@ -487,50 +488,6 @@ interface ReferencedBytes {
   readonly bytes: Buffer;
 }
 
-interface Output {
-  readonly buffer: Buffer;
-  readonly view: DataView;
-}
-
-function makeOutput(size: number): Output {
-  const buffer = Buffer.allocUnsafeSlow(size);
-  return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, size) };
-}
-
-/** Pool of reply buffers shared by all connections of a server, in power-of-two size classes. */
-export class OutputPool {
-  readonly #spares: readonly Output[][] = Array.from({ length: sizeCount }, () => []);
-  readonly #spareBytesMax: number;
-  #spareBytes = 0;
-
-  constructor(spareBytesMax: number) {
-    this.#spareBytesMax = spareBytesMax;
-  }
-
-  /** Returns a buffer of at least `bytes` bytes, from the pool if possible. */
-  take(bytes: number): Output {
-    const size = sizeFor(bytes);
-    const spare = this.#spares[size]?.pop();
-    if (spare === undefined) return makeOutput(size < sizeCount ? smallestBytes << size : bytes);
-    this.#spareBytes -= spare.buffer.length;
-    return spare;
-  }
-
-  give(output: Output): void {
-    const { length } = output.buffer;
-    const spares = this.#spares[sizeFor(length)];
-    // `length` is 0 if the writer never allocated a buffer.
-    if (length === 0 || spares === undefined || this.#spareBytes + length > this.#spareBytesMax) return;
-    this.#spareBytes += length;
-    spares.push(output);
-  }
-}
-
-/** Returns the smallest size class that holds `bytes` bytes: 0 for 2 KiB, 1 for 4 KiB, and so on. */
-function sizeFor(bytes: number): number {
-  return bytes <= smallestBytes ? 0 : 32 - Math.clz32((bytes - 1) >>> smallestBits);
-}
-
 /**
  * Maximum size of a push message that is copied; longer ones are referenced. One socket write costs about as
  * much as copying this many bytes.
@@ -538,13 +495,6 @@ function sizeFor(bytes: number): number {
 const copiedBytesMax = 16_384;
 /** Default buffer size, enough for the replies of most event loop iterations. */
 const defaultBufferBytes = 16_384;
-const smallestBits = 11;
-const smallestBytes: number = 1 << smallestBits;
-/**
- * Number of pooled size classes, up to 256 KiB. Replies are flushed at 128 KiB, but the last one may exceed
- * that.
- */
-const sizeCount = 8;
 /** Scratch space for the header that `enclose` inserts. */
 const header: Buffer = Buffer.alloc(32);
 const none: Buffer = Buffer.alloc(0);

@@ -9,7 +9,7 @@ import type { LoopWatch } from "../platform/process.ts";
 import type { Arguments } from "../protocol/arguments.ts";
 import type { Command } from "../protocol/commands/definition.ts";
 import { commands } from "../protocol/commands/table.ts";
-import { OutputPool } from "../protocol/reply-writer.ts";
+import { OutputPool } from "../protocol/output-pool.ts";
 import { PubSubHub } from "../pubsub/hub.ts";
 import { Tracking } from "../pubsub/tracking.ts";
 import type { Replica } from "../replica/contract.ts";

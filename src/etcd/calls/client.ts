@@ -2,7 +2,7 @@ import { ProtobufWriter } from "../../base/protobuf.ts";
 import type { Stream } from "../../platform/net/net.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandNamed } from "../../protocol/commands/table.ts";
-import type { OutputPool } from "../../protocol/reply-writer.ts";
+import type { OutputPool } from "../../protocol/output-pool.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
 import { type ReplyReceiver, RequestLane, type Store } from "./lane.ts";

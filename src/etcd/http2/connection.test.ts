@@ -4,7 +4,7 @@ import http2 from "node:http2";
 import net from "node:net";
 import { after, test } from "node:test";
 import { systemNet } from "../../platform/net/net-system.ts";
-import { OutputPool } from "../../protocol/reply-writer.ts";
+import { OutputPool } from "../../protocol/output-pool.ts";
 import { Http2Connection, type Http2Host } from "./connection.ts";
 import { preface } from "./frames.ts";
 import { HeaderBlock } from "./header-block.ts";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { StreamHandler as SocketHandler, Stream } from "../../platform/net/net.ts";
-import type { OutputPool } from "../../protocol/reply-writer.ts";
+import type { OutputPool } from "../../protocol/output-pool.ts";
 import { FrameError, type FrameHandler, FrameReader } from "./frame-reader.ts";
 import { errorCodes, flags, frameTypes, settingIds } from "./frames.ts";
 import { HeaderBlock } from "./header-block.ts";

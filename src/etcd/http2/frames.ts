@@ -1,4 +1,4 @@
-import type { OutputPool } from "../../protocol/reply-writer.ts";
+import type { OutputPool } from "../../protocol/output-pool.ts";
 
 /** The connection preface, which a client sends before its first frame. */
 export const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";

@@ -1,6 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Stream } from "../../platform/net/net.ts";
-import type { OutputPool } from "../../protocol/reply-writer.ts";
+import type { OutputPool } from "../../protocol/output-pool.ts";
 import { FrameWriter, frameTypes } from "./frames.ts";
 import { type Header, KnownFields } from "./known-fields.ts";
 import type { Http2Stream } from "./stream.ts";
