@@ -2,8 +2,9 @@ import { randomBytes } from "node:crypto";
 import { type Command, Option } from "commander";
 import { limits } from "../../base/limits.ts";
 import { openClient } from "../cluster/cluster-client.ts";
-import { ReportedError, UsageError } from "../failure.ts";
+import { ReportedError } from "../failure.ts";
 import { Load, type LoadOptions, type LoadResult, loadKinds } from "../load.ts";
+import { wholeNumberOf } from "../option-values.ts";
 import { write } from "../print/output.ts";
 import { progressBar } from "../print/progress.ts";
 import { Interruption } from "../shell/interruption.ts";
@@ -48,10 +49,10 @@ const operationMs = 30_000;
 async function bench(options: Options): Promise<void> {
   const load: LoadOptions = {
     kind: options.command as LoadOptions["kind"],
-    callers: number(options, "callers", 1, limits.benchCallersMax),
-    seconds: number(options, "seconds", 1, limits.benchSecondsMax),
-    valueBytes: number(options, "value-bytes", 0, limits.valueBytesMax),
-    keys: number(options, "keys", 1, limits.benchKeysMax),
+    callers: wholeNumberOf("--callers", options.callers, 1, limits.benchCallersMax),
+    seconds: wholeNumberOf("--seconds", options.seconds, 1, limits.benchSecondsMax),
+    valueBytes: wholeNumberOf("--value-bytes", options.valueBytes, 0, limits.valueBytesMax),
+    keys: wholeNumberOf("--keys", options.keys, 1, limits.benchKeysMax),
   };
   const client = await openClient(targetOf(options), { timeoutMs: operationMs });
   // A random prefix, so that two benchmarks can run at the same time.
@@ -97,13 +98,4 @@ function count(value: number): string {
 
 function ms(value: number): string {
   return `${value.toFixed(value < 10 ? 2 : value < 100 ? 1 : 0)} ms`;
-}
-
-function number(options: Options, flag: string, min: number, max: number): number {
-  const text = String(options[flag.replace(/-(.)/, (_, letter: string) => letter.toUpperCase())]);
-  const value = Number(text);
-  if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-  throw new UsageError(
-    `--${flag}: expected a whole number from ${min} to ${max}, got ${JSON.stringify(text)}`,
-  );
 }

@@ -12,6 +12,7 @@ import {
   readAuthority,
 } from "../certificates/certificate.ts";
 import { UsageError } from "../failure.ts";
+import { wholeNumberOf } from "../option-values.ts";
 import { write } from "../print/output.ts";
 
 interface CertOptions {
@@ -54,11 +55,7 @@ Examples:
 
 async function makeCertificates(directory: string, options: CertOptions): Promise<void> {
   const { host = defaultHosts, user = "default", days: written, renew } = options;
-  const days = Number(written);
-  if (!/^\d+$/.test(written) || days < 1 || days > limits.certificateDaysMax)
-    throw new UsageError(
-      `--days: expected a number from 1 to ${limits.certificateDaysMax}, got "${written}"`,
-    );
+  const days = wholeNumberOf("--days", written, 1, limits.certificateDaysMax);
   if (user === memberName)
     throw new UsageError(`--user: "${user}" is reserved for cluster members; choose another one`);
   if (!renew) await systemDisk.makeDirectory(directory);

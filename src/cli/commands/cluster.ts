@@ -18,8 +18,9 @@ import {
   planCluster,
 } from "../cluster/cluster-plan.ts";
 import { clusterStatus } from "../cluster/cluster-status.ts";
-import { exitCodes, ReportedError, UsageError } from "../failure.ts";
+import { exitCodes, ReportedError } from "../failure.ts";
 import { lossText } from "../logger.ts";
+import { wholeNumberOf } from "../option-values.ts";
 import { ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 import type { Target } from "../target.ts";
@@ -134,10 +135,7 @@ async function runCluster(options: ClusterOptions): Promise<void> {
 }
 
 function numberOf(flag: string, text: string | undefined, max: number): number | undefined {
-  if (text === undefined) return undefined;
-  const number = Number(text);
-  if (/^\d{1,5}$/.test(text) && number >= 1 && number <= max) return number;
-  throw new UsageError(`${flag}: expected a whole number from 1 to ${max}, got ${JSON.stringify(text)}`);
+  return text === undefined ? undefined : wholeNumberOf(flag, text, 1, max);
 }
 
 /** Checks the ports of all nodes first, so that one error is shown instead of one from each node. */
