@@ -1,6 +1,5 @@
 import { assert } from "../../src/base/assert.ts";
 import { stateHash } from "../../src/engine/snapshot/state-hash.ts";
-import { eviction } from "../../src/engine/state/changes.ts";
 import { introducedIn } from "../../src/engine/version.ts";
 import { DataDirectory } from "../../src/log/directory/data-directory.ts";
 import type { ClusterIdentity } from "../../src/log/directory/identity.ts";
@@ -272,7 +271,7 @@ export class NodeProcess {
   #limit(engine: ObservedEngine, options: CacheOptions): void {
     this.cache = new NodeCache(this.durable!.replica, engine, this.#platform.clock, options);
     engine.changes.listen((changes) => {
-      const evicted = changes.filter(({ db, event }) => db === 0 && event === eviction);
+      const evicted = changes.filter(({ db, event }) => db === 0 && event === "evicted");
       const keys = evicted.map(({ key }) => key!.toString("latin1"));
       if (keys.length > 0) this.#observer.evicted(this, evicted[0]!.revision, keys);
     });

@@ -1,3 +1,4 @@
+import { type Int64, parseInt64 } from "../base/int64.ts";
 import { limits } from "../base/limits.ts";
 import { copyBytes } from "../base/words.ts";
 import { readText } from "./text-bytes.ts";
@@ -104,6 +105,11 @@ export class Arguments {
   /** Returns an argument as a latin1 string. It allocates, so avoid it on hot paths. */
   text(index: number): string {
     return readText(this.bytes, this.start[index]!, this.end[index]!);
+  }
+
+  /** Parses an argument as a 64-bit integer. Returns undefined if it is not one. */
+  integer(index: number): Int64 | undefined {
+    return parseInt64(this.bytes, this.start[index]!, this.end[index]!);
   }
 
   /**

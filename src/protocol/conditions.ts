@@ -1,4 +1,4 @@
-import { type Int64, parseInt64 } from "../base/int64.ts";
+import type { Int64 } from "../base/int64.ts";
 import type { Arguments } from "./arguments.ts";
 
 /**
@@ -42,7 +42,7 @@ export function readConditions(args: Arguments): readonly Condition[] | string {
     if (allows === undefined)
       return `ERR syntax error: IF compares with ${[...comparisons.keys()].join(" ")}, not '${args.quoted(at + 2)}'`;
     const isInteger = attribute !== "value" && attribute !== "number";
-    const number = isInteger ? parseInt64(args.bytes, args.start[at + 3]!, args.end[at + 3]!) : 0;
+    const number = isInteger ? args.integer(at + 3) : 0;
     if (number === undefined) return "ERR value is not an integer or out of range";
     conditions.push({ key: at, attribute, allows, operand: at + 3, number });
   }

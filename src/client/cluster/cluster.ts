@@ -78,10 +78,6 @@ export class ClientCluster {
     this.#tickTimer = environment.clock.every(tickMs, () => this.#tick());
   }
 
-  get term(): number {
-    return this.#topology.view.term;
-  }
-
   /** The last known leader, or undefined if none is known. */
   get leader(): ClientNode | undefined {
     const { leader } = this.#topology.view;

@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import { Exhausted, spend } from "../../lua/budget.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
@@ -51,7 +50,7 @@ function ping({ out, args }: ScriptClient): void {
 /** Implements SELECT for the rest of the script. The calling client's database is not affected. */
 function select(client: ScriptClient): void {
   const { args, out } = client;
-  const db = parseInt64(args.bytes, args.start[1]!, args.end[1]!);
+  const db = args.integer(1);
   if (db === undefined) out.error("ERR value is not an integer or out of range");
   else if (db < 0 || db >= limits.databases) out.error("ERR DB index is out of range");
   else {

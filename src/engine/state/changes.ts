@@ -147,8 +147,6 @@ export class Changes {
   }
 }
 
-/** The event for a key that was removed because memory was full. */
-export const eviction = "evicted";
 /** The event for a key whose TTL or lease has expired. */
 export const expiry = "expired";
 /** The default event for a removed key. RENAME and MOVE use their own events. */

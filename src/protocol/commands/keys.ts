@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../base/int64.ts";
 import type { Arguments } from "../arguments.ts";
 import type { Command, KeyUse } from "./definition.ts";
 
@@ -155,7 +154,7 @@ function keyAfterLastKeyword(word: string, args: Arguments, at: number): number[
  */
 export function parseKeyCount(args: Arguments, at: number): number {
   if (at >= args.count) return 0;
-  const count = Number(parseInt64(args.bytes, args.start[at]!, args.end[at]!) ?? 0);
+  const count = Number(args.integer(at) ?? 0);
   return count > 0 && at + count < args.count ? count : 0;
 }
 

@@ -13,7 +13,7 @@ import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
-import { errorOf, integerAt, notAnInteger, textsFrom } from "./parsing.ts";
+import { errorOf, notAnInteger, textsFrom } from "./parsing.ts";
 
 /** ACL: manages the cluster's users and their permissions. */
 export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -268,7 +268,7 @@ function dryRun({ out, server }: ClientContext, args: Arguments): void {
 
 /** ACL GENPASS [bits] */
 function generatePassword({ out }: ClientContext, args: Arguments): void {
-  const bits = args.count === 2 ? 256 : integerAt(args, 2);
+  const bits = args.count === 2 ? 256 : args.integer(2);
   if (bits === undefined) out.error(notAnInteger);
   else if (bits <= 0 || bits > passwordBitsMax)
     out.error(
@@ -292,7 +292,7 @@ function log({ out, server }: ClientContext, args: Arguments): void {
     out.ok();
     return;
   }
-  const count = args.count === 2 ? 10 : integerAt(args, 2);
+  const count = args.count === 2 ? 10 : args.integer(2);
   if (count === undefined) {
     out.error(notAnInteger);
     return;

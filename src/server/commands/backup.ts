@@ -1,8 +1,9 @@
+import type { Int64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { isNotCurrent, takeBackup } from "../take-backup.ts";
-import { integerAt, notAnInteger, syntaxError } from "./parsing.ts";
+import { notAnInteger, syntaxError } from "./parsing.ts";
 
 /** BACKUP: `kvorum backup` reads a snapshot in chunks over the client port. */
 export const backupHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -58,7 +59,7 @@ function begin(connection: ClientContext, args: Arguments): void {
 /** BACKUP READ id offset length */
 function read(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
-  const [id, offset, length] = [2, 3, 4].map((i) => integerAt(args, i));
+  const [id, offset, length] = [2, 3, 4].map((i) => args.integer(i));
   const problem = readProblem(id, offset, length);
   const backup = problem === "" ? server.backups.find(connection, Number(id)) : undefined;
   if (backup === undefined) {
@@ -75,7 +76,7 @@ function read(connection: ClientContext, args: Arguments): void {
   });
 }
 
-function readProblem(...[id, offset, length]: readonly ReturnType<typeof integerAt>[]): string {
+function readProblem(...[id, offset, length]: readonly (Int64 | undefined)[]): string {
   if (id === undefined || offset === undefined || length === undefined) return notAnInteger;
   if (offset < 0 || offset > Number.MAX_SAFE_INTEGER) return "ERR offset is out of range";
   if (length < 1 || length > limits.backupReadBytesMax)
@@ -85,7 +86,7 @@ function readProblem(...[id, offset, length]: readonly ReturnType<typeof integer
 
 function end(connection: ClientContext, args: Arguments): void {
   const { out, server } = connection;
-  if (server.backups.find(connection, Number(integerAt(args, 2))) === undefined) {
+  if (server.backups.find(connection, Number(args.integer(2))) === undefined) {
     out.error(noSuchBackup);
     return;
   }

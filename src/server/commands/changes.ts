@@ -15,7 +15,7 @@ import {
 } from "../connection/key-watches.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
+import { notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** CHANGES long-polls for key changes. WATCHKEYS pushes them until UNWATCHKEYS. */
 export const changesHandlers: Readonly<Record<string, LocalHandler>> = { changes, watchkeys, unwatchkeys };
@@ -128,7 +128,7 @@ function watchRefusal({ out, state }: ClientContext): string {
 
 /** UNWATCHKEYS watch: returns 1, or 0 if there is no such watch. */
 function unwatchkeys({ out, state }: ClientContext, args: Arguments): void {
-  const id = integerAt(args, 1);
+  const id = args.integer(1);
   if (id === undefined) out.error(notAnInteger);
   else out.integer(state.keyWatches?.remove(Number(id)) === true ? 1 : 0);
 }
@@ -155,7 +155,7 @@ function parseWatchRequest(
   for (let at = parsedRange.next; at < args.count; at += 2) {
     const isTimeout = takesTimeout && args.is(at, "timeout");
     if (at + 1 === args.count || !(isTimeout || args.is(at, "since"))) return syntaxError;
-    const number = integerAt(args, at + 1);
+    const number = args.integer(at + 1);
     const problem = isTimeout ? timeoutProblem(args, at + 1) : "";
     if (problem !== "" || number === undefined || number < 0) return problem || notAnInteger;
     if (isTimeout) timeoutMs = Number(number);

@@ -6,7 +6,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { Blocked, type LockQueue, waitForLock } from "../../watches/wait.ts";
 import type { ClientContext, LocalHandler } from "../context.ts";
 import { longTimer } from "../long-timer.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
+import { notAnInteger, syntaxError, timeoutProblem } from "./parsing.ts";
 
 /** The only blocking subcommand of LOCK. The engine implements the others. */
 export const lockHandlers: Readonly<Record<string, LocalHandler>> = { "lock|acquire": acquire };
@@ -20,13 +20,13 @@ function acquire(client: ClientContext, args: Arguments): void {
     client.out.error(refusal);
     return;
   }
-  const timeoutMs = args.count === 4 ? 0 : Number(integerAt(args, 5));
+  const timeoutMs = args.count === 4 ? 0 : Number(args.integer(5));
   void block(client, args.copyOf(2), args.copyOf(3), timeoutMs);
 }
 
 function problemOf(args: Arguments): string {
   if (args.lengthOf(2) > limits.lockNameBytesMax) return wrongLockName;
-  if (integerAt(args, 3) === undefined) return notAnInteger;
+  if (args.integer(3) === undefined) return notAnInteger;
   if (args.count === 4) return "";
   return args.count === 6 && args.is(4, "timeout") ? timeoutProblem(args, 5) : syntaxError;
 }

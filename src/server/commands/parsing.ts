@@ -1,5 +1,4 @@
 import { KvorumError } from "../../base/errors.ts";
-import { type Int64, parseInt64 } from "../../base/int64.ts";
 import { limits } from "../../base/limits.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 
@@ -11,14 +10,9 @@ export function errorOf(failure: Error): string {
   return `${failure instanceof KvorumError ? failure.code : "ERR"} ${failure.message}`;
 }
 
-/** Parses an argument as a 64-bit integer; undefined if it is not one. */
-export function integerAt(args: Arguments, index: number): Int64 | undefined {
-  return parseInt64(args.bytes, args.start[index]!, args.end[index]!);
-}
-
 /** The database that an argument of SELECT names, or an error. */
 export function databaseAt(args: Arguments, index: number): number | string {
-  const database = integerAt(args, index);
+  const database = args.integer(index);
   if (database === undefined) return notAnInteger;
   if (database < -int32Max - 1 || database > int32Max) {
     return `ERR value is out of range, value must between ${-int32Max - 1} and ${int32Max}`;
@@ -31,7 +25,7 @@ const int32Max = 2 ** 31 - 1;
 
 /** Checks the timeout in ms of WAIT and other blocking commands. Returns an error, or "". */
 export function timeoutProblem(args: Arguments, index: number): string {
-  const timeout = integerAt(args, index);
+  const timeout = args.integer(index);
   if (timeout === undefined) return "ERR timeout is not an integer or out of range";
   return timeout < 0 ? "ERR timeout is negative" : "";
 }

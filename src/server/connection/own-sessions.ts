@@ -1,7 +1,6 @@
 import { encodeArguments } from "../../engine/executor/transaction.ts";
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { integerAt } from "../commands/parsing.ts";
 import type { ClientContext } from "../context.ts";
 
 /**
@@ -26,7 +25,7 @@ export function withSessionOwner(client: ClientContext, command: Command, args: 
  */
 export function refusalOfSession(client: ClientContext, command: Command, args: Arguments): string {
   const user = command.session === "names" ? restrictedUser(client) : undefined;
-  const id = user === undefined ? undefined : integerAt(args, 2);
+  const id = user === undefined ? undefined : args.integer(2);
   if (id === undefined) return "";
   const { store } = client.server.replica;
   const { users } = store;

@@ -5,7 +5,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { rejectSyntax } from "../shared/errors.ts";
+import { reject, rejectSyntax } from "../shared/errors.ts";
 import { findString, readString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { growValue } from "../shared/values.ts";
@@ -153,10 +153,7 @@ function readOperations(x: Execution): Operation[] | undefined {
     if (args.is(i, "overflow") && left >= 1) {
       i++;
       const named = overflows.find((name) => args.is(i, name));
-      if (named === undefined) {
-        x.out.error("ERR Invalid OVERFLOW type specified");
-        return undefined;
-      }
+      if (named === undefined) return reject(x, "ERR Invalid OVERFLOW type specified");
       overflow = named;
       continue;
     }

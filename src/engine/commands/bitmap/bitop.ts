@@ -7,7 +7,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { markRaw, valueLength, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { introducedIn } from "../../version.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readString } from "../shared/lookup.ts";
 import { putBytes, removeRecord } from "../shared/values.ts";
 
@@ -120,8 +120,7 @@ function readOperation(x: Execution): Operation | NewOperator | undefined {
   const name = x.state.version < introducedIn.productionSizes ? undefined : newOperatorOf(args);
   if (name !== undefined) {
     if (name === "one" || args.count > firstSource + 1) return name;
-    x.out.error(`ERR BITOP ${name.toUpperCase()} must be called with at least two source keys.`);
-    return undefined;
+    return reject(x, `ERR BITOP ${name.toUpperCase()} must be called with at least two source keys.`);
   }
   if (args.is(1, "and")) return and;
   if (args.is(1, "or")) return or;
@@ -147,6 +146,5 @@ function findSources(x: Execution): number[] | undefined {
     sources.push(handle);
   }
   if (bytes <= x.state.limits.bitopBytesMax) return sources;
-  x.out.error(`TOO_LARGE BITOP would join ${bytes} bytes, it may join ${x.state.limits.bitopBytesMax}`);
-  return undefined;
+  return reject(x, `TOO_LARGE BITOP would join ${bytes} bytes, it may join ${x.state.limits.bitopBytesMax}`);
 }

@@ -3,6 +3,7 @@ import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
+import { reject } from "../shared/errors.ts";
 import { findString, readString } from "../shared/lookup.ts";
 import { growValue } from "../shared/values.ts";
 
@@ -36,14 +37,13 @@ export function readBitOffset(x: Execution, index: number, limit: number, width 
   const number = parseInt64(bytes, countsFields ? first + 1 : first, end[index]!);
   const offset = number === undefined ? -1 : Number(number) * (countsFields ? width : 1);
   if (offset >= 0 && offset < limit) return offset;
-  x.out.error("ERR bit offset is not an integer or out of range");
-  return undefined;
+  return reject(x, "ERR bit offset is not an integer or out of range");
 }
 
 function setbit(x: Execution): void {
   const offset = readBitOffset(x, 2, writtenBitsMax(x));
   if (offset === undefined) return;
-  const bit = parseInt64(x.args.bytes, x.args.start[3]!, x.args.end[3]!);
+  const bit = x.args.integer(3);
   if (bit !== 0 && bit !== 1) {
     x.out.error("ERR bit is not an integer or out of range");
     return;

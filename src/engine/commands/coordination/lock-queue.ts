@@ -6,6 +6,7 @@ import { RowKey } from "../../state/tables/row-key.ts";
 import { Rows, tables } from "../../state/tables/tables.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
+import { reject } from "../shared/errors.ts";
 
 /** A lease in the queue of a lock. */
 export interface QueueEntry {
@@ -37,10 +38,7 @@ export function readQueue(x: Execution, name: Buffer): QueueEntry[] | undefined 
     const row = rows.readKey(found).copy();
     if (!row.subarray(0, prefix.length).equals(prefix)) break;
     x.work += stepsPerQueuedKey + row.length;
-    if (leased.length === limits.lockQueueLengthMax) {
-      x.out.error(queueIsFull);
-      return undefined;
-    }
+    if (leased.length === limits.lockQueueLengthMax) return reject(x, queueIsFull);
     leased.push({ key: row.subarray(1), lease: viewOf(rows.readValue(found).copy()).getBigInt64(0) });
   }
   // Looking up an expired key may delete its row from the table, so all rows are read before the first

@@ -17,7 +17,7 @@ import { kindNames } from "../../storage/trees/head.ts";
 import type { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, rejectSyntax } from "../shared/errors.ts";
 import { withOrderedIndex } from "../shared/key-order.ts";
 
 /** RANGE, which reads keys in byte order. */
@@ -144,12 +144,10 @@ function writeKey(
 }
 
 function readOptions(x: Execution): RangeOptions | undefined {
-  const { args, out } = x;
+  const { args } = x;
   const parsed = parseKeyRange(args, 1);
-  if (parsed === undefined) {
-    out.error("ERR syntax error: RANGE wants PREFIX prefix, or FROM key TO key");
-    return undefined;
-  }
+  if (parsed === undefined)
+    return reject(x, "ERR syntax error: RANGE wants PREFIX prefix, or FROM key TO key");
   const options: RangeOptions = {
     range: parsed.range,
     isReversed: false,
@@ -169,24 +167,14 @@ function readOptions(x: Execution): RangeOptions | undefined {
       const isLimit = args.is(i, "limit");
       const number = readInteger(x, ++i);
       if (number === undefined) return undefined;
-      if (number < 1) {
-        out.error(`ERR ${isLimit ? "LIMIT" : "AT"} must be at least 1`);
-        return undefined;
-      }
+      if (number < 1) return reject(x, `ERR ${isLimit ? "LIMIT" : "AT"} must be at least 1`);
       if (isLimit) options.limit = Number(number);
       else options.revision = Number(number);
-    } else {
-      out.error(syntaxError);
-      return undefined;
-    }
+    } else return rejectSyntax(x);
   }
-  if (options.withTotal && options.answer !== "full") {
-    out.error("ERR TOTAL goes with FULL: COUNT gives the number alone");
-    return undefined;
-  }
-  if (options.isReversed && options.revision !== 0) {
-    out.error("ERR REV and AT do not go together: earlier revisions are read forwards");
-    return undefined;
-  }
+  if (options.withTotal && options.answer !== "full")
+    return reject(x, "ERR TOTAL goes with FULL: COUNT gives the number alone");
+  if (options.isReversed && options.revision !== 0)
+    return reject(x, "ERR REV and AT do not go together: earlier revisions are read forwards");
   return options;
 }

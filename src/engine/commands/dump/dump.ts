@@ -21,7 +21,7 @@ import { absoluteDeadline } from "../../storage/keys/deadline.ts";
 import { kindOf, kinds, mayHaveFieldTtls } from "../../storage/trees/head.ts";
 import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { hasPassed } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
@@ -280,10 +280,7 @@ function refuse(x: Execution, text: string): false {
 function readDeadline(x: Execution): number | undefined {
   const time = readInteger(x, 2);
   if (time === undefined) return undefined;
-  if (time < 0) {
-    x.out.error("ERR Invalid TTL value, must be >= 0");
-    return undefined;
-  }
+  if (time < 0) return reject(x, "ERR Invalid TTL value, must be >= 0");
   if (time === 0) return 0;
   const endMs = Number(time) + (options.isAbsolute ? 0 : x.now);
   if (endMs > limits.deadlineMsMax) {

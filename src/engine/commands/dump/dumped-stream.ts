@@ -30,7 +30,7 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { readGroups } from "../../structures/streams/references.ts";
 import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { wrongType } from "../shared/errors.ts";
+import { noSuchKey, wrongType } from "../shared/errors.ts";
 import { checkElementBytes, tooLarge } from "./dumped-value.ts";
 import { GatheredEntries } from "./gathered-entries.ts";
 import { StreamSize } from "./stream-size.ts";
@@ -201,7 +201,7 @@ export function putStream(x: Execution, from: StreamValue, deadline: number): vo
  */
 export function continueStream(x: Execution, from: StreamValue): void {
   if (!stream.open(x, 1)) wrongType(x);
-  else if (!stream.exists) x.out.error("ERR no such key");
+  else if (!stream.exists) x.out.error(noSuchKey);
   else if (!startsAfter(from, stream.metadata.lastId))
     x.out.error("ERR the payload does not continue the stream: its ids are not behind the last one");
   else {

@@ -1,5 +1,6 @@
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { reject } from "../shared/errors.ts";
 import { readDouble } from "../sorted-set/sorted-sets.ts";
 import { latitudeMax, longitudeMax, type Point } from "./geohash.ts";
 
@@ -14,8 +15,7 @@ export function readPoint(x: Execution, first: number): Point | undefined {
   if (latitude === undefined) return undefined;
   if (Math.abs(longitude) <= longitudeMax && Math.abs(latitude) <= latitudeMax)
     return { longitude, latitude };
-  x.out.error(`ERR invalid longitude,latitude pair ${sixPlaces(longitude)},${sixPlaces(latitude)}`);
-  return undefined;
+  return reject(x, `ERR invalid longitude,latitude pair ${sixPlaces(longitude)},${sixPlaces(latitude)}`);
 }
 
 /** Formats a number with six decimal places, like `%f` in C. */

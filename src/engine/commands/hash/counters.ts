@@ -5,16 +5,10 @@ import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { Hash } from "../../structures/collections/hash.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
+import { notAFloat, reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
-import {
-  digits,
-  notAFloat,
-  readLongDouble,
-  sumOfFloats,
-  sumOfIntegers,
-  writeInteger,
-} from "../string/counters.ts";
+import { digits, readLongDouble, sumOfFloats, sumOfIntegers, writeInteger } from "../string/counters.ts";
 
 /** Commands that increment a number in a hash field. The field keeps its TTL. */
 export const hashCounterCommands: EngineCommands = {
@@ -71,6 +65,5 @@ function readStep(x: Execution): LongDouble | undefined {
   const { args } = x;
   const step = readLongDouble(x, args.bytes, args.start[3]!, args.end[3]!);
   if (step !== undefined && Number.isFinite(step.exponent)) return step;
-  x.out.error(step === undefined ? notAFloat : "ERR value is NaN or Infinity");
-  return undefined;
+  return reject(x, step === undefined ? notAFloat : "ERR value is NaN or Infinity");
 }

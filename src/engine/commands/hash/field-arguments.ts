@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { absoluteDeadline } from "../../storage/keys/deadline.ts";
@@ -62,8 +61,7 @@ export function readFields(x: Execution, index: number): number {
     out.error("ERR Mandatory argument FIELDS is missing or not at the right position");
     return 0;
   }
-  const fields =
-    number < args.count ? parseInt64(args.bytes, args.start[number]!, args.end[number]!) : undefined;
+  const fields = number < args.count ? args.integer(number) : undefined;
   if (fields === undefined || fields < 1) out.error("ERR Number of fields must be a positive integer");
   else if (fields !== args.count - number - 1) {
     out.error("ERR The `numfields` parameter must match the number of arguments");

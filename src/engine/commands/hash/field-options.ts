@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { conditionAt } from "../keys/expiry.ts";
 import { readFieldDeadline, unitAt } from "./field-arguments.ts";
@@ -94,7 +93,7 @@ function readFieldList(x: Execution, index: number, found: FieldOptions, syntax:
     return refuse(x, "ERR FIELDS requires at least numfields and one field argument");
   if (found.first > args.count)
     return refuse(x, `ERR wrong number of arguments for '${x.command.name}' command`);
-  const fields = parseInt64(args.bytes, args.start[index + 1]!, args.end[index + 1]!) ?? 0;
+  const fields = args.integer(index + 1) ?? 0;
   if (fields < 1 || fields >= 2 ** 31) return refuse(x, syntax.wrongNumber);
   found.end = found.first + Number(fields) * syntax.wordsPerField;
   return found.end > args.count ? refuse(x, "ERR wrong number of arguments") : found.end;

@@ -8,7 +8,7 @@ import { Hash, listpackBytesMax } from "../../structures/collections/hash.ts";
 import { absent, elsewhere, findInPlace, lengthInPlace } from "../../structures/collections/hash-in-place.ts";
 import { readArgument } from "../shared/arguments.ts";
 import { isTooLong } from "../shared/element-reply.ts";
-import { wrongType } from "../shared/errors.ts";
+import { wrongArity, wrongType } from "../shared/errors.ts";
 import { findKey, openToRead, openToWrite, readKey } from "../shared/lookup.ts";
 import { mergeFields, shouldMerge } from "../shared/merge-arguments.ts";
 import { replySpan } from "../shared/reply.ts";
@@ -67,7 +67,7 @@ function hmset(x: Execution): void {
 function setFields(x: Execution): number {
   const { count } = x.args;
   if (count % 2 === 1) {
-    x.out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    wrongArity(x);
     return -1;
   }
   const handle = findKey(x, 1);

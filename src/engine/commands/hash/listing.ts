@@ -12,7 +12,7 @@ import { isTooLong } from "../shared/element-reply.ts";
 import { scanElements } from "../shared/element-scan.ts";
 import { type Listing, listInSlices, writeKey, writeValue as writeValueOf } from "../shared/listing.ts";
 import { openToRead } from "../shared/lookup.ts";
-import { readCursor, readScanOptions } from "../shared/scan-options.ts";
+import { emptyScanOptions, readCursor, readScanOptions } from "../shared/scan-options.ts";
 
 const reads = { since: 4, allocates: "none", event: "none" } as const;
 
@@ -133,7 +133,7 @@ function hscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, hash)) return;
   // Redis validates the options only if the key exists.
-  const options = hash.count === 0 ? noOptions : readScanOptions(x, 3, "novalues");
+  const options = hash.count === 0 ? emptyScanOptions : readScanOptions(x, 3, "novalues");
   if (options === undefined) return;
   const { hasValues } = options;
   scanElements(x, hash.elements, cursor, options, (out) => {
@@ -143,5 +143,3 @@ function hscan(x: Execution): void {
     return hasValues ? 2 : 1;
   });
 }
-
-const noOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };

@@ -19,6 +19,7 @@ import {
   setRegister,
 } from "../../structures/hyperloglog/registers.ts";
 import { Sketch } from "../../structures/hyperloglog/sketch.ts";
+import { reject } from "../shared/errors.ts";
 import { findString, readString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { growValue } from "../shared/values.ts";
@@ -42,8 +43,7 @@ export function asSketch(x: Execution, handle: number | undefined): number | und
   const { arena } = x.keyspace;
   const start = valueStart(arena, handle);
   if (isSketch(bytesOf(arena, handle), start, start + valueLength(arena, handle))) return handle;
-  x.out.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
-  return undefined;
+  return reject(x, "WRONGTYPE Key is not a valid HyperLogLog string value.");
 }
 
 function pfadd(x: Execution): void {

@@ -1,5 +1,6 @@
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { syntaxError } from "../shared/errors.ts";
 
 export const settingCommands: EngineCommands = {
   "kvorum|settings": { run: storeSettings, since: 8, allocates: "request", event: "none" },
@@ -21,7 +22,7 @@ function storeSettings({ args, state, out }: Execution): void {
   for (let i = 2; isValid && i < args.count; i++) isValid = args.lengthOf(i) <= argumentBytesMax;
   const onlyIfNewer = args.is(2, "ifnewer");
   if (!isValid || !(onlyIfNewer || args.is(2, "always")) || !/^\d{1,15}$/.test(args.text(3))) {
-    out.error("ERR syntax error");
+    out.error(syntaxError);
     return;
   }
   const values = new Map<string, string>();

@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import { Arguments } from "../../../protocol/arguments.ts";
 import { commandOf } from "../../../protocol/commands/table.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -6,7 +5,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { endWaiter } from "../../state/waiters/replies.ts";
 import type { Wanted } from "../../state/waiters/waiters.ts";
 import { readCount } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, syntaxError } from "../shared/errors.ts";
 import { readLongDouble } from "../string/counters.ts";
 
 /**
@@ -84,13 +83,10 @@ export function waitFor(x: Execution, wanted: Wanted): void {
 export function readTimeout(x: Execution, index: number): number | undefined {
   const { args, out, now } = x;
   // Most clients send whole seconds, which need no long double arithmetic.
-  const whole = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const whole = args.integer(index);
   if (typeof whole === "number" && whole >= 0 && whole < 2 ** 31) return whole * 1000;
   const seconds = readLongDouble(x, args.bytes, args.start[index]!, args.end[index]!);
-  if (seconds === undefined) {
-    out.error("ERR timeout is not a float or out of range");
-    return undefined;
-  }
+  if (seconds === undefined) return reject(x, "ERR timeout is not a float or out of range");
   // The factor (1 - 2^-50) compensates for floating-point error: 0.07 s would otherwise round up to 71 ms.
   const ms = Math.ceil(Number(seconds.mantissa) * 1000 * 2 ** seconds.exponent * (1 - 2 ** -50));
   if (ms > longMax) out.error("ERR timeout is out of range");

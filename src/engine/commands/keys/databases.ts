@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { stepsPerChange, stepsPerElement, stepsPerFlush } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -13,7 +12,7 @@ import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
 import { readArgument, readDatabase, sameArguments } from "../shared/arguments.ts";
-import { databaseOutOfRange, sameObjects, syntaxError } from "../shared/errors.ts";
+import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { removeRecord } from "../shared/values.ts";
 import { copyRecord, leaseOf } from "./copy.ts";
@@ -149,11 +148,9 @@ function swapdb(x: Execution): void {
 }
 
 function readIndex(x: Execution, index: number, which: string): number | undefined {
-  const { args } = x;
-  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const value = x.args.integer(index);
   if (value !== undefined && value >= -(2 ** 31) && value < 2 ** 31) return Number(value);
-  x.out.error(`ERR invalid ${which} DB index`);
-  return undefined;
+  return reject(x, `ERR invalid ${which} DB index`);
 }
 
 function dbsize(x: Execution): void {

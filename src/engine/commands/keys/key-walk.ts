@@ -9,6 +9,7 @@ import { runJob } from "../../executor/long/runner.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
+import { reject } from "../shared/errors.ts";
 
 /**
  * Iterates over the keys of a database in bounded batches, and collects the matching ones as bulk strings.
@@ -120,8 +121,7 @@ export function readPattern(x: Execution, index: number): Glob | undefined {
   // left.
   const spareSteps = Math.min(spareGlobSteps, x.workLeft / stepsPerPatternStep);
   if (x.args.lengthOf(index) <= keyPatternBytesMax) return new Glob(x.args.copyOf(index), spareSteps);
-  x.out.error(`TOO_LARGE a pattern may have ${keyPatternBytesMax} bytes`);
-  return undefined;
+  return reject(x, `TOO_LARGE a pattern may have ${keyPatternBytesMax} bytes`);
 }
 
 export const patternTooCostly: string = `TOO_LARGE the pattern takes more than ${limits.globStepsMax} steps on one key`;

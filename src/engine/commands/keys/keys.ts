@@ -2,6 +2,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { kindNames, kindOf } from "../../storage/trees/head.ts";
 import { sameArguments } from "../shared/arguments.ts";
+import { noSuchKey } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { inspectKey } from "../shared/peek.ts";
 import { removeRecord } from "../shared/values.ts";
@@ -101,5 +102,3 @@ function renamenx(x: Execution): void {
 function moveName(x: Execution, source: number): void {
   renameRecord(x, source, 2);
 }
-
-const noSuchKey = "ERR no such key";

@@ -15,7 +15,7 @@ import { GatheredMembers } from "../set/gathered-members.ts";
 import { sumOf } from "../set/merged-sets.ts";
 import { readInteger } from "../shared/arguments.ts";
 import { bulkBytes } from "../shared/element-reply.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { rejectSyntax, wrongType } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { storeList } from "../shared/stored-members.ts";
@@ -286,10 +286,7 @@ function readOptions(x: Execution): SortOptions | undefined {
       options.by = new SortPatterns(args, [i]);
       options.isUnsorted = !options.by.readsKeys;
     } else if (args.is(i, "get") && left >= 1) gets.push(++i);
-    else {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    else return rejectSyntax(x);
   }
   return { ...options, gets: new SortPatterns(args, gets) };
 }

@@ -5,9 +5,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
-import { type End, move, popFirst, readEnd, readListPop } from "./push-pop.ts";
+import { type End, ends, move, popFirst, readEnd } from "./push-pop.ts";
 
 /** The blocking list commands. */
 export const listWaitCommands: EngineCommands = {
@@ -15,7 +16,7 @@ export const listWaitCommands: EngineCommands = {
   brpop: { ...popping("right"), since: 7, allocates: "elements", event: ["list", "rpop"] },
   blmpop: {
     run: blmpop,
-    serve: (x, key) => popFirst(x, { ...readListPop(x, 2)!, firstKey: key, endKey: key + 1 }),
+    serve: (x, key) => popFirst(x, { ...readMultiPop(x, 2, ends)!, firstKey: key, endKey: key + 1 }),
     giveBack: (key, [elements], args) => [
       args.is(3 + Number(args.text(2)), "left") ? "LPUSH" : "RPUSH",
       key,
@@ -66,10 +67,7 @@ function popping(end: End): Blocking & { run: Handler } {
  * and writes no reply, if the list is empty.
  */
 function popOne(x: Execution, key: number, end: End): boolean {
-  if (!list.open(x, key)) {
-    wrongType(x);
-    return true;
-  }
+  if (!openToWrite(x, list, key)) return true;
   if (list.count === 0) return false;
   const rank = end === "left" ? 0 : list.count - 1;
   x.out.array(2);
@@ -82,7 +80,7 @@ function popOne(x: Execution, key: number, end: End): boolean {
 
 /** BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]. */
 function blmpop(x: Execution): void {
-  const wanted = readListPop(x, 2);
+  const wanted = readMultiPop(x, 2, ends);
   const timeoutMs = wanted && readTimeout(x, 1);
   if (timeoutMs !== undefined && !popFirst(x, wanted!))
     waitFor(x, { ...wanted!, kind: kinds.list, timeoutMs });

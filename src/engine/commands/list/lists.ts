@@ -9,6 +9,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
+import { noSuchKey } from "../shared/errors.ts";
 import { countBetweenRanks, listInSlices, writeKey } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
@@ -125,7 +126,7 @@ function clampRange(): void {
 function lset(x: Execution): void {
   if (!openToWrite(x, list)) return;
   if (list.count === 0) {
-    x.out.error("ERR no such key");
+    x.out.error(noSuchKey);
     return;
   }
   const index = readInteger(x, 2);

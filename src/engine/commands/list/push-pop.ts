@@ -8,8 +8,9 @@ import { Span } from "../../storage/trees/item.ts";
 import { List } from "../../structures/collections/list.ts";
 import { readArgument, readCount, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
-import { rejectSyntax, wrongType } from "../shared/errors.ts";
+import { rejectSyntax, wrongArity } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
+import { type MultiPop, readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
 import { removeElements } from "../sorted-set/range-removal.ts";
 
@@ -32,6 +33,7 @@ export const listEndCommands: EngineCommands = {
 };
 
 export type End = "left" | "right";
+export const ends: readonly End[] = ["left", "right"];
 
 const list = new List();
 /** The destination list of LMOVE. */
@@ -56,7 +58,7 @@ function push(x: Execution, end: End, creates: boolean): void {
 function pop(x: Execution, end: End): void {
   const { args, out } = x;
   if (args.count > 3) {
-    out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    wrongArity(x);
     return;
   }
   const isOne = args.count === 2;
@@ -122,54 +124,17 @@ function* replyAndRemove(
 }
 
 function lmpop(x: Execution): void {
-  const wanted = readListPop(x, 1);
+  const wanted = readMultiPop(x, 1, ends);
   if (wanted !== undefined && !popFirst(x, wanted)) x.out.nullArray();
-}
-
-/** The parsed arguments of LMPOP and BLMPOP. The keys are the arguments [firstKey, endKey). */
-export interface ListPop {
-  readonly firstKey: number;
-  readonly endKey: number;
-  readonly end: End;
-  readonly most: number;
-}
-
-/**
- * Reads the arguments of LMPOP, with numkeys at index `at`. Replies with an error and returns undefined if
- * they are invalid.
- */
-export function readListPop(x: Execution, at: number): ListPop | undefined {
-  const keys = readCount(x, at, 1, "ERR numkeys should be greater than 0");
-  if (keys === undefined) return undefined;
-  const firstKey = at + 1;
-  const endKey = firstKey + keys;
-  const end = endKey < x.args.count ? readEnd(x, endKey) : rejectSyntax(x);
-  const most = end && readCountOption(x, endKey + 1);
-  return most === undefined || end === undefined ? undefined : { firstKey, endKey, end, most };
-}
-
-/**
- * Parses the optional COUNT of LMPOP (default 1). Replies with an error and returns undefined on invalid
- * input.
- */
-function readCountOption(x: Execution, at: number): number | undefined {
-  const { args } = x;
-  if (at === args.count) return 1;
-  if (at + 1 === args.count || !args.is(at, "count")) return rejectSyntax(x);
-  const most = readCount(x, at + 1, 1, "ERR count should be greater than 0");
-  return most === undefined || at + 2 === args.count ? most : rejectSyntax(x);
 }
 
 /**
  * Pops elements from the first non-empty list, and replies with its key and the elements. Returns false, and
  * writes no reply, if all lists are empty.
  */
-export function popFirst(x: Execution, { firstKey, endKey, end, most }: ListPop): boolean {
+export function popFirst(x: Execution, { firstKey, endKey, end, most }: MultiPop<End>): boolean {
   for (let key = firstKey; key < endKey; key++) {
-    if (!list.open(x, key)) {
-      wrongType(x);
-      return true;
-    }
+    if (!openToWrite(x, list, key)) return true;
     if (list.count === 0) continue;
     take(x, end, cappedPopCount(x, most), key);
     return true;
@@ -200,10 +165,7 @@ export function readEnd(x: Execution, index: number): End | undefined {
 export function move(x: Execution, from: End, to: End): boolean {
   if (!openToWrite(x, list)) return true;
   if (list.count === 0) return false;
-  if (!target.open(x, 2)) {
-    wrongType(x);
-    return true;
-  }
+  if (!openToWrite(x, target, 2)) return true;
   list.readAt(rankAt(from), element);
   x.work += element.length;
   const isSame = sameArguments(x, 1, 2);

@@ -6,6 +6,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { nameAt, nameOfScript, type Program, scriptPrograms } from "../../scripts/programs.ts";
 import { rulesOf } from "../../scripts/rules.ts";
 import { runScript } from "../../scripts/run-script.ts";
+import { reject } from "../shared/errors.ts";
 import { readKeyCount } from "../shared/key-count.ts";
 
 const runsScript = { since: 7, allocates: "script", event: "none", isTransaction: true } as const;
@@ -96,10 +97,8 @@ export function chargeCompilation(
  * Compiles a script, or finds it in the cache. Replies with an error and returns undefined if it is invalid.
  */
 function compile(x: Execution, name: string, text: string): Program | undefined {
-  if (text.length > x.state.limits.scriptBytesMax) {
-    x.out.error(`TOO_LARGE a script may have ${x.state.limits.scriptBytesMax} bytes`);
-    return undefined;
-  }
+  if (text.length > x.state.limits.scriptBytesMax)
+    return reject(x, `TOO_LARGE a script may have ${x.state.limits.scriptBytesMax} bytes`);
   const rules = rulesOf(x.state);
   let codeLength = 0;
   try {
@@ -116,8 +115,7 @@ function compile(x: Execution, name: string, text: string): Program | undefined 
     if (!rules.isLegacy)
       x.work += (stepsPerCompiledByte / 2) * text.length + stepsPerGeneratedByte * codeLength;
     const isShebang = !String(error.value).startsWith("user_script:");
-    x.out.error(`ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
-    return undefined;
+    return reject(x, `ERR ${isShebang ? "" : "Error compiling script (new function): "}${error.value}`);
   }
 }
 

@@ -9,9 +9,9 @@ import { Span } from "../../storage/trees/item.ts";
 import type { HashMerge } from "../../structures/collections/hash-merge.ts";
 import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readCount } from "../shared/arguments.ts";
-import { refusesCombinedKeys } from "../shared/combined-keys.ts";
+import { readLimit, refusesCombinedKeys } from "../shared/combined-keys.ts";
 import { bulkBytes, tooLong } from "../shared/element-reply.ts";
-import { rejectSyntax, wrongType } from "../shared/errors.ts";
+import { wrongType } from "../shared/errors.ts";
 import { replySpan } from "../shared/reply.ts";
 import { storeSet } from "../shared/stored-members.ts";
 import { MemberTable } from "./member-table.ts";
@@ -244,22 +244,6 @@ function sintercard(x: Execution): void {
     own.out.integer(found);
     return [];
   });
-}
-
-/**
- * Reads `[LIMIT limit]` and returns the limit, or infinity if it is 0 or omitted. Replies with an error and
- * returns undefined on invalid input.
- */
-function readLimit(x: Execution, first: number): number | undefined {
-  const { args } = x;
-  let limitValue = 0;
-  for (let i = first; i < args.count; i += 2) {
-    if (i + 1 === args.count || !args.is(i, "limit")) return rejectSyntax(x);
-    const given = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
-    if (given === undefined) return undefined;
-    limitValue = given;
-  }
-  return limitValue === 0 ? Number.POSITIVE_INFINITY : limitValue;
 }
 
 /**

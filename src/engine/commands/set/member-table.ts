@@ -26,11 +26,6 @@ export class MemberTable extends GatheredMembers {
     return this.#slots[slot]! - 1;
   }
 
-  /** Whether a member was added by `addNew`. */
-  has(member: Span, hash: number): boolean {
-    return this.count > 0 && this.#slots[this.#slotOf(member, hash)] !== 0;
-  }
-
   /** Returns the slot that holds a member, or the free slot where it would be inserted. */
   #slotOf(member: Span, hash: number): number {
     const mask = this.#slots.length - 1;

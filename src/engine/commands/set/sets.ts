@@ -8,7 +8,6 @@ import { MemberSet } from "../../structures/collections/member-set.ts";
 import { readArgument, sameArguments } from "../shared/arguments.ts";
 import { ElementReply } from "../shared/element-reply.ts";
 import { scanElements } from "../shared/element-scan.ts";
-import { wrongType } from "../shared/errors.ts";
 import { listInSlices, writeKey } from "../shared/listing.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { mergeMembers, shouldMerge } from "../shared/merge-arguments.ts";
@@ -87,10 +86,7 @@ function smove(x: Execution): void {
     x.out.integer(0);
     return;
   }
-  if (!target.open(x, 2)) {
-    wrongType(x);
-    return;
-  }
+  if (!openToWrite(x, target, 2)) return;
   const isMember = set.has(readArgument(x, 3, member));
   x.out.integer(isMember ? 1 : 0);
   if (!isMember || sameArguments(x, 1, 2)) return;

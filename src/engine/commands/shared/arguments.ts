@@ -1,13 +1,12 @@
-import { type Int64, parseInt64 } from "../../../base/int64.ts";
+import type { Int64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Span } from "../../storage/trees/item.ts";
-import { databaseOutOfRange, notAnInteger } from "./errors.ts";
+import { databaseOutOfRange, notAnInteger, reject } from "./errors.ts";
 
 /** Reads an argument as an integer. Replies with an error and returns undefined on invalid input. */
 export function readInteger(x: Execution, index: number): Int64 | undefined {
-  const { args } = x;
-  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const value = x.args.integer(index);
   if (value === undefined) x.out.error(notAnInteger);
   return value;
 }
@@ -17,11 +16,9 @@ export function readInteger(x: Execution, index: number): Int64 | undefined {
  * undefined. Numbers beyond 2^53 lose precision, which is harmless since no collection is that large.
  */
 export function readCount(x: Execution, index: number, minimum: number, error: string): number | undefined {
-  const { args } = x;
-  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const value = x.args.integer(index);
   if (value !== undefined && value >= minimum) return Number(value);
-  x.out.error(error);
-  return undefined;
+  return reject(x, error);
 }
 
 /**
@@ -31,10 +28,8 @@ export function readCount(x: Execution, index: number, minimum: number, error: s
 export function readDatabase(x: Execution, index: number): Keyspace | undefined {
   const number = readInteger(x, index);
   if (number === undefined) return undefined;
-  if (number < -(2 ** 31) || number >= 2 ** 31) {
-    x.out.error("ERR value is out of range, value must between -2147483648 and 2147483647");
-    return undefined;
-  }
+  if (number < -(2 ** 31) || number >= 2 ** 31)
+    return reject(x, "ERR value is out of range, value must between -2147483648 and 2147483647");
   const keyspace = x.state.keyspaces[Number(number)];
   if (keyspace === undefined) x.out.error(databaseOutOfRange);
   return keyspace;

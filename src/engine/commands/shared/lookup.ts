@@ -64,11 +64,11 @@ export function openToReadStream(x: Execution, stream: Stream, key: number = 1):
 }
 
 /**
- * Opens the collection of the first key. If the key holds another type, replies with an error and returns
- * false.
+ * Opens the collection named by the argument at index `key`. If the key holds another type, replies with an
+ * error and returns false.
  */
-export function openToWrite(x: Execution, collection: Pick<Collection, "open">): boolean {
-  const isOpen = collection.open(x, 1);
+export function openToWrite(x: Execution, collection: Pick<Collection, "open">, key: number = 1): boolean {
+  const isOpen = collection.open(x, key);
   if (!isOpen) wrongType(x);
   return isOpen;
 }

@@ -62,9 +62,10 @@ export function readScanOptions(
       found.kind = kindNames.indexOf(args.text(++i).toLowerCase());
     } else if (own === "novalues" && args.is(i, "novalues")) {
       found.hasValues = false;
-    } else {
-      return rejectSyntax(x);
-    }
+    } else return rejectSyntax(x);
   }
   return found;
 }
+
+/** The options for scanning a key that does not exist. As in Redis, the given options are then not checked. */
+export const emptyScanOptions: ScanOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };

@@ -1,9 +1,9 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
-import { readCount, readInteger } from "../shared/arguments.ts";
+import { readInteger } from "../shared/arguments.ts";
 import { refusesCombinedKeys } from "../shared/combined-keys.ts";
-import { syntaxError, wrongType } from "../shared/errors.ts";
+import { reject, rejectSyntax, wrongType } from "../shared/errors.ts";
 import { readKey } from "../shared/lookup.ts";
 import { ScoredSet } from "./scored-set.ts";
 import { readDouble } from "./sorted-sets.ts";
@@ -78,10 +78,7 @@ export function readOptions(
       ignoresScores = counts;
     } else if (!x.command.isWrite && args.is(i, "withscores")) hasScores = true;
     else aggregate = undefined;
-    if (aggregate === undefined) {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    if (aggregate === undefined) return rejectSyntax(x);
   }
   for (const source of sources) source.ignoresScores = ignoresScores;
   return aggregate && { aggregate, hasScores };
@@ -92,17 +89,11 @@ export function readOptions(
  * undefined on invalid input.
  */
 export function readSources(x: Execution, at: number): Source[] | undefined {
-  const { args, out, command } = x;
+  const { args, command } = x;
   const count = readInteger(x, at);
   if (count === undefined) return undefined;
-  if (count < 1) {
-    out.error(`ERR at least 1 input key is needed for '${command.fullName}' command`);
-    return undefined;
-  }
-  if (at + Number(count) >= args.count) {
-    out.error(syntaxError);
-    return undefined;
-  }
+  if (count < 1) return reject(x, `ERR at least 1 input key is needed for '${command.fullName}' command`);
+  if (at + Number(count) >= args.count) return rejectSyntax(x);
   if (refusesCombinedKeys(x, Number(count))) return undefined;
   const sources: Source[] = [];
   for (let i = at + 1; i <= at + Number(count); i++) {
@@ -114,24 +105,6 @@ export function readSources(x: Execution, at: number): Source[] | undefined {
     sources.push({ key: i, handle, count: opened.count, weight: 1, ignoresScores: false });
   }
   return sources;
-}
-
-/**
- * Reads `[LIMIT limit]` and returns the limit, or 0 if there is none. Replies with an error and returns
- * undefined on invalid input.
- */
-export function readLimit(x: Execution, first: number): number | undefined {
-  const { args } = x;
-  let limit: number | undefined = 0;
-  for (let i = first; i < args.count && limit !== undefined; i += 2) {
-    if (args.is(i, "limit") && i + 1 < args.count) {
-      limit = readCount(x, i + 1, 0, "ERR LIMIT can't be negative");
-    } else {
-      x.out.error(syntaxError);
-      return undefined;
-    }
-  }
-  return limit;
 }
 
 /** Replaces NaN with 0. As in Redis, the sum of opposite infinities and infinity times zero are both 0. */

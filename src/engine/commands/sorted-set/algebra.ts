@@ -20,6 +20,7 @@ import {
   workOfIntersection,
   workOfMerge,
 } from "../set/merged-sets.ts";
+import { readLimit } from "../shared/combined-keys.ts";
 import { findKey } from "../shared/lookup.ts";
 import { storeSortedSet } from "../shared/stored-members.ts";
 import {
@@ -27,7 +28,6 @@ import {
   aggregatesCount,
   type Options,
   orZero,
-  readLimit,
   readOptions,
   readSources,
   type Source,
@@ -332,7 +332,7 @@ function zintercard(x: Execution): void {
       const lookups = Math.max(1, others.length);
       const take = (isCommon: boolean): boolean => {
         if (isCommon) count++;
-        return count !== limit || limit === 0;
+        return count < limit;
       };
       if (!isQuicker(smallest!.count * lookups, countsOf(all)))
         return merged(own, all, budget, ({ found }) => take(found === all.length));

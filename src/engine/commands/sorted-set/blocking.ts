@@ -7,9 +7,10 @@ import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readTimeout, waitFor } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
+import { readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
-import { popMembers, readMemberPop } from "./pops.ts";
+import { popMembers, scoreEnds } from "./pops.ts";
 
 /** The blocking sorted set commands. */
 export const sortedSetWaitCommands: EngineCommands = {
@@ -17,7 +18,7 @@ export const sortedSetWaitCommands: EngineCommands = {
   bzpopmax: { ...popping(true), since: 7, allocates: "elements", event: ["zset", "zpopmax"] },
   bzmpop: {
     run: bzmpop,
-    serve: (x, key) => popMembers(x, { ...readMemberPop(x, 2)!, firstKey: key, endKey: key + 1 }),
+    serve: (x, key) => popMembers(x, { ...readMultiPop(x, 2, scoreEnds)!, firstKey: key, endKey: key + 1 }),
     giveBack: (key, [pairs]) => [
       "ZADD",
       key,
@@ -53,10 +54,7 @@ function popping(isMax: boolean): Blocking & { run: Handler } {
  * reply, if the set is empty.
  */
 function popOne(x: Execution, key: number, isMax: boolean): boolean {
-  if (!zset.open(x, key)) {
-    wrongType(x);
-    return true;
-  }
+  if (!openToWrite(x, zset, key)) return true;
   if (zset.count === 0) return false;
   const first = isMax ? zset.count - 1 : 0;
   x.out.array(3);
@@ -73,7 +71,7 @@ function popOne(x: Execution, key: number, isMax: boolean): boolean {
 
 /** BZMPOP timeout numkeys key [key ...] <MIN | MAX> [COUNT count]. */
 function bzmpop(x: Execution): void {
-  const wanted = readMemberPop(x, 2);
+  const wanted = readMultiPop(x, 2, scoreEnds);
   const timeoutMs = wanted && readTimeout(x, 1);
   if (timeoutMs !== undefined && !popMembers(x, wanted!))
     waitFor(x, { ...wanted!, kind: kinds.zset, timeoutMs });

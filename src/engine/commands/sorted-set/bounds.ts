@@ -4,6 +4,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import type { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readInteger } from "../shared/arguments.ts";
+import { reject } from "../shared/errors.ts";
 
 /** The elements of a sorted set with the ranks [from, to). */
 export interface Part {
@@ -44,10 +45,7 @@ function partOf(from: number, to: number): Part {
  */
 export function readScores(x: Execution, minIndex: number, maxIndex: number): Bounds | undefined {
   const [min, max] = [readScore(x, minIndex), readScore(x, maxIndex)];
-  if (min === undefined || max === undefined) {
-    x.out.error("ERR min or max is not a float");
-    return undefined;
-  }
+  if (min === undefined || max === undefined) return reject(x, "ERR min or max is not a float");
   return (zset) => {
     x.extraWork += 2 * zset.elements.searchSteps;
     return partOf(zset.rankOfScore(min.score, min.isExcluded), zset.rankOfScore(max.score, !max.isExcluded));
@@ -76,10 +74,8 @@ function readScore({ args }: Execution, index: number): ScoreBound | undefined {
  * undefined on invalid input.
  */
 export function readMembers(x: Execution, first: number, last: number): Bounds | undefined {
-  if (!isMemberBound(x, first) || !isMemberBound(x, last)) {
-    x.out.error("ERR min or max not valid string range item");
-    return undefined;
-  }
+  if (!isMemberBound(x, first) || !isMemberBound(x, last))
+    return reject(x, "ERR min or max not valid string range item");
   return (zset) => partOf(rankOfBound(x, zset, first, false), rankOfBound(x, zset, last, true));
 }
 

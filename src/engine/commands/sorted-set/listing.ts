@@ -10,7 +10,7 @@ import { type Scanned, scanElements } from "../shared/element-scan.ts";
 import { openToRead } from "../shared/lookup.ts";
 import { drawBelow, drawDistinct, readDraws, refusesDraws } from "../shared/random.ts";
 import { replySpan } from "../shared/reply.ts";
-import { readCursor, readScanOptions, type ScanOptions } from "../shared/scan-options.ts";
+import { emptyScanOptions, readCursor, readScanOptions } from "../shared/scan-options.ts";
 import { MemberReply } from "./member-reply.ts";
 
 /** ZRANDMEMBER and ZSCAN. */
@@ -75,7 +75,7 @@ function zscan(x: Execution): void {
   const cursor = readCursor(x, 2);
   if (cursor === undefined || !openToRead(x, zset)) return;
   // Redis validates the options only if the key exists.
-  const options = zset.count === 0 ? noOptions : readScanOptions(x, 3, undefined);
+  const options = zset.count === 0 ? emptyScanOptions : readScanOptions(x, 3, undefined);
   if (options === undefined) return;
   const { elements } = zset;
   // Redis formats scores differently in the skiplist encoding, which stores them as doubles.
@@ -90,8 +90,6 @@ function zscan(x: Execution): void {
     return 2;
   });
 }
-
-const noOptions: ScanOptions = { glob: undefined, count: 1, kind: undefined, hasValues: true };
 
 /** A cursor over the members of a large sorted set in hash order, for ZSCAN. */
 const membersByHash: Scanned = {

@@ -6,8 +6,9 @@ import { cappedPopCount, runJob } from "../../executor/long/runner.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument, readCount } from "../shared/arguments.ts";
-import { rejectSyntax, syntaxError, wrongType } from "../shared/errors.ts";
+import { syntaxError } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
+import { type MultiPop, readMultiPop } from "../shared/multi-pop.ts";
 import { replySpan } from "../shared/reply.ts";
 import { MemberReply } from "./member-reply.ts";
 import { removeMembers } from "./range-removal.ts";
@@ -18,6 +19,9 @@ export const sortedSetPopCommands: EngineCommands = {
   zpopmax: { run: (x) => pop(x, true), since: 4, allocates: "result", event: ["zset", "zpopmax"] },
   zmpop: { run: zmpop, since: 4, allocates: "result", event: ["zset", "zpopmin"] },
 };
+
+type ScoreEnd = "min" | "max";
+export const scoreEnds: readonly ScoreEnd[] = ["min", "max"];
 
 const zset = new SortedSet();
 const member = new Span();
@@ -37,58 +41,28 @@ function pop(x: Execution, isMax: boolean): void {
 
 /** ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]. */
 function zmpop(x: Execution): void {
-  const wanted = readMemberPop(x, 1);
+  const wanted = readMultiPop(x, 1, scoreEnds);
   if (wanted !== undefined && !popMembers(x, wanted)) x.out.nullArray();
-}
-
-/** The parsed arguments of ZMPOP and BZMPOP. The keys are the arguments [firstKey, endKey). */
-export interface MemberPop {
-  readonly firstKey: number;
-  readonly endKey: number;
-  readonly isMax: boolean;
-  readonly most: number;
-}
-
-/**
- * Reads the arguments of ZMPOP, with numkeys at index `at`. Replies with an error and returns undefined if
- * they are invalid.
- */
-export function readMemberPop(x: Execution, at: number): MemberPop | undefined {
-  const { args } = x;
-  const keys = readCount(x, at, 1, "ERR numkeys should be greater than 0");
-  if (keys === undefined) return undefined;
-  const firstKey = at + 1;
-  const endKey = firstKey + keys;
-  const isMax = endKey < args.count && args.is(endKey, "max");
-  if (endKey >= args.count || !(isMax || args.is(endKey, "min"))) return rejectSyntax(x);
-  let most: number | undefined;
-  for (let i = endKey + 1; i < args.count; i++) {
-    if (most !== undefined || !args.is(i, "count") || i + 1 === args.count) return rejectSyntax(x);
-    most = readCount(x, ++i, 1, "ERR count should be greater than 0");
-    if (most === undefined) return undefined;
-  }
-  return { firstKey, endKey, isMax, most: most ?? 1 };
 }
 
 /**
  * Pops members from the first non-empty sorted set, and replies with its key and the members. Returns false,
  * and writes no reply, if all sets are empty.
  */
-export function popMembers(x: Execution, { firstKey, endKey, isMax, most }: MemberPop): boolean {
+export function popMembers(x: Execution, { firstKey, endKey, end, most }: MultiPop<ScoreEnd>): boolean {
   for (let key = firstKey; key < endKey; key++) {
-    if (!zset.open(x, key)) {
-      wrongType(x);
-      return true;
-    }
+    if (!openToWrite(x, zset, key)) return true;
     if (zset.count === 0) continue;
-    take(x, { most: cappedPopCount(x, most), isMax, isNested: true, key });
+    take(x, { most: cappedPopCount(x, most), isMax: end === "max", isNested: true, key });
     return true;
   }
   return false;
 }
 
 /** Specifies which members to pop from one sorted set, and the format of the reply. */
-interface PopRequest extends Pick<MemberPop, "most" | "isMax"> {
+interface PopRequest {
+  readonly most: number;
+  readonly isMax: boolean;
   /** Whether each member is written as a [member, score] pair. */
   readonly isNested: boolean;
   /** The argument index of the key to write before the members, or 0 for none. */

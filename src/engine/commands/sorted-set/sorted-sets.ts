@@ -8,7 +8,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { SortedSet } from "../../structures/collections/sorted-set.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { notAFloat, syntaxError, wrongArity } from "../shared/errors.ts";
 import { openToRead, openToWrite } from "../shared/lookup.ts";
 import { mergeScoredMembers, shouldMerge } from "../shared/merge-arguments.ts";
 
@@ -96,8 +96,6 @@ export function readDouble(x: Execution, index: number, error: string = notAFloa
   if (value === undefined) x.out.error(error);
   return value;
 }
-
-const notAFloat = "ERR value is not a valid float";
 
 /**
  * Adds or updates members according to the ZADD options, and writes the reply. The members are at argument
@@ -208,9 +206,9 @@ function zcard(x: Execution): void {
 
 /** ZRANK and ZREVRANK key member [WITHSCORE]. */
 function rank(x: Execution, isReversed: boolean): void {
-  const { args, out, command } = x;
+  const { args, out } = x;
   const hasScore = args.count > 3;
-  if (args.count > 4) out.error(`ERR wrong number of arguments for '${command.fullName}' command`);
+  if (args.count > 4) wrongArity(x);
   else if (hasScore && !args.is(3, "withscore")) out.error(syntaxError);
   else if (openToRead(x, zset)) {
     if (!zset.find(readArgument(x, 2, member))) {

@@ -6,12 +6,12 @@ import { readInteger } from "../shared/arguments.ts";
 const invalidId = "ERR Invalid stream ID specified as stream command argument";
 
 /**
- * Reads an argument as a stream entry ID. If it has no sequence part, the sequence is the lowest (`missing`
- * is 0) or the highest (-1). Replies with an error and returns false if the ID is invalid.
+ * Reads an argument as a stream entry ID. If it has no sequence part, the sequence is 0. Replies with an
+ * error and returns false if the ID is invalid.
  */
-export function readId(x: Execution, index: number, into: StreamId, missing: 0 | -1 = 0): boolean {
+export function readId(x: Execution, index: number, into: StreamId): boolean {
   const { bytes, start, end } = x.args;
-  if (into.parse(bytes, start[index]!, end[index]!, missing)) return true;
+  if (into.parse(bytes, start[index]!, end[index]!, 0)) return true;
   x.out.error(invalidId);
   return false;
 }

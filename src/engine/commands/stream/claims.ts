@@ -1,8 +1,8 @@
-import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
+import { addInt64, type Int64 } from "../../../base/int64.ts";
 import { limits } from "../../../base/limits.ts";
 import { StreamId } from "../../../base/stream-id.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import { stepsPerChange, stepsPerClaim, stepsPerConsumerUpdate } from "../../costs.ts";
+import { stepsPerChange, stepsPerClaim } from "../../costs.ts";
 import { isBatchFull, refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -16,9 +16,10 @@ import { Pending } from "../../structures/streams/pending.ts";
 import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, rejectSyntax } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
+import { findGroup, visitConsumer } from "./group-lookup.ts";
 import { replyEntry, replyId } from "./reply.ts";
 
 /** XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer. */
@@ -34,7 +35,6 @@ const pending = new Pending();
 const walk = new EntryWalk();
 const groupName = new Span();
 const consumerName = new Span();
-const key = new Span();
 const idKey = new IdKey();
 
 /** The parsed options of XCLAIM and XAUTOCLAIM. */
@@ -126,8 +126,7 @@ function readOptions(x: Execution, first: number): boolean {
 }
 
 function readNumber(x: Execution, index: number, option: string): Int64 | undefined {
-  const { args } = x;
-  const value = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const value = x.args.integer(index);
   if (value === undefined) x.out.error(`ERR Invalid ${option} option argument for XCLAIM`);
   return value;
 }
@@ -135,7 +134,7 @@ function readNumber(x: Execution, index: number, option: string): Int64 | undefi
 /** Reads min-idle-time. Replies with an error and returns false if it is not an integer. */
 function readIdle(x: Execution): boolean {
   const { args, out, command } = x;
-  const value = parseInt64(args.bytes, args.start[4]!, args.end[4]!);
+  const value = args.integer(4);
   claim.minIdle = Math.max(0, Number(value ?? 0));
   if (value !== undefined) return true;
   out.error(`ERR Invalid min-idle-time argument for ${command.name.toUpperCase()}`);
@@ -144,22 +143,13 @@ function readIdle(x: Execution): boolean {
 
 /** Opens the stream and the consumer group. If either is missing, replies with an error and returns false. */
 function openGroup(x: Execution): boolean {
-  if (!openToWrite(x, stream)) return false;
-  if (group.find(stream, readArgument(x, 2, groupName))) return true;
-  const { args } = x;
-  x.out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
-  return false;
+  return openToWrite(x, stream) && findGroup(x, stream, group, groupName);
 }
 
 /** Finds or creates the claiming consumer. */
 function beginClaim(x: Execution): void {
-  x.extraWork += stepsPerConsumerUpdate;
   stream.touch();
-  if (!consumer.find(stream, group.number, readArgument(x, 3, consumerName))) {
-    consumer.add(stream, group.number, consumerName, x.now);
-    if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");
-  }
-  consumer.seenAt = x.now;
+  visitConsumer(x, stream, group, consumer, readArgument(x, 3, consumerName));
 }
 
 function endClaim(): void {
@@ -259,9 +249,7 @@ const next = new StreamId();
 function seekPending(): boolean {
   stream.seek(group.number, idKey.of(next));
   if (!stream.isAt(group.number)) return false;
-  const { leaf } = stream.tree;
-  leaf.readKey(leaf.at, key);
-  next.read(key.view, key.from);
+  stream.readRowId(next);
   return true;
 }
 
@@ -270,22 +258,17 @@ function seekPending(): boolean {
  * on invalid input.
  */
 function readAutoclaimOptions(x: Execution): number | undefined {
-  const { args, out } = x;
+  const { args } = x;
   let maxCount = 100;
   claim.isIdOnly = false;
   for (let i = 6; i < args.count; i++) {
     if (i + 1 < args.count && args.is(i, "count")) {
-      const value = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
-      if (value === undefined || value < 1 || value > autoclaimCountMax) {
-        out.error("ERR COUNT must be > 0");
-        return undefined;
-      }
+      const value = args.integer(++i);
+      if (value === undefined || value < 1 || value > autoclaimCountMax)
+        return reject(x, "ERR COUNT must be > 0");
       maxCount = Number(value);
     } else if (args.is(i, "justid")) claim.isIdOnly = true;
-    else {
-      out.error(syntaxError);
-      return undefined;
-    }
+    else return rejectSyntax(x);
   }
   return maxCount;
 }

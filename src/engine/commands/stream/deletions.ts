@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import type { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -84,7 +83,7 @@ function readOptions(x: Execution, first: number): boolean {
       request.references = found;
       isChosen = true;
     } else if (args.is(i, "ids") && i + 1 < args.count) {
-      const count = parseInt64(args.bytes, args.start[i + 1]!, args.end[i + 1]!) ?? 0;
+      const count = args.integer(i + 1) ?? 0;
       if (count <= 0) {
         out.error("ERR Number of IDs must be a positive integer");
         return false;

@@ -5,12 +5,7 @@ import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { hasClaimOption } from "../../../protocol/commands/keys.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
-import {
-  stepsPerChange,
-  stepsPerConsumerUpdate,
-  stepsPerListedPending,
-  stepsPerPendingEntry,
-} from "../../costs.ts";
+import { stepsPerChange, stepsPerListedPending, stepsPerPendingEntry } from "../../costs.ts";
 import { isBatchFull, refusesWork, workMaxOf } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
@@ -27,10 +22,11 @@ import { IdKey } from "../../structures/streams/rows.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { waitFor } from "../internal/waits.ts";
 import { readArgument } from "../shared/arguments.ts";
-import { wrongType } from "../shared/errors.ts";
+import { reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { replySpan } from "../shared/reply.ts";
 import { readId, readIds } from "./arguments.ts";
+import { visitConsumer } from "./group-lookup.ts";
 import { claimableAt, claimIdle } from "./idle-claims.ts";
 import { type ReadOptions, readReadOptions } from "./read-options.ts";
 import { replyEntry, replyId } from "./reply.ts";
@@ -57,7 +53,6 @@ const walk = new EntryWalk();
 const groupName = new Span();
 const consumerName = new Span();
 const keyName = new Span();
-const pendingKey = new Span();
 const id = new StreamId();
 const firstId = new StreamId();
 const idKey = new IdKey();
@@ -184,14 +179,10 @@ function readAfter(x: Execution, options: Readonly<ReadOptions>): (StreamId | un
   const after: (StreamId | undefined)[] = [];
   readArgument(x, options.group, groupName);
   for (let i = firstKey; i < firstKey + keys; i++) {
-    if (!stream.open(x, i)) {
-      wrongType(x);
-      return undefined;
-    }
+    if (!openToWrite(x, stream, i)) return undefined;
     if (!group.find(stream, groupName)) {
       const names = `'${args.quoted(i)}' or consumer group '${args.quoted(options.group)}'`;
-      out.error(`NOGROUP No such key ${names} in XREADGROUP with GROUP option`);
-      return undefined;
+      return reject(x, `NOGROUP No such key ${names} in XREADGROUP with GROUP option`);
     }
     if (args.is(i + keys, "$")) {
       out.error(
@@ -213,17 +204,7 @@ function openConsumer(x: Execution, key: number): void {
   stream.open(x, key);
   group.find(stream, groupName);
   stream.touch();
-  findConsumer(x);
-}
-
-/** Finds or creates the consumer of the open group, and updates its seen time. */
-function findConsumer(x: Execution): void {
-  x.extraWork += stepsPerConsumerUpdate;
-  if (!consumer.find(stream, group.number, consumerName)) {
-    consumer.add(stream, group.number, consumerName, x.now);
-    if (x.state.changes.isHeard) x.state.changes.also("xgroup-createconsumer");
-  }
-  consumer.seenAt = x.now;
+  visitConsumer(x, stream, group, consumer, consumerName);
 }
 
 /** Moves to the first entry that has not been delivered to the group. Returns false if there is none. */
@@ -343,11 +324,8 @@ function collectPendingIds(from: StreamId, most: number): number {
   let count = 0;
   id.assign(from).forward();
   stream.seek(consumer.number, idKey.of(id));
-  for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward()) {
-    const { leaf } = stream.tree;
-    leaf.readKey(leaf.at, pendingKey);
-    collectId(count++, id.read(pendingKey.view, pendingKey.from));
-  }
+  for (; count < most && stream.isAt(consumer.number); stream.tree.leaf.forward())
+    collectId(count++, stream.readRowId(id));
   return count;
 }
 

@@ -9,7 +9,7 @@ import { Group, unknown } from "../../structures/streams/group.ts";
 import { removeConsumer, removeGroup } from "../../structures/streams/removal.ts";
 import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
-import { wrongType } from "../shared/errors.ts";
+import { openToWrite } from "../shared/lookup.ts";
 import { readEnd, readId } from "./arguments.ts";
 
 /** XGROUP, which manages consumer groups and their consumers. */
@@ -127,10 +127,7 @@ function readOptions(x: Execution, isCreation: boolean): boolean {
  */
 function openStream(x: Execution, mayBeAbsent: boolean): boolean {
   readArgument(x, 3, name);
-  if (!stream.open(x, 2)) {
-    wrongType(x);
-    return false;
-  }
+  if (!openToWrite(x, stream, 2)) return false;
   if (stream.exists || mayBeAbsent) return true;
   x.out.error(
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM " +

@@ -15,6 +15,7 @@ import { blocksPart, groupsPart, IdKey } from "../../structures/streams/rows.ts"
 import { Stream } from "../../structures/streams/stream.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
 import { isTooLong } from "../shared/element-reply.ts";
+import { noSuchKey } from "../shared/errors.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { replyInteger, replySpan } from "../shared/reply.ts";
 import { noGroupOf, refuseSyntax } from "./groups.ts";
@@ -46,7 +47,7 @@ const key = new Span();
 function open(x: Execution): boolean {
   if (!openToReadStream(x, stream, 2)) return false;
   if (!stream.exists) {
-    x.out.error("ERR no such key");
+    x.out.error(noSuchKey);
     return false;
   }
   lookupCursor.open(x, 2);
@@ -294,8 +295,6 @@ function replyPending(x: Execution, owner: number, most: number): void {
 function seekPending(owner: number, from: StreamId): boolean {
   lookupCursor.seek(owner, idKey.of(from));
   if (!lookupCursor.isAt(owner)) return false;
-  const { leaf } = lookupCursor.tree;
-  leaf.readKey(leaf.at, key);
-  id.read(key.view, key.from);
+  lookupCursor.readRowId(id);
   return true;
 }

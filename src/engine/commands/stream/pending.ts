@@ -16,6 +16,7 @@ import { syntaxError } from "../shared/errors.ts";
 import { openToReadStream } from "../shared/lookup.ts";
 import { replyInteger, replySpan } from "../shared/reply.ts";
 import { readEnd } from "./arguments.ts";
+import { findGroup } from "./group-lookup.ts";
 import { replyId } from "./reply.ts";
 
 /** XPENDING, which lists the entries that the consumers of a group have not acknowledged. */
@@ -30,7 +31,6 @@ const group = new Group();
 const consumer = new Consumer();
 const pending = new Pending();
 const part = new Span();
-const key = new Span();
 const idKey = new IdKey();
 const id = new StreamId();
 
@@ -40,13 +40,10 @@ const id = new StreamId();
 const range = { first: new StreamId(), last: new StreamId(), most: 0, minIdle: 0, consumer: 0 };
 
 function xpending(x: Execution): void {
-  const { args, out } = x;
+  const { args } = x;
   if (args.count > 3 && !readRange(x)) return;
   if (!openToReadStream(x, stream)) return;
-  if (!group.find(stream, readArgument(x, 2, part))) {
-    out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
-    return;
-  }
+  if (!findGroup(x, stream, group, part)) return;
   lookupCursor.open(x, 1);
   if (args.count === 3) replySummary(x);
   else replyRange(x);
@@ -93,7 +90,7 @@ function replySummary(x: Execution): void {
   const first = stream.rowsBefore(group.number) + 1;
   for (const rank of [first, first + count - 1]) {
     stream.tree.seekRank(rank);
-    replyId(out, readId());
+    replyId(out, stream.readRowId(id));
   }
   const start = out.length;
   let consumers = 0;
@@ -127,7 +124,7 @@ function replyRange(x: Execution): void {
   let count = 0;
   stream.seek(owner, idKey.of(range.first));
   for (; count < range.most && !isOutOfWork(x) && stream.isAt(owner); stream.tree.leaf.forward()) {
-    if (readId().compare(range.last) > 0) break;
+    if (stream.readRowId(id).compare(range.last) > 0) break;
     x.work += stepsPerElement;
     if (isOfOne) pending.find(lookupCursor, group.number, id);
     else pending.read(stream);
@@ -144,13 +141,6 @@ function replyRange(x: Execution): void {
     if (isTooLong(x, start, "ask for fewer entries")) return;
   }
   out.enclose(start, count);
-}
-
-/** Reads the entry ID at the current position of `stream` into `id`, and returns it. */
-function readId(): StreamId {
-  const { leaf } = stream.tree;
-  leaf.readKey(leaf.at, key);
-  return id.read(key.view, key.from);
 }
 
 /** Writes the name of the consumer that owns a pending entry, or an empty string if XNACK has released it. */

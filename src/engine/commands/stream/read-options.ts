@@ -1,4 +1,3 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
@@ -60,7 +59,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
       options.isAcknowledged = true;
     } else if (left > 0 && args.is(i, "claim") && x.state.version >= introducedIn.productionSizes) {
       if (!isOfGroup) return reject(x, onlyOfGroups("CLAIM"));
-      const minIdle = parseInt64(args.bytes, args.start[++i]!, args.end[i]!);
+      const minIdle = args.integer(++i);
       if (minIdle === undefined) return reject(x, "ERR min-idle-time is not an integer or out of range");
       if (minIdle < 0) return reject(x, "ERR min-idle-time must be a positive integer");
       options.minIdle = Number(minIdle);
@@ -73,8 +72,7 @@ export function readReadOptions(x: Execution): Readonly<ReadOptions> | undefined
 
 /** Reads the BLOCK timeout in ms. Replies with an error and returns undefined on invalid input. */
 function readTimeout(x: Execution, index: number): number | undefined {
-  const { args } = x;
-  const blockMs = parseInt64(args.bytes, args.start[index]!, args.end[index]!);
+  const blockMs = x.args.integer(index);
   if (blockMs === undefined) return reject(x, "ERR timeout is not an integer or out of range");
   if (blockMs < 0) return reject(x, "ERR timeout is negative");
   // The resulting deadline must fit in 64 bits too.

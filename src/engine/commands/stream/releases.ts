@@ -1,4 +1,4 @@
-import { addInt64, type Int64, parseInt64 } from "../../../base/int64.ts";
+import { addInt64, type Int64 } from "../../../base/int64.ts";
 import { stepsPerOrderedDelivery } from "../../costs.ts";
 import { refusesWork } from "../../executor/command-work.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
@@ -9,10 +9,11 @@ import { EntryWalk } from "../../structures/streams/entry-walk.ts";
 import { Group } from "../../structures/streams/group.ts";
 import { Pending } from "../../structures/streams/pending.ts";
 import { Stream } from "../../structures/streams/stream.ts";
-import { readArgument, readInteger } from "../shared/arguments.ts";
+import { readInteger } from "../shared/arguments.ts";
 import { reject } from "../shared/errors.ts";
 import { openToWrite } from "../shared/lookup.ts";
 import { readIds } from "./arguments.ts";
+import { findGroup } from "./group-lookup.ts";
 
 /** XNACK, which takes pending entries from their consumers, so that any consumer can claim them immediately. */
 export const streamReleaseCommands: EngineCommands = {
@@ -43,12 +44,9 @@ interface Release {
 }
 
 function xnack(x: Execution): void {
-  const { args, out } = x;
+  const { out } = x;
   if (!openToWrite(x, stream)) return;
-  if (!group.find(stream, readArgument(x, 2, groupName))) {
-    out.error(`NOGROUP No such key '${args.quoted(1)}' or consumer group '${args.quoted(2)}'`);
-    return;
-  }
+  if (!findGroup(x, stream, group, groupName)) return;
   const release = readRelease(x);
   const ids = release && readIds(x, release.firstId, release.endId);
   if (release === undefined || ids === undefined) return;
@@ -80,7 +78,7 @@ function readRelease(x: Execution): Release | undefined {
     const hasNext = i + 1 < args.count;
     if (args.is(i, "force")) release.isForced = true;
     else if (hasNext && args.is(i, "ids")) {
-      const count = parseInt64(args.bytes, args.start[++i]!, args.end[i]!) ?? 0;
+      const count = args.integer(++i) ?? 0;
       if (count < 1) return reject(x, "ERR numids must be a positive integer");
       if (count >= args.count - i) return reject(x, "ERR number of IDs doesn't match numids");
       release.firstId = i + 1;

@@ -10,6 +10,7 @@ import { canFinishTrim, trimByReferences } from "../../structures/streams/refere
 import { Stream } from "../../structures/streams/stream.ts";
 import { Trim, trimStream } from "../../structures/streams/trim.ts";
 import { readInteger } from "../shared/arguments.ts";
+import { wrongArity } from "../shared/errors.ts";
 import { openToReadStream, openToWrite } from "../shared/lookup.ts";
 import { type AddOptions, readAddOptions, readId, readIds, readTrim } from "./arguments.ts";
 import { replyId } from "./reply.ts";
@@ -36,7 +37,7 @@ function xadd(x: Execution): void {
   const texts = args.count - first;
   const { id, open } = addition;
   if (texts < 2 || texts % 2 === 1) {
-    out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+    wrongArity(x);
     return;
   }
   if (open === "nothing" && id.isZero) {

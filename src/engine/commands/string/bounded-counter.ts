@@ -13,12 +13,12 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, deadlineOf, valueLength, valueStart } from "../../storage/memory/record.ts";
-import { notAnInteger, reject, rejectSyntax } from "../shared/errors.ts";
+import { notAFloat, notAnInteger, reject, rejectSyntax } from "../shared/errors.ts";
 import { findKey, findString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { clearDeadline, hasPassed, setDeadline } from "../shared/ttl.ts";
 import { removeRecord } from "../shared/values.ts";
-import { notAFloat, readLongDouble, setNumber } from "./counters.ts";
+import { readLongDouble, setNumber } from "./counters.ts";
 import { readDeadline } from "./options.ts";
 
 /** INCREX of Redis 8.8, which increments a number within bounds and sets its TTL, as rate limiters do. */

@@ -13,7 +13,7 @@ import {
 } from "../../storage/memory/record.ts";
 import { introducedIn } from "../../version.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { notAnInteger } from "../shared/errors.ts";
+import { notAnInteger, reject, wrongArity } from "../shared/errors.ts";
 import { findKey, findString, readString } from "../shared/lookup.ts";
 import { replyValue } from "../shared/reply.ts";
 import { removeRecord } from "../shared/values.ts";
@@ -64,7 +64,7 @@ function delex(x: Execution): void {
   const { args } = x;
   const handle = findKey(x, 1);
   if (args.count === 2) removeIf(x, handle, anything);
-  else if (args.count !== 4) x.out.error("ERR wrong number of arguments for 'delex' command");
+  else if (args.count !== 4) wrongArity(x);
   else if (args.is(2, "ifrev")) removeIfRevision(x, handle);
   else if (handle !== 0 && isCollection(x.keyspace.arena, handle)) {
     x.out.error("ERR Key should be of string type if conditions are specified");
@@ -158,6 +158,5 @@ export function readRevision(x: Execution, index: number): number | undefined {
   if (revision === undefined) return undefined;
   // Losing precision is harmless: revisions have 48 bits, so a number above 2^53 cannot match one.
   if (revision >= 0) return Number(revision);
-  x.out.error(notAnInteger);
-  return undefined;
+  return reject(x, notAnInteger);
 }

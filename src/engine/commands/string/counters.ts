@@ -13,7 +13,7 @@ import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { notAnInteger } from "../shared/errors.ts";
+import { notAFloat, notAnInteger, reject } from "../shared/errors.ts";
 import { findString } from "../shared/lookup.ts";
 import { replyInteger } from "../shared/reply.ts";
 import { putBytes } from "../shared/values.ts";
@@ -100,18 +100,13 @@ function incrbyfloat(x: Execution): void {
   x.out.bulkText(text);
 }
 
-export const notAFloat = "ERR value is not a valid float";
-
 /**
  * Adds two floating point numbers and returns the formatted sum. If it is not finite, replies with an error
  * and returns undefined.
  */
 export function sumOfFloats(x: Execution, old: LongDouble, step: LongDouble): string | undefined {
   const sum = addLongDouble(old, step);
-  if (sum === undefined) {
-    x.out.error("ERR increment would produce NaN or Infinity");
-    return undefined;
-  }
+  if (sum === undefined) return reject(x, "ERR increment would produce NaN or Infinity");
   x.work +=
     stepsPerFloatSum + Math.max(Math.abs(old.exponent), Math.abs(step.exponent)) * stepsPerAddedFloatBit;
   return formatLongDouble(sum);

@@ -5,7 +5,7 @@ import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { bytesOf, isCollection, valueLength, valueStart } from "../../storage/memory/record.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { reject, rejectSyntax } from "../shared/errors.ts";
 import { readKey } from "../shared/lookup.ts";
 
 export const lcsCommands: EngineCommands = {
@@ -63,14 +63,10 @@ function parse(x: Execution): LcsOptions | undefined {
       const least = readInteger(x, ++i);
       if (least === undefined) return undefined;
       found.lengthMin = least;
-    } else {
-      x.out.error(syntaxError);
-      return undefined;
-    }
+    } else return rejectSyntax(x);
   }
   if (!found.ranges || !found.length) return found;
-  x.out.error("ERR If you want both the length and indexes, please just use IDX.");
-  return undefined;
+  return reject(x, "ERR If you want both the length and indexes, please just use IDX.");
 }
 
 /** The value of a key: empty if the key is absent, undefined if it holds no string. */

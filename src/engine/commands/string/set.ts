@@ -1,8 +1,8 @@
-import { parseInt64 } from "../../../base/int64.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import { setEvent } from "../../executor/events.ts";
 import type { Execution } from "../../executor/execution.ts";
 import { deadlineOf, modifiedOf } from "../../storage/memory/record.ts";
+import { wrongArity } from "../shared/errors.ts";
 import { findKey, findString, readString } from "../shared/lookup.ts";
 import { replyValue, replyValueOrNull } from "../shared/reply.ts";
 import { clearDeadline, hasPassed, setDeadline } from "../shared/ttl.ts";
@@ -179,7 +179,7 @@ function getex(x: Execution): void {
 /** Whether MSET or MSETNX has a value for each key. If not, replies with an error. */
 function hasPairs(x: Execution): boolean {
   if (x.args.count % 2 === 1) return true;
-  x.out.error(`ERR wrong number of arguments for '${x.command.fullName}' command`);
+  wrongArity(x);
   return false;
 }
 
@@ -222,7 +222,7 @@ function msetex(x: Execution): void {
 
 /** Reads numkeys of MSETEX. Returns the index after the last value, or 0 after replying with an error. */
 function readPairsEnd({ args, out }: Execution): number {
-  const count = Number(parseInt64(args.bytes, args.start[1]!, args.end[1]!) ?? 0);
+  const count = Number(args.integer(1) ?? 0);
   if (count < 1 || count >= 2 ** 31) out.error("ERR invalid numkeys value");
   else if (2 + 2 * count > args.count) out.error("ERR wrong number of key-value pairs");
   else return 2 + 2 * count;

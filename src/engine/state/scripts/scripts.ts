@@ -42,10 +42,6 @@ export class Scripts {
     return this.#known.size;
   }
 
-  get bytes(): number {
-    return this.#evaluatedBytes + this.#loadedBytes;
-  }
-
   has(name: string): boolean {
     return this.#known.has(name);
   }

@@ -1,6 +1,5 @@
 import { StreamId } from "../../../base/stream-id.ts";
 import { stepsPerChange } from "../../costs.ts";
-import { Span } from "../../storage/trees/item.ts";
 import { deleteEntry } from "./entries.ts";
 import { EntryWalk } from "./entry-walk.ts";
 import { Group } from "./group.ts";
@@ -123,9 +122,7 @@ function firstPending(stream: Stream, groups: readonly Reader[], otherwise: Stre
   for (const { number } of groups) {
     stream.seek(number, firstKey);
     if (!stream.isAt(number)) continue;
-    const { leaf } = stream.tree;
-    leaf.readKey(leaf.at, key);
-    if (found.read(key.view, key.from).compare(least) < 0) least.assign(found);
+    if (stream.readRowId(found).compare(least) < 0) least.assign(found);
   }
   return least;
 }
@@ -133,4 +130,3 @@ function firstPending(stream: Stream, groups: readonly Reader[], otherwise: Stre
 const pending: Pending = new Pending();
 const walk: EntryWalk = new EntryWalk();
 const firstKey: IdKey = new IdKey();
-const key: Span = new Span();

@@ -3,7 +3,7 @@ import { stepsPerStreamSearch } from "../../costs.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { isCollection, valueStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kinds, savedTreeBytes, treeBit, treeHeadBytes, treeShapes } from "../../storage/trees/head.ts";
-import { Item, type Span } from "../../storage/trees/item.ts";
+import { Item, Span } from "../../storage/trees/item.ts";
 import type { Pack } from "../../storage/trees/pack.ts";
 import { Tree } from "../../storage/trees/tree.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -149,6 +149,13 @@ export class Stream {
     return view.getInt32(at, true) === part;
   }
 
+  /** Reads the key of the current row, which must be an entry ID, into `id`. Returns `id`. */
+  readRowId(id: StreamId): StreamId {
+    const { leaf } = this.tree;
+    leaf.readKey(leaf.at, rowKey);
+    return id.read(rowKey.view, rowKey.from);
+  }
+
   /** Counts the rows whose number is less than `part`. */
   rowsBefore(part: number): number {
     this.seek(part);
@@ -209,3 +216,4 @@ const shape = treeShapes[kinds.stream]!;
 const headBytes: number = treeHeadBytes(kinds.stream);
 const metadataAt = 5;
 const idKey: IdKey = new IdKey();
+const rowKey: Span = new Span();

@@ -2,7 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, syntaxError } from "../parsing.ts";
+import { notAnInteger, syntaxError } from "../parsing.ts";
 import { kill } from "./kill.ts";
 import { describeClient, list } from "./list.ts";
 import { nameProblem } from "./names.ts";
@@ -112,7 +112,7 @@ function answerSwitch(out: ReplyWriter, wanted: boolean | undefined): void {
 /** CLIENT PAUSE ms [WRITE | ALL] */
 function pause({ out, server }: ClientContext, args: Arguments): void {
   const kind = args.count === 3 || args.is(3, "all") ? "all" : args.is(3, "write") ? "write" : undefined;
-  const forMs = integerAt(args, 2);
+  const forMs = args.integer(2);
   if (args.count > 4) out.error(wrongSubcommand("client", args));
   else if (kind === undefined) out.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
   else if (forMs === undefined) out.error("ERR timeout is not an integer or out of range");
@@ -131,7 +131,7 @@ function unblock(connection: ClientContext, args: Arguments): void {
   else if (args.count === 4 && !isError && !args.is(3, "timeout")) {
     out.error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
   } else {
-    const id = integerAt(args, 2);
+    const id = args.integer(2);
     const client = server.clients.get(Number(id));
     if (id === undefined) out.error(notAnInteger);
     else if (client === undefined) out.integer(0);

@@ -1,9 +1,10 @@
+import type { Int64 } from "../../../base/int64.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { majorityOf } from "../../../raft/quorum.ts";
 import { topologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
 import { requiringCluster } from "../cluster/cluster.ts";
-import { integerAt, notAnInteger, syntaxError, timeoutProblem } from "../parsing.ts";
+import { notAnInteger, syntaxError, timeoutProblem } from "../parsing.ts";
 
 /** CONSISTENCY, READONLY and READWRITE: set how consistent the reads and writes of a connection are. */
 export const consistencyHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -45,8 +46,8 @@ function read({ out, request, server }: ClientContext, args: Arguments): void {
     out.error(syntaxError);
     return;
   }
-  const quorum = hasQuorum ? integerAt(args, 4) : 0;
-  const lagMs = hasLag ? integerAt(args, 4) : 0;
+  const quorum = hasQuorum ? args.integer(4) : 0;
+  const lagMs = hasLag ? args.integer(4) : 0;
   const problem = hasLag ? lagProblem(lagMs) : quorumProblem("R", quorum, server);
   if (problem !== "") {
     out.error(problem);
@@ -58,7 +59,7 @@ function read({ out, request, server }: ClientContext, args: Arguments): void {
   out.ok();
 }
 
-function lagProblem(lagMs: ReturnType<typeof integerAt>): string {
+function lagProblem(lagMs: Int64 | undefined): string {
   if (lagMs === undefined) return notAnInteger;
   return lagMs >= 1 ? "" : "ERR MAXLAG must be at least 1 ms: for no lag use CONSISTENCY READ LINEARIZABLE";
 }
@@ -69,7 +70,7 @@ function lagProblem(lagMs: ReturnType<typeof integerAt>): string {
  */
 function awaitRevision(connection: ClientContext, args: Arguments): void {
   const { late, out, server } = connection;
-  const wanted = integerAt(args, 2);
+  const wanted = args.integer(2);
   const problem = wanted === undefined ? notAnInteger : timeoutProblem(args, 3);
   if (wanted === undefined || problem !== "") {
     out.error(problem);
@@ -84,7 +85,7 @@ function awaitRevision(connection: ClientContext, args: Arguments): void {
   const poll = server.clock.every(pollMs, () => {
     if (store.revision >= wanted) late.unblockFrom(answer);
   });
-  late.block(Number(integerAt(args, 3)), answer, () => poll.cancel());
+  late.block(Number(args.integer(3)), answer, () => poll.cancel());
 }
 
 /**
@@ -100,7 +101,7 @@ const modes = ["linearizable", "quorum", "stale"] as const;
  * configured.
  */
 function write({ out, request, server }: ClientContext, args: Arguments): void {
-  const quorum = integerAt(args, 2);
+  const quorum = args.integer(2);
   const problem = quorumProblem("W", quorum, server);
   if (problem !== "") {
     out.error(problem);
@@ -130,7 +131,7 @@ function show({ out, request, server }: ClientContext): void {
 }
 
 /** Checks a quorum: it must be 0, or between a majority and all voters. Returns an error, or "". */
-function quorumProblem(name: "R" | "W", quorum: ReturnType<typeof integerAt>, server: ServerContext): string {
+function quorumProblem(name: "R" | "W", quorum: Int64 | undefined, server: ServerContext): string {
   if (quorum === undefined) return notAnInteger;
   const voters = votersOf(server);
   const majority = majorityOf(voters);

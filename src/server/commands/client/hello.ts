@@ -3,7 +3,7 @@ import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { isLedBySelf, redisTopologyOf } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../../context.ts";
-import { errorOf, integerAt, syntaxError } from "../parsing.ts";
+import { errorOf, syntaxError } from "../parsing.ts";
 import { nameProblem } from "./names.ts";
 
 /** The parts of AUTH and HELLO that differ between the Redis port and the Sentinel port. */
@@ -104,7 +104,7 @@ function hello(client: ClientContext, args: Arguments, dialect: LoginDialect): v
   const { out, server, state } = client;
   let { protocol } = out;
   if (args.count > 1) {
-    const wanted = integerAt(args, 1);
+    const wanted = args.integer(1);
     if (wanted !== 2 && wanted !== 3) {
       out.error(wanted === undefined ? dialect.notANumber : unsupportedProtocol);
       return;

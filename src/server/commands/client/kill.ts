@@ -1,7 +1,7 @@
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { AccessControl } from "../../access/access-control.ts";
 import type { ClientContext } from "../../context.ts";
-import { integerAt, syntaxError } from "../parsing.ts";
+import { syntaxError } from "../parsing.ts";
 import { clientTypeAt, typeOf, unknownClientType } from "./list.ts";
 
 /** The clients that CLIENT KILL disconnects: those that match every given field. */
@@ -51,7 +51,7 @@ function readFilter({ users }: AccessControl, args: Arguments): Filter | string 
 function readOption(args: Arguments, i: number, filter: Filter): string {
   const value = i + 1;
   if (args.is(i, "id")) {
-    const id = integerAt(args, value);
+    const id = args.integer(value);
     if (id === undefined || id < 1) return "ERR client-id should be greater than 0";
     filter.id = Number(id);
   } else if (args.is(i, "type")) {
@@ -65,7 +65,7 @@ function readOption(args: Arguments, i: number, filter: Filter): string {
   } else if (args.is(i, "user")) {
     filter.user = args.text(value);
   } else if (args.is(i, "maxage")) {
-    const age = integerAt(args, value);
+    const age = args.integer(value);
     if (age === undefined) return "ERR maxage is not an integer or out of range";
     if (age < 1) return "ERR maxage should be greater than 0";
     filter.ageMsMin = Number(age) * 1000;

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientState } from "../../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
-import { integerAt, syntaxError } from "../parsing.ts";
+import { syntaxError } from "../parsing.ts";
 
 /** The types of clients in Redis. Clients of this server are "normal", or "pubsub" while they are subscribed. */
 const clientTypes: readonly string[] = ["normal", "master", "slave", "replica", "pubsub"];
@@ -41,7 +41,7 @@ function chosenClients({ clients }: ServerContext, args: Arguments): ClientConte
   }
   const found: ClientContext[] = [];
   for (let i = 3; i < args.count; i++) {
-    const id = integerAt(args, i);
+    const id = args.integer(i);
     if (id === undefined) return "ERR Invalid client ID";
     const connection = clients.get(Number(id));
     if (connection !== undefined) found.push(connection);

@@ -2,7 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import { Tracker } from "../../../pubsub/tracker.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, syntaxError } from "../parsing.ts";
+import { notAnInteger, syntaxError } from "../parsing.ts";
 
 /** CLIENT TRACKING and the related subcommands for client-side caching. */
 export const trackingHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -71,7 +71,7 @@ function readOptions({ server }: ClientContext, args: Arguments): Options | stri
     const hasValue = i + 1 < args.count;
     if (args.is(i, "redirect") && hasValue) {
       if (options.redirect !== 0) return "ERR A client can only redirect to a single other client";
-      const id = integerAt(args, ++i);
+      const id = args.integer(++i);
       if (id === undefined) return notAnInteger;
       if (!server.clients.has(Number(id))) return "ERR The client ID you want redirect to does not exist";
       options.redirect = Number(id);

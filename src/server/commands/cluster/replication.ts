@@ -2,7 +2,7 @@ import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { isLedBySelf, type MemberInfo, redisTopologyOf, type Topology } from "../../cluster/topology.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger, timeoutProblem } from "../parsing.ts";
+import { notAnInteger, timeoutProblem } from "../parsing.ts";
 
 /** ROLE, WAIT and WAITAOF. Offsets are indexes of log entries; in Redis they count bytes of the replication stream. */
 export const replicationHandlers: Readonly<Record<string, LocalHandler>> = { role, wait, waitaof: waitAof };
@@ -49,14 +49,14 @@ export function followersOf({ members, self }: Topology): readonly MemberInfo[] 
  */
 function wait(connection: ClientContext, args: Arguments): void {
   const { out } = connection;
-  const wanted = integerAt(args, 1);
+  const wanted = args.integer(1);
   const problem = wanted === undefined ? notAnInteger : timeoutProblem(args, 2);
   if (wanted === undefined || problem !== "") {
     out.error(problem);
     return;
   }
   const held: DurableCopies = { here: 1, others: 0 };
-  awaitCopies(connection, held, { here: 0, others: Number(wanted) }, Number(integerAt(args, 2)), () =>
+  awaitCopies(connection, held, { here: 0, others: Number(wanted) }, Number(args.integer(2)), () =>
     out.integer(held.others),
   );
 }
@@ -74,8 +74,8 @@ function waitAof(connection: ClientContext, args: Arguments): void {
     return;
   }
   const held: DurableCopies = { here: persistence?.fsync === "always" ? 1 : 0, others: 0 };
-  const wanted = { here: Number(integerAt(args, 1)), others: Number(integerAt(args, 2)) };
-  awaitCopies(connection, held, wanted, Number(integerAt(args, 3)), () => {
+  const wanted = { here: Number(args.integer(1)), others: Number(args.integer(2)) };
+  awaitCopies(connection, held, wanted, Number(args.integer(3)), () => {
     out.array(2);
     out.integer(held.here);
     out.integer(held.others);
@@ -126,10 +126,10 @@ function awaitCopies(
 }
 
 function waitAofProblem(args: Arguments, hasDisk: boolean): string {
-  const local = integerAt(args, 1);
+  const local = args.integer(1);
   if (local === undefined) return notAnInteger;
   if (local < 0 || local > 1) return "ERR value is out of range, value must between 0 and 1";
-  const replicas = integerAt(args, 2);
+  const replicas = args.integer(2);
   if (replicas === undefined) return notAnInteger;
   if (replicas < 0) return "ERR value is out of range, must be positive";
   const problem = timeoutProblem(args, 3);

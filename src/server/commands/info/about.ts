@@ -1,7 +1,7 @@
 import { redisVersionAt } from "../../../engine/version.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
-import { integerAt, notAnInteger } from "../parsing.ts";
+import { notAnInteger } from "../parsing.ts";
 
 /** LOLWUT and MODULE LIST, which programs use to identify the server. */
 export const aboutHandlers: Readonly<Record<string, LocalHandler>> = {
@@ -11,7 +11,7 @@ export const aboutHandlers: Readonly<Record<string, LocalHandler>> = {
 
 /** LOLWUT [VERSION version]: returns only the version, as Redis 7 does. */
 function lolwut({ out, server }: ClientContext, args: Arguments): void {
-  const isWrong = args.count > 2 && args.is(1, "version") && integerAt(args, 2) === undefined;
+  const isWrong = args.count > 2 && args.is(1, "version") && args.integer(2) === undefined;
   if (isWrong) out.error(notAnInteger);
   else out.verbatim("txt", `Redis ver. ${redisVersionAt(server.replica.store.version)}\n`);
 }

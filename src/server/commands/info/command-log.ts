@@ -3,16 +3,15 @@ import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import { wrongSubcommand } from "../../connection/request-errors.ts";
 import type { ClientContext, LocalHandler } from "../../context.ts";
 import type { CommandLog, CommandLogEntry } from "../../stats/command-log.ts";
-import { integerAt } from "../parsing.ts";
 
 /** COMMANDLOG shows the latest slow commands, large requests or large replies. SLOWLOG shows the slow ones. */
 export const commandLogHandlers: Readonly<Record<string, LocalHandler>> = {
-  "commandlog|get": (client, args) => get(client.out, integerAt(args, 2), logAt(client, args, 3)),
+  "commandlog|get": (client, args) => get(client.out, args.integer(2), logAt(client, args, 3)),
   "commandlog|len": (client, args) => length(client.out, logAt(client, args, 2)),
   "commandlog|reset": (client, args) => reset(client.out, logAt(client, args, 2)),
   "slowlog|get": ({ out, server }, args) => {
     if (args.count > 3) out.error(wrongSubcommand("slowlog", args));
-    else get(out, args.count === 3 ? integerAt(args, 2) : defaultCount, server.commandLogs.slow);
+    else get(out, args.count === 3 ? args.integer(2) : defaultCount, server.commandLogs.slow);
   },
   "slowlog|len": ({ out, server }) => length(out, server.commandLogs.slow),
   "slowlog|reset": ({ out, server }) => reset(out, server.commandLogs.slow),

@@ -6,6 +6,7 @@ import type { Command } from "../../../protocol/commands/definition.ts";
 import { type KeySpec, keyPositions, keySpecsOf } from "../../../protocol/commands/keys.ts";
 import { arityFits, commandNamed, commands, topLevelCommands } from "../../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { syntaxError } from "../parsing.ts";
 import { writeDocs, writeInfo, writeWords } from "./command-reply.ts";
 
 type Handler = (out: ReplyWriter, args: Arguments) => void;
@@ -97,12 +98,12 @@ function commandList(out: ReplyWriter, args: Arguments): void {
 
 /** The commands that match the filter of COMMAND LIST, or an error. */
 function filteredCommands(args: Arguments): readonly Command[] | string {
-  if (args.count !== 5 || !args.is(2, "filterby")) return "ERR syntax error";
+  if (args.count !== 5 || !args.is(2, "filterby")) return syntaxError;
   if (args.lengthOf(4) > limits.patternBytesMax) return patternTooLong;
   const wanted = args.text(4).toLowerCase();
   if (args.is(3, "module")) return [];
   if (args.is(3, "aclcat")) return commands.filter((command) => categoriesOf(command).includes(wanted));
-  if (!args.is(3, "pattern")) return "ERR syntax error";
+  if (!args.is(3, "pattern")) return syntaxError;
   const glob = new Glob(Buffer.from(wanted, "latin1"));
   return commands.filter(({ fullName }) => {
     return glob.matches(Buffer.from(fullName, "latin1"), 0, fullName.length);
