@@ -162,6 +162,8 @@ export const stepsPerQueuedKey = 2_000;
 
 // etcd
 
+/** Steps to remove a key of an ended lease from the indexes, the lease and the history, apart from its bytes. */
+export const stepsPerRevokedKey = 8_000;
 /** Steps to write one key to a range response, excluding its bytes. */
 export const stepsPerKeyValue = 400;
 /** Steps to copy one key of a range for sorting, excluding its bytes. */

@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { ProtobufError, ProtobufReader, type ProtobufWriter } from "../../../base/protobuf.ts";
 import { viewOf } from "../../../base/words.ts";
 import type { Arguments } from "../../../protocol/arguments.ts";
+import { stepsPerRevokedKey } from "../../costs.ts";
 import { refuseDuplicates } from "../../etcd/duplicate-keys.ts";
 import { compacted, EtcdFault, futureRevision, noLease } from "../../etcd/fault.ts";
 import { partlyWriting } from "../../etcd/partly-writing.ts";
@@ -230,7 +231,7 @@ function* removeLeasedKeys({ leases, keyspaces }: State, id: LeaseId): Steps {
       const handle = keyspace.locate(key, 0, key.length);
       const bytes = key.length + valueLength(keyspace.arena, handle);
       keyspace.remove(handle);
-      if (budget.spend(stepsPerRemovedKey + bytes)) yield;
+      if (budget.spend(stepsPerRevokedKey + bytes)) yield;
     }
 }
 
@@ -305,8 +306,6 @@ const oldDepthMax = 16;
  * yielding.
  */
 const leasedKeysPerSlice = 1_000;
-/** The cost of removing a key from the indexes, its lease and the history, apart from its bytes. */
-const stepsPerRemovedKey = 8_000;
 const allDatabases = -1;
 const leaseSecondsMin = 1;
 /** The maximum lease TTL in seconds, as in etcd. */
