@@ -175,7 +175,7 @@ export class KvorumKeyv extends EventEmitter implements KeyvStoreAdapter {
     this.#legacyChecksLeft = 0;
     process.emitWarning(
       `KvorumKeyv finds no "${key}" in the namespace "${this.namespace}", but one without a namespace, as kvorum 0.1.0 ` +
-        'stored it for Keyv with `useKeyPrefix: false`. To go on using such keys, give Keyv `namespace: ""`.',
+        'stored it for Keyv with `useKeyPrefix: false`. To keep using such keys, give Keyv `namespace: ""`.',
     );
   }
 

@@ -5,10 +5,10 @@ import { ReplyError } from "../protocol/reply.ts";
 export const connectionErrorCodes = {
   UNREACHABLE: "no connection could be opened",
   REFUSED: "the server refused the connection",
-  TIMEOUT: "no answer came in time",
+  TIMEOUT: "no reply arrived in time",
   CLOSED: "the connection is closed",
-  BROKEN: "the server sent something that is no reply",
-  BUSY: "too many calls wait on this connection",
+  BROKEN: "the server sent an invalid reply",
+  BUSY: "too many calls are pending on this connection",
 } as const;
 
 export type ConnectionErrorCode = keyof typeof connectionErrorCodes;
@@ -108,8 +108,8 @@ const reasons: Readonly<Record<string, string>> = {
   ENOENT: "there is no socket at WHERE",
   ENOTFOUND: "the host of WHERE is not known",
   EAI_AGAIN: "the host of WHERE cannot be looked up at present",
-  EHOSTUNREACH: "there is no way to the host of WHERE",
-  ENETUNREACH: "there is no way to the network of WHERE",
+  EHOSTUNREACH: "there is no route to the host of WHERE",
+  ENETUNREACH: "there is no route to the network of WHERE",
   ETIMEDOUT: "WHERE does not answer",
   ECONNRESET: "WHERE closed the connection at once",
 };

@@ -149,4 +149,4 @@ const noCommands = new HttpError(
 );
 const tooLong = new HttpError(413, `a request has at most ${limits.httpBodyBytesMax} bytes`);
 const timedOut = new HttpError(504, "the answer took too long; a write may still have been applied");
-const pushes = new HttpError(400, "this command sends messages: POST /api/follow takes it");
+const pushes = new HttpError(400, "this command streams messages: use POST /api/follow");

@@ -59,7 +59,7 @@ function tlsRefusalsOf({ tls, sources }: NodeConfig): string[] {
   if (tls.files.ca === "" && (tls.clients !== "no" || tls.cluster !== "no")) {
     const name = tls.clients === "no" ? "tls-cluster" : "tls-auth-clients";
     refusals.push(
-      `${name} (${sources[name]}): certificates are checked by the authority that has signed them; set tls-ca-cert-file`,
+      `${name} (${sources[name]}): verifying certificates requires the CA that signed them; set tls-ca-cert-file`,
     );
   }
   return refusals;

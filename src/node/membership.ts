@@ -101,7 +101,7 @@ export class MembershipManager {
     if (known >= engineVersion) return;
     throw new KvorumError(
       "ERR",
-      `${from.id} runs an older release of kvorum than this cluster allows (it knows engine version ${known}, the cluster goes by ${engineVersion}): start ${from.id} with the release of the other members`,
+      `${from.id} runs an older release of kvorum than this cluster allows (it knows engine version ${known}, the cluster uses ${engineVersion}): start ${from.id} with the release of the other members`,
     );
   }
 

@@ -37,7 +37,7 @@ export class Arguments {
   }
 
   /** Memory used by the `start` and `end` arrays, in bytes. */
-  get roomBytes(): number {
+  get offsetsBytes(): number {
     return this.start.length * 8;
   }
 

@@ -212,7 +212,7 @@ export class ReplyWriter {
    * Called by the engine instead of `ends` if the command continues in time slices. Returns the function to
    * call for each slice, which lets a subclass time them. A slice returns true once the reply is written.
    */
-  goesOn(_command: Command, _args: Arguments, slice: Slice): Slice {
+  continuesInSlices(_command: Command, _args: Arguments, slice: Slice): Slice {
     return slice;
   }
 

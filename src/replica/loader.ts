@@ -167,7 +167,7 @@ export class Loader {
     return (fraction) => {
       this.progress = from + (to - from) * fraction;
       report(fraction);
-      if (this.isAborted) throw new KvorumError("LOADING", "the start was given up");
+      if (this.isAborted) throw new KvorumError("LOADING", "startup was aborted");
     };
   }
 }

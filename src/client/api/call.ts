@@ -20,7 +20,7 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
   }
   if (blocks(words)) {
     const name = String(words[0]).toUpperCase();
-    throw new KvClientError("ERR", `${name} holds up its connection, which others share: see acquire()`);
+    throw new KvClientError("ERR", `${name} blocks its connection, which others share: see acquire()`);
   }
   const revisionIn = revisionReaders.get(lower(words[0]));
   return {

@@ -130,7 +130,7 @@ export function results(reply: Reply, commands: readonly Command<unknown>[]): un
   const at = values.findIndex((value) => value instanceof ReplyError);
   if (at >= 0) {
     const error = values[at] as ReplyError;
-    const text = `command ${at + 1} of the transaction failed, the others were carried out: ${error.message}`;
+    const text = `command ${at + 1} of the transaction failed, the others were executed: ${error.message}`;
     throw new KvClientError(error.code, text, "yes", { cause: answeredError(error, false) });
   }
   return commands.map(({ convert, bulkForm }, i) =>
@@ -191,7 +191,7 @@ export function whole(reply: Reply): number {
  */
 export function counted(reply: Reply): number {
   if (typeof reply !== "bigint") return whole(reply);
-  throw new KvClientError("ERR", `the counter is ${reply}, which is more than a number holds exactly`, "yes");
+  throw new KvClientError("ERR", `the counter is ${reply}, which exceeds the safe integer range`, "yes");
 }
 
 function revisionOrNull(reply: Reply): number | null {

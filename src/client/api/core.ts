@@ -336,7 +336,7 @@ export class ClientCore implements Coordinator, Listening {
       get lastError(): Error | undefined {
         return operation.lastError;
       },
-      giveUp: () => operation.fail(new KvClientError("ABORTED", "no write waits for a session any more")),
+      giveUp: () => operation.fail(new KvClientError("ABORTED", "no write needs a session any more")),
     };
   }
 

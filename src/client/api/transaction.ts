@@ -56,7 +56,7 @@ export class Transaction<R extends readonly unknown[] = []> {
   ): IfConditions;
   if(...condition: readonly unknown[]): IfConditions {
     if (this.#commands.length > 0)
-      throw new KvClientError("ERR", "if: comes first; what the transaction does stands in do and else");
+      throw new KvClientError("ERR", "if: comes first; put the commands in do and else");
     const begin = (list: Command<unknown>[]): Transaction =>
       new Transaction(this.#runner, this.#name, this.#inside, list);
     const conditions = new IfConditions(this.#runner, this.#name, begin);
@@ -169,7 +169,7 @@ export class Transaction<R extends readonly unknown[] = []> {
     if ((options as OperationOptions).w !== undefined)
       throw new KvClientError(
         "ERR",
-        "w: all commands of a transaction have the same; did you mean commit({ w })?",
+        "w: must be the same for all commands of a transaction; did you mean commit({ w })?",
       );
     this.#commands.push(command);
     return this as unknown as Transaction<[...R, T]>;

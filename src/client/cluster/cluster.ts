@@ -326,11 +326,11 @@ function aloneAt(node: ClientNode): NonNullable<ReturnType<typeof reportIn>> {
 }
 
 /** Picks up to `most` elements at random. */
-function some<T>(all: readonly T[], most: number, chance: () => number): T[] {
+function some<T>(all: readonly T[], most: number, random: () => number): T[] {
   const rest = [...all];
   const picked: T[] = [];
   while (picked.length < most && rest.length > 0)
-    picked.push(...rest.splice(Math.floor(chance() * rest.length), 1));
+    picked.push(...rest.splice(Math.floor(random() * rest.length), 1));
   return picked;
 }
 

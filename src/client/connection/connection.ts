@@ -219,7 +219,7 @@ class Connection {
     }
     if (!this.#hasRoom(count)) {
       output.truncate(before);
-      return new ConnectionError("BUSY", `too many calls wait for ${this.address}: call again later`);
+      return new ConnectionError("BUSY", `too many calls are pending for ${this.address}: call again later`);
     }
     if (before === 0) queueMicrotask(() => this.#flush());
     if (this.#waiting.size === 0) this.#quietChecks = 0;

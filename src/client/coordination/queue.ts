@@ -104,7 +104,7 @@ export class Turn implements AsyncDisposable {
   }
 
   #lose(): void {
-    const message = `the lease has ended or lost its key ${this.key}, so the next program has its turn`;
+    const message = `the lease has ended or lost its key ${this.key}, so the next waiter takes over`;
     this.#end.abort(new KvClientError("NOLEASE", message));
     this.release().catch(() => {});
   }
@@ -132,7 +132,7 @@ export async function takeTurn(
     if (token === null)
       throw new KvClientError(
         "ERR",
-        `the key ${key} holds other data: choose a name below which no keys lie`,
+        `the key ${key} holds other data: choose a name that is not a prefix of other keys`,
       );
     const isFirst = await comesFirst(client, prefix, key, untilMs, either(signal, lease.signal));
     // The lease expired while this process was paused or partitioned, so it has lost its position.

@@ -188,7 +188,7 @@ export class Dispatcher implements Owner {
     if (signal?.aborted)
       return new KvClientError("ABORTED", "the operation was aborted", "no", { cause: signal.reason });
     if (this.#count <= limits.clientOperationsMax && this.#bytes <= limits.clientBytesMax) return undefined;
-    return new KvClientError("BUSY", "too many operations wait already: call again later");
+    return new KvClientError("BUSY", "too many operations are pending: try again later");
   }
 
   /** Assigns a session sequence number if the operation is a write that needs one, then sends it. */

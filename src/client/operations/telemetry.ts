@@ -112,7 +112,7 @@ function meterRecord(database: number): Record | undefined {
       advice: { explicitBucketBoundaries: durationBuckets },
     });
     const retries = meter.createCounter("kvorum.client.retries", {
-      description: "How often operations were tried again.",
+      description: "Number of retried operations.",
       unit: "{attempt}",
     });
     return ({ command, durationMs, attempts, error }, address) => {

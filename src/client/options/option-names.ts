@@ -68,7 +68,7 @@ export class OptionNames {
     if (given === null) return "null; leave the options out";
     if (this.has("match")) return `${text}; a pattern is an option: { match: "user:*" }`;
     if (/^(?:NX|XX|GT|LT)$/i.test(text))
-      return `${text}; call() takes the words of Redis: call("PEXPIRE", key, 60000, "${text}")`;
+      return `${text}; call() takes Redis arguments: call("PEXPIRE", key, 60000, "${text}")`;
     return `${text}; several keys or elements go into one array: getMany([a, b]), deleteMany([a, b]), push([a, b])`;
   }
 }

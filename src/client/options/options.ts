@@ -9,7 +9,7 @@ import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { type PoolOptions, poolDefaults } from "../connection/pool.ts";
 import type { ConsistencyOptions } from "./consistency.ts";
 import { OptionNames, wrongOption } from "./option-names.ts";
-import type { OtherClientsOptions, Place } from "./other-clients.ts";
+import type { HostAndPort, OtherClientsOptions } from "./other-clients.ts";
 import { inOwnNames } from "./own-names.ts";
 import { tlsOf } from "./tls-options.ts";
 
@@ -25,7 +25,7 @@ export interface OwnOptions extends ConsistencyOptions {
    * "127.0.0.1:6379". A URL such as "rediss://user:password@host:6379/2" also sets the user, password,
    * database and TLS.
    */
-  readonly addresses?: string | readonly (string | Place)[];
+  readonly addresses?: string | readonly (string | HostAndPort)[];
   /** The user to log in as; "default" by default. */
   readonly username?: string;
   readonly password?: string;

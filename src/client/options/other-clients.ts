@@ -58,12 +58,12 @@ type SameAs = typeof sameAs;
  */
 export type OtherClientsOptions = {
   readonly [Name in keyof SameAs]?: OwnOptions[SameAs[Name]];
-} & Place & {
+} & HostAndPort & {
     /** @deprecated Use `addresses`, `tls` and `connectTimeout` instead. */
-    readonly socket?: Place & { readonly tls?: boolean; readonly connectTimeout?: number };
+    readonly socket?: HostAndPort & { readonly tls?: boolean; readonly connectTimeout?: number };
   };
 
-export interface Place {
+export interface HostAndPort {
   /** @deprecated Use `addresses` instead. */
   readonly host?: string;
   /** @deprecated Use `addresses` instead. */

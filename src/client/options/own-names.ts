@@ -2,7 +2,7 @@ import type { TlsOptions } from "../../platform/net/net-connect.ts";
 import { KvClientError } from "../errors.ts";
 import { OptionNames, wrongOption } from "./option-names.ts";
 import type { OwnOptions } from "./options.ts";
-import { type Place, sameAs } from "./other-clients.ts";
+import { type HostAndPort, sameAs } from "./other-clients.ts";
 import { optionsOfTls } from "./tls-options.ts";
 
 type Options = Record<string, unknown> & { addresses?: unknown; tls?: unknown };
@@ -29,8 +29,8 @@ export function inOwnNames(given: readonly object[], names: readonly string[]): 
   for (const options of given) {
     // Read the options by name, because `for…in` would miss getters inherited from a class.
     for (const name of names) add(name, (options as Options)[name]);
-    const { host, port, socket, ...others } = options as Place & { socket?: SocketOptions } & Options;
-    addPlace({ host, port }, add);
+    const { host, port, socket, ...others } = options as HostAndPort & { socket?: SocketOptions } & Options;
+    addAddress({ host, port }, add);
     if (socket !== undefined) addSocket(socket, known, add);
     for (const name in others) {
       if (names.includes(name) || others[name] === undefined) continue;
@@ -43,29 +43,29 @@ export function inOwnNames(given: readonly object[], names: readonly string[]): 
   return own as Renamed;
 }
 
-interface SocketOptions extends Place, TlsOptions {
+interface SocketOptions extends HostAndPort, TlsOptions {
   readonly tls?: boolean;
   readonly connectTimeout?: number;
 }
 
 function addSocket(socket: SocketOptions, known: OptionNames, add: Add): void {
   const { host, port, connectTimeout, tls, ...others } = socket;
-  addPlace({ host, port }, add);
+  addAddress({ host, port }, add);
   add("connectTimeout", connectTimeout);
   const unknown = Object.keys(others).find((name) => tls !== true || !optionsOfTls.has(name));
   if (unknown !== undefined) throw known.unknown(unknown);
   add("tls", tls === true ? others : tls);
 }
 
-function addPlace(place: Partial<Record<keyof Place, unknown>>, add: Add): void {
-  if (place.host !== undefined || place.port !== undefined) add("addresses", addressOf(place));
+function addAddress(address: Partial<Record<keyof HostAndPort, unknown>>, add: Add): void {
+  if (address.host !== undefined || address.port !== undefined) add("addresses", addressOf(address));
 }
 
 /**
  * Formats HOST:PORT, or HOST if there is no port. A host with several colons is an IPv6 address and gets
  * brackets; one with a single colon already includes its port.
  */
-function addressOf({ host = "127.0.0.1", port }: Partial<Record<keyof Place, unknown>>): string {
+function addressOf({ host = "127.0.0.1", port }: Partial<Record<keyof HostAndPort, unknown>>): string {
   const name = /^[^[]*:[^[]*:/.test(String(host)) ? `[${host}]` : String(host);
   return port === undefined || port === null ? name : `${name}:${port}`;
 }

@@ -58,7 +58,7 @@ async function listenOnce(
     close = () => resolve();
   });
   const connection = await client.listen(listener, close);
-  const end = (): void => connection.destroy(new ConnectionError("CLOSED", "nobody listens any more"));
+  const end = (): void => connection.destroy(new ConnectionError("CLOSED", "the listener has stopped"));
   signal.addEventListener("abort", end, { once: true });
   try {
     if (signal.aborted) return;

@@ -114,7 +114,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
       this.#waitingBytes > limits.messageOutputBytesMax ||
       this.#waiting.size > limits.clientOperationsMax
     ) {
-      this.#error = new KvClientError("BUSY", "messages come faster than the loop takes them");
+      this.#error = new KvClientError("BUSY", "messages arrive faster than the loop consumes them");
       this.#end.abort();
     }
     this.#settle();

@@ -332,7 +332,7 @@ export class Executor implements NestedExecutor {
       x.slice = undefined;
     }
     if (x.slice === undefined) out.ends(command, args);
-    else x.slice = out.goesOn(command, args, x.slice);
+    else x.slice = out.continuesInSlices(command, args, x.slice);
   }
 
   #prepare(command: Command, args: Arguments, db: number, out: ReplyWriter): void {

@@ -63,7 +63,7 @@ async function lock(directory: string, isReadOnly: boolean): Promise<DiskLock> {
  */
 async function socketLock(directory: string, createsSocket: boolean): Promise<KernelLock> {
   if (process.platform === "linux") return lockBySocket(directory, createsSocket);
-  return { state: "missing", reason: "sockets in a directory are used on Linux alone" };
+  return { state: "missing", reason: "sockets in a directory are used only on Linux" };
 }
 
 async function inUse(directory: string): Promise<KvorumError> {

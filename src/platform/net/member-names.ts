@@ -23,7 +23,7 @@ export class MemberNames {
     if (this.#patterns.length === 0 && this.#ownName === "")
       throw new KvorumError(
         "ERR",
-        "tls-cluster: the certificate has no name (CN) by which members could know each other; set tls-member-names",
+        "tls-cluster: the certificate has no name (CN) by which members can recognize each other; set tls-member-names",
       );
   }
 

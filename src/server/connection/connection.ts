@@ -348,7 +348,7 @@ export class Connection implements StreamHandler, Origin, ClientContext {
 
   /** Closes an idle connection. If it is already closing and has not read its last replies, destroys it. */
   timeOut(): void {
-    if (this.isClosing) this.cutOff("it is idle and takes no replies");
+    if (this.isClosing) this.cutOff("it is idle and does not read its replies");
     else this.closeWhenSent();
   }
 

@@ -38,7 +38,7 @@ export class HeldMemory {
 
   /** The memory for the argument offsets of the command being decoded. */
   get argumentsCapacityBytes(): number {
-    return this.#input.argumentsRoomBytes;
+    return this.#input.argumentOffsetsBytes;
   }
 
   /** Bytes of replies and push messages that the client has not read. */

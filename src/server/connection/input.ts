@@ -35,8 +35,8 @@ export class Input {
   }
 
   /** The memory for the argument offsets of the command being decoded. */
-  get argumentsRoomBytes(): number {
-    return this.decoder?.args.roomBytes ?? 0;
+  get argumentOffsetsBytes(): number {
+    return this.decoder?.args.offsetsBytes ?? 0;
   }
 
   /** Appends bytes [from, to) to the input buffer. Returns true if the buffer had to grow. */

@@ -226,7 +226,7 @@ export class ClientReplies extends ReplyWriter {
       this.#monitors.show(command, args, { db, remoteAddress: "lua" }, this.#server.clock.wallMs());
   }
 
-  override goesOn(
+  override continuesInSlices(
     command: Command,
     args: Arguments,
     slice: (isGone?: boolean) => boolean,
