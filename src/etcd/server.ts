@@ -173,7 +173,7 @@ export class EtcdServer implements CallHost {
     pass.permissions = permissions;
     pass.checkedAt = this.#server.replica.store.users.changes;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
-    if (!this.#hasHistory && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
+    if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
     if (needsLeader && topologyOf(this.#server)?.leader === undefined) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
@@ -203,7 +203,7 @@ export class EtcdServer implements CallHost {
   }
 
   /** Whether key history is recorded for the etcd database, or this node has already requested that. */
-  get #hasHistory(): boolean {
+  #hasHistory(): boolean {
     const { history, etcdDatabase } = this.#server.replica.store;
     return this.#isStartingHistory || history.firstKnown(etcdDatabase) !== 0;
   }

@@ -42,7 +42,7 @@ export class PeerDecoder {
   push(bytes: Buffer): boolean {
     if (this.damage !== undefined) return false;
     try {
-      for (let at = 0; at < bytes.length || this.#isEmptyFrame; )
+      for (let at = 0; at < bytes.length || this.#isEmptyFrame(); )
         at = this.#kind === undefined ? this.#pushHead(bytes, at) : this.#pushBody(bytes, at);
     } catch (error) {
       if (!(error instanceof CorruptFrameError)) throw error;
@@ -54,7 +54,7 @@ export class PeerDecoder {
   }
 
   /** Whether the current frame has no body, and so is already complete. */
-  get #isEmptyFrame(): boolean {
+  #isEmptyFrame(): boolean {
     return this.#kind !== undefined && this.#length === 0;
   }
 

@@ -89,12 +89,12 @@ export class Link {
   }
 
   tick(): void {
-    for (const lane of this.#all) lane.tick();
+    for (const lane of this.#all()) lane.tick();
   }
 
   /** Restarts the silence timeouts, because the member is known to be alive. */
   resetSilence(): void {
-    for (const lane of this.#all) lane.resetSilence();
+    for (const lane of this.#all()) lane.resetSilence();
   }
 
   /** The address of the current connection to the member; undefined while it is unreachable. */
@@ -108,7 +108,7 @@ export class Link {
    */
   reconnectNow(hasMoved: boolean): void {
     if (hasMoved) this.#activeAddress = undefined;
-    for (const lane of this.#all) lane.reconnectNow();
+    for (const lane of this.#all()) lane.reconnectNow();
   }
 
   /**
@@ -117,21 +117,21 @@ export class Link {
    */
   greetAgain(): void {
     // A handshake in progress carries the outdated Hello message, so it is restarted too.
-    for (const lane of this.#all) if (!lane.isOpen) lane.restartHandshake();
+    for (const lane of this.#all()) if (!lane.isOpen) lane.restartHandshake();
     const snapshot = this.#lanes.get("snapshot")!;
     if (snapshot.isOpen) snapshot.reset("this node's addresses have changed");
   }
 
   /** Replaces all connections and connection attempts with new ones. */
   reconnect(reason: string): void {
-    for (const lane of this.#all) {
+    for (const lane of this.#all()) {
       if (lane.isOpen) lane.reset(reason);
       else lane.restartHandshake();
     }
   }
 
   close(): void {
-    for (const lane of this.#all) lane.close();
+    for (const lane of this.#all()) lane.close();
     this.#parts.liveness?.disconnect(this.#id);
   }
 
@@ -146,7 +146,7 @@ export class Link {
     return isSent;
   }
 
-  get #all(): readonly PeerLane[] {
+  #all(): readonly PeerLane[] {
     return this.#relay === undefined ? [...this.#lanes.values()] : [...this.#lanes.values(), this.#relay];
   }
 
@@ -155,18 +155,18 @@ export class Link {
     return new PeerLane({
       ...this.#parts,
       channel,
-      addresses: () => this.#addresses,
+      addresses: () => this.#addresses(),
       hello: () => hello(channel),
       opened: (_channel, address, theirs) => this.#opened(channel, address, theirs),
       lost: (_channel, reason) => {
         if (channel === "urgent") this.#parts.liveness?.disconnect(this.#id);
         if (channel !== "relay") unreachable(this.#id);
-        this.#failed(channel, reason, this.#addresses[0]);
+        this.#failed(channel, reason, this.#addresses()[0]);
       },
       failed: (_channel, { reason, isRefusal }, address) => {
         // A refused connection only proves that the process has exited if this is the address that last
         // worked, or the only address.
-        const isKnownAddress = address === this.#activeAddress || this.#addresses.length === 1;
+        const isKnownAddress = address === this.#activeAddress || this.#addresses().length === 1;
         if (isRefusal && channel === "urgent" && isKnownAddress) refused(this.#id);
         this.#failed(channel, reason, address);
         this.#parts.connectFailed?.(reason);
@@ -178,7 +178,7 @@ export class Link {
    * All addresses of the member. The last one that worked comes first, since the others may be unreachable
    * from this node.
    */
-  get #addresses(): readonly string[] {
+  #addresses(): readonly string[] {
     const addresses = this.#parts.addresses();
     const preferred = this.#activeAddress;
     if (preferred === undefined || !addresses.includes(preferred)) return addresses;

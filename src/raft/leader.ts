@@ -75,8 +75,8 @@ export class Leader implements RoleState {
   tick(elapsed: number): void {
     // Check the quorum before sending heartbeats: after a process pause, another leader may have been elected
     // long ago.
-    if (this.#hasLostMajority || this.#isBlockedByDisk) {
-      reached(this.#hasLostMajority ? "leader-without-majority" : "leader-held-up-by-disk");
+    if (this.#hasLostMajority() || this.#isBlockedByDisk()) {
+      reached(this.#hasLostMajority() ? "leader-without-majority" : "leader-held-up-by-disk");
       this.#raft.becomeFollower(this.#raft.term);
       return;
     }
@@ -125,7 +125,7 @@ export class Leader implements RoleState {
   proposeChange(change: Change): LogIndex | Refusal {
     const { membership, commitIndex } = this.#raft.log;
     if (this.#transfer !== undefined) return "transferring";
-    if (!this.#hasCommittedInTerm) {
+    if (!this.#hasCommittedInTerm()) {
       reached("change-before-own-term");
       return "termNotCommitted";
     }
@@ -200,7 +200,7 @@ export class Leader implements RoleState {
     if (membership.index <= index && !membership.isVoter(id)) this.#handOver();
   }
 
-  get #hasCommittedInTerm(): boolean {
+  #hasCommittedInTerm(): boolean {
     return this.#raft.log.termOf(this.#raft.log.commitIndex) === this.#raft.term;
   }
 
@@ -245,13 +245,13 @@ export class Leader implements RoleState {
    * Whether this leader has not heard from a majority for so long that another may have been elected (Raft
    * thesis 6.2).
    */
-  get #hasLostMajority(): boolean {
+  #hasLostMajority(): boolean {
     const { config, timer } = this.#raft;
     return this.peers.ticksWithoutMajority >= config.checkQuorumTicks + timer.marginTicks;
   }
 
   /** Whether this leader cannot write to its disk while other voters could lead. */
-  get #isBlockedByDisk(): boolean {
+  #isBlockedByDisk(): boolean {
     return this.#raft.isDiskHanging && !this.#raft.log.membership.isOnlyVoter(this.#raft.id);
   }
 
@@ -262,7 +262,7 @@ export class Leader implements RoleState {
    * leader's commit index may be stale (Raft thesis 6.4).
    */
   #beginReadRound(): void {
-    if (!this.#reads.isRoundDue || !this.#hasCommittedInTerm) {
+    if (!this.#reads.isRoundDue || !this.#hasCommittedInTerm()) {
       if (this.#reads.isRoundDue) reached("read-waits-for-own-term");
       return;
     }

@@ -178,7 +178,7 @@ export class Raft {
   #checkTerm(message: Message): boolean {
     if (message.term < this.#term) return message.type === "preVoteReply";
     if (message.term === this.#term) return true;
-    if (message.type === "requestVote" && this.#isSticky && !message.isTransfer) {
+    if (message.type === "requestVote" && this.#isSticky() && !message.isTransfer) {
       reached("vote-refused-without-entering-term");
       return false;
     }
@@ -255,7 +255,7 @@ export class Raft {
       reached("busy-leader-awaited");
       this.timer.restart();
       // A busy leader cannot send heartbeats, so keep trusting its last report that it has a quorum.
-      if (this.#isSticky) this.recordConfirmation();
+      if (this.#isSticky()) this.recordConfirmation();
     }
   }
 
@@ -289,10 +289,10 @@ export class Raft {
    * Sends a message once the current state is durable, because a vote or acknowledgment must survive a crash.
    */
   sendWhenDurable(message: Message): void {
-    if (!this.outbox.hold(message, this.#isDirty)) this.#dispatch(message);
+    if (!this.outbox.hold(message, this.#isDirty())) this.#dispatch(message);
   }
 
-  get #isDirty(): boolean {
+  #isDirty(): boolean {
     return !this.#isHardStateGiven || this.log.isDirty;
   }
 
@@ -310,7 +310,7 @@ export class Raft {
    * there is nothing to write.
    */
   giveWrite(): { number: number; isHardStateNew: boolean } | undefined {
-    if (!this.#isDirty) return undefined;
+    if (!this.#isDirty()) return undefined;
     const isHardStateNew = !this.#isHardStateGiven;
     this.#isHardStateGiven = true;
     return { number: this.outbox.nextWrite(), isHardStateNew };
@@ -403,14 +403,14 @@ export class Raft {
    * 4.2.3). True if it is the leader, or has heard from a leader with a quorum within the minimum election
    * timeout. A leader without a quorum does not count, since the others must be able to replace it.
    */
-  get #isSticky(): boolean {
+  #isSticky(): boolean {
     return this.leader !== undefined || this.ticksSince(this.#confirmedAt) < this.config.electionTicksMin;
   }
 
   #answerPreVote(message: PreVote): void {
     const { from, last, term } = message;
     const isGranted =
-      term >= this.#term && !this.#isSticky && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
+      term >= this.#term && !this.#isSticky() && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
     if (!isGranted) reached("pre-vote-refused");
     const forTerm = term + 1;
     this.send({ type: "preVoteReply", from: this.id, to: from, term: this.#term, forTerm, isGranted });
@@ -478,7 +478,7 @@ export class Raft {
   #rejectByTerm(message: Message): void {
     // Do not reply until the record of lost entries is durable. A reply would depose the leader, and after a
     // crash no later leader could detect the loss.
-    if (this.isMissingEntries && (this.#isDirty || this.outbox.isWriting)) return;
+    if (this.isMissingEntries && (this.#isDirty() || this.outbox.isWriting)) return;
     const envelope = { from: this.id, to: message.from, term: this.#term };
     switch (message.type) {
       case "requestVote":

@@ -105,7 +105,6 @@ export class Member implements Replica, Administration {
 
   submit(request: Request): Verdict {
     const { args, origin } = request;
-    this.#ticker.wake();
     request.command = routedScript(this.#engine, request.command, args);
     const { command } = request;
     if (this.#reads.isBusyWith(origin) || this.#writes.refuses(origin)) return FULL;
@@ -153,6 +152,7 @@ export class Member implements Replica, Administration {
   }
 
   async close(): Promise<void> {
+    this.#ticker.wake();
     await this.#pipeline.close();
     this.#ticker.stop();
   }

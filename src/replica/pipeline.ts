@@ -263,8 +263,14 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (this.consensus.leads && hasDeadline(engine, timeMs)) this.queue.addTick();
     this.#proposer.run();
     this.turned();
-    const isAwaited = !this.queue.isIdle || this.#kept.hasReplies || this.holders.isCounting;
-    return !isAwaited && !isMaintaining && !this.loop.isBehind && !hasDeadline(engine, timeMs + sleepMsMax);
+    const isOverdue = (this.queue.oldest?.sinceMs ?? this.#tickedMs) < this.#tickedMs - overdueMs;
+    return !isOverdue && !isMaintaining && !this.holders.isCounting && !this.#leavesWork(timeMs);
+  }
+
+  /** Whether the applied entries leave work that ticks must complete, such as a key that expires soon. */
+  #leavesWork(timeMs: number): boolean {
+    const isHeld = this.queue.oldest?.isApplied === true || this.#kept.hasReplies;
+    return isHeld || this.loop.isBehind || hasDeadline(this.#engine, timeMs + sleepMsMax);
   }
 
   /** Counts the time since the last tick as a pause, if the same entry was being applied throughout. */
@@ -280,9 +286,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
 
   mayApply(index: LogIndex): void {
     this.loop.mayApply(index);
-    if (!this.loop.isBehind) return;
-    this.#wantsRun = true;
-    this.wake();
+    if (this.loop.isBehind) this.#wantsRun = true;
   }
 
   mayRead(token: ReadToken, index: LogIndex): void {
@@ -409,6 +413,10 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     if (this.#earlyForwards.size > 0) this.#appendEarlyForwards();
     this.#proposer.run();
     this.queue.drain();
+    if (this.#leavesWork(this.time.estimate())) this.wake();
     if (this.queue.isIdle) this.#onIdle?.();
   }
 }
+
+/** A batch that is unanswered for this long may need a retry or a timeout, and therefore regular ticks. */
+const overdueMs = 30;

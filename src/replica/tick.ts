@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../platform/clock.ts";
 /** Interval at which a node checks for expired keys and timeouts. It is also the length of a Raft tick. */
 export const tickMs = 10;
 
-/** The longest interval between the ticks of an idle node. */
+/** The longest interval between two ticks. */
 export const sleepMsMax = 100;
 
 /** Consecutive idle ticks before the first sleep. The engine checks one database for work in each tick. */
@@ -20,13 +20,13 @@ export function hasDeadline(engine: Engine, timeMs: number): boolean {
 
 export interface TickerParts {
   readonly clock: Clock;
-  /** Does the periodic work. Returns how long the next tick may be deferred, or 0 if the node is not idle. */
+  /** Does the periodic work. Returns how long the next tick may be deferred, or 0 if regular ticks are needed. */
   tick(): number;
   /** Called with the duration when a sleep begins, and with 0 when one is cut short. */
   onSleep(ms: number): void;
 }
 
-/** Ticks every `tickMs`, and less often while the node is idle, because each wakeup costs CPU time. */
+/** Ticks every `tickMs`, and less often while no work depends on ticks, because each wakeup costs CPU time. */
 export class Ticker {
   readonly #parts: TickerParts;
   #timer: Timer;

@@ -23,9 +23,9 @@ export const memberLimits = {
 
   /**
    * Minimum ratio of the interval between state checks (comparisons of the members' data hashes) to the CPU
-   * time of one check. This limits the checks to about 1% of a core.
+   * time of one check. This limits the checks to about 0.5% of a core.
    */
-  stateCheckIntervalPerCost: 100,
+  stateCheckIntervalPerCost: 200,
   /**
    * Pause after each 1 ms of state hashing under light write load. It keeps a running check below 2% of a
    * core.

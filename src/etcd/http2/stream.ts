@@ -96,7 +96,7 @@ export class Http2Stream {
   allow(bytes: number): boolean {
     this.#credit += bytes;
     if (this.waitingBytes > 0) this.#outlet.waits(this);
-    return this.#window <= windowMax;
+    return this.#window() <= windowMax;
   }
 
   /** Sends one frame of queued data. Returns whether the stream should be scheduled again. */
@@ -121,7 +121,7 @@ export class Http2Stream {
   #send(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to) {
-      const size = Math.min(to - at, framePayloadMax, this.#window, this.#outlet.sendableBytes);
+      const size = Math.min(to - at, framePayloadMax, this.#window(), this.#outlet.sendableBytes);
       if (size <= 0) break;
       this.#outlet.body(this.id, bytes, at, at + size);
       this.#credit -= size;
@@ -131,7 +131,7 @@ export class Http2Stream {
   }
 
   /** The stream's flow-control window. It can be negative after the client lowers its initial window size. */
-  get #window(): number {
+  #window(): number {
     return this.#outlet.streamWindow + this.#credit;
   }
 

@@ -195,7 +195,7 @@ export class Wal {
 
   /** Like `append` for each entry, but they share a write even if the disk is idle. */
   appendAll(entries: readonly Entry[]): void {
-    if (!this.#isWritable) return;
+    if (!this.#isWritable()) return;
     for (const entry of entries) this.#enqueue(entry);
     this.#writer.start();
   }
@@ -259,7 +259,7 @@ export class Wal {
 
   /** Empties the log and restarts it after `to`, the last entry of a durable snapshot. */
   reset(to: EntryId): void {
-    if (!this.#isWritable) return;
+    if (!this.#isWritable()) return;
     this.#runs.reset(to, this.#writer.lastSequence + 1);
     this.#stableIndex = to.index;
     this.#cache.clear(to.index + 1);
@@ -316,7 +316,7 @@ export class Wal {
     await Promise.all([this.#writer.close(), this.#compacting]);
   }
 
-  get #isWritable(): boolean {
+  #isWritable(): boolean {
     return !this.#isClosed && this.#writer.error === undefined;
   }
 
@@ -381,7 +381,7 @@ export class Wal {
 
   async #compact(upTo: number): Promise<void> {
     await this.#writer.syncWritten();
-    if (!this.#isWritable) return;
+    if (!this.#isWritable()) return;
     await this.#writer.dropBefore(this.#neededFrom(upTo), (first) => this.#runs.dropBefore(first));
   }
 

@@ -373,7 +373,7 @@ export class Writer {
 
   /** Resolves when the record with this sequence number is durable, or can no longer become durable. */
   #untilDurable(sequence: number): Promise<void> {
-    const isDone = (): boolean => sequence <= this.durableSequence || this.#isAbandoned;
+    const isDone = (): boolean => sequence <= this.durableSequence || this.#isAbandoned();
     const durable = this.#until(isDone);
     if (!this.#isSynchronous && !isDone()) this.#sync();
     return durable;
@@ -383,7 +383,7 @@ export class Writer {
    * Whether the queued records will never be written: the disk failed, or the log is closing while they wait
    * for disk space.
    */
-  get #isAbandoned(): boolean {
+  #isAbandoned(): boolean {
     if (this.#error !== undefined) return true;
     const isAllDone = this.durableSequence === this.writtenSequence;
     const lacksSpace = this.#resumeWrite !== undefined || (this.#isRolling && this.#spare.isLacking);

@@ -60,9 +60,9 @@ export class OwnEntries {
     outages.observe(timeMs);
     if (outages.compensate(timeMs) !== undefined || this.raisesVersion()) return;
     this.#extendLeases(timeMs);
-    if (engine.waiters.count > 0 && this.#leads) this.#removeAbsent(timeMs);
+    if (engine.waiters.count > 0 && this.#leads()) this.#removeAbsent(timeMs);
     const wallAheadMs = time.correctedWallAheadMs(consensus.otherVoters);
-    if (wallAheadMs === undefined || !this.#mayWrite) return;
+    if (wallAheadMs === undefined || !this.#mayWrite()) return;
     reached(wallAheadMs < engine.wallAheadMs ? "wall-time-set-back" : "wall-time-set-forward");
     this.#write(entryKinds.wallTime, encodeWallTimeEntry(timeMs, wallAheadMs));
   }
@@ -110,17 +110,17 @@ export class OwnEntries {
   #removeAbsent(timeMs: number): void {
     const { consensus } = this.#parts;
     if (this.#present.some((id) => consensus.roster.isAbsent(id))) this.#logPresent(timeMs);
-    else this.#present = this.#presentMembers;
+    else this.#present = this.#presentMembers();
   }
 
-  get #presentMembers(): NodeId[] {
+  #presentMembers(): NodeId[] {
     const { consensus } = this.#parts;
     return consensus.configuration.members.map(({ id }) => id).filter((id) => !consensus.roster.isAbsent(id));
   }
 
   #logPresent(timeMs: number): boolean {
     const { consensus } = this.#parts;
-    const present = this.#presentMembers;
+    const present = this.#presentMembers();
     const args = ["KVORUM", "PRESENT", ...present].map((word) => Buffer.from(word));
     const entry = encodeEntry(timeMs, encodeArguments(args));
     if (typeof consensus.propose(entryKinds.commands, entry) === "string") return false;
@@ -133,10 +133,10 @@ export class OwnEntries {
    */
   raisesVersion(): boolean {
     const { engine } = this.#parts;
-    if (engine.version === engineVersionMax || !this.#leads) return false;
-    const version = this.#commonVersion;
+    if (engine.version === engineVersionMax || !this.#leads()) return false;
+    const version = this.#commonVersion();
     if (version <= engine.version) return false;
-    if (this.#mayWrite) {
+    if (this.#mayWrite()) {
       const isAppended = this.#write(entryKinds.engineVersion, encodeEngineVersion(version));
       if (isAppended) {
         reached("engine-version-raised");
@@ -147,21 +147,21 @@ export class OwnEntries {
   }
 
   /** Whether this node is the leader and has applied all entries of earlier terms. */
-  get #leads(): boolean {
+  #leads(): boolean {
     const { consensus, progress } = this.#parts;
     return consensus.leads && progress.applied.term === consensus.term;
   }
 
-  get #mayWrite(): boolean {
+  #mayWrite(): boolean {
     const { consensus, progress } = this.#parts;
-    return this.#leads && (this.#term !== consensus.term || this.#index <= progress.applied.index);
+    return this.#leads() && (this.#term !== consensus.term || this.#index <= progress.applied.index);
   }
 
   /**
    * The highest engine version that all members support, including learners. Every release supports version
    * 1.
    */
-  get #commonVersion(): number {
+  #commonVersion(): number {
     const { consensus } = this.#parts;
     return consensus.configuration.members.reduce(
       (lowest, { id }) => Math.min(lowest, consensus.roster.engineVersionOf(id) ?? 1),

@@ -150,7 +150,7 @@ export class Consensus {
       received: (message) => {
         if (!this.#isStopped) this.#advanceTicks();
         this.#margin.observe(this.roster.recordContact(message.from));
-        if (endsIdleness(message)) host.wake();
+        if (needsTicks(message)) host.wake();
         if (isReplication(message)) this.#gather(() => this.#received(message));
         else this.#input(() => this.#received(message));
       },
@@ -180,12 +180,12 @@ export class Consensus {
 
   /**
    * How long the next tick may be deferred: until the next heartbeat is due. It is 0 if there is no leader,
-   * heartbeats or their replies are late, or a log write or leadership transfer is in progress.
+   * heartbeats or their replies are late, or a leadership transfer is in progress.
    */
   get idleMs(): number {
     const { leaderId, ticksToHeartbeat } = this.#node;
     const heartbeatMs = this.#parts.config.heartbeatTicks * tickMs;
-    if (this.#isStopped || leaderId === undefined || !this.isLogIdle || this.successor !== undefined)
+    if (this.#isStopped || leaderId === undefined || this.successor !== undefined)
       return 0;
     if (ticksToHeartbeat === undefined)
       return this.roster.silentMs(leaderId) < 2 * heartbeatMs ? heartbeatMs : 0;
@@ -528,10 +528,22 @@ export class Consensus {
 
 function noInput(): void {}
 
-/** Whether a message is anything but a heartbeat, its reply or a round-trip probe. */
-function endsIdleness(message: PeerMessage): boolean {
-  if (message.type !== "consensus") return message.type !== "logEndRequest";
-  return message.message.type !== "heartbeat" && message.message.type !== "heartbeatReply";
+/** The messages with which a healthy cluster serves reads and writes. */
+const routineTypes: ReadonlySet<(PeerMessage | Message)["type"]> = new Set([
+  "heartbeat",
+  "heartbeatReply",
+  "appendEntries",
+  "appendReply",
+  "readIndex",
+  "readIndexReply",
+  "forward",
+  "forwardReply",
+  "logEndRequest",
+]);
+
+/** Whether a message may start something that is driven by timeouts, such as an election. */
+function needsTicks(message: PeerMessage): boolean {
+  return !routineTypes.has(message.type === "consensus" ? message.message.type : message.type);
 }
 
 /** Whether a message carries entries or acknowledges them. */

@@ -23,7 +23,7 @@ export interface ConsensusHost {
    * at the end of this event loop iteration.
    */
   turnSoon(): void;
-  /** Called for an event that does not occur in an idle cluster. The host must resume regular ticks. */
+  /** Called for an event outside routine replication. The host must resume regular ticks. */
   wake(): void;
   /** Receives a peer message that is neither for the Raft core nor part of a snapshot transfer. */
   received(message: PeerMessage): void;

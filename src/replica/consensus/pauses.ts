@@ -71,7 +71,7 @@ export class Pauses implements PauseStats {
     return nowMs - this.#blockedMs;
   }
 
-  /** Announces that `awakeMs` may not be called for `ms`, because the member is idle. 0 ends that interval. */
+  /** Announces that `awakeMs` may not be called for `ms`, because the member defers its next tick. 0 ends that interval. */
   sleep(ms: number): void {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#sleepEndMs = ms > 0 ? nowMs + ms : Math.min(this.#sleepEndMs, nowMs);

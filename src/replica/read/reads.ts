@@ -141,7 +141,7 @@ export class Reads {
     const { command, args, db, origin } = request;
     const { engine, queue } = this.#parts;
     if (origin.isWaiting) return queue.later(origin);
-    const isAtOnce: boolean = this.#modeOf(request) === "stale" || (this.isAtOnce && !this.#isOverdue);
+    const isAtOnce: boolean = this.#modeOf(request) === "stale" || (this.isAtOnce && !this.#isOverdue());
     const barrier = this.#barriers.get(origin);
     if (!isAtOnce && barrier === undefined) return this.#queueBarrier(request);
     if (barrier?.isOver === false) return queue.later(origin);
@@ -164,7 +164,7 @@ export class Reads {
     return false;
   }
 
-  get #isOverdue(): boolean {
+  #isOverdue(): boolean {
     const { engine } = this.#parts;
     return !this.hasFailed && engine.now < this.#cachedTimeMs && engine.isDue(this.#cachedTimeMs);
   }

@@ -58,9 +58,9 @@ export class Gathering {
   delayMs(writes: number, nowMs: number): number | undefined {
     if (writes >= this.#expected || this.#backoffLeft > 0) return undefined;
     const leftMs = this.#answeredMs + this.#delayMsMax - nowMs;
-    if (this.#usesTimer ? leftMs <= 0 : this.#delayIterations >= delayIterationsMax) return undefined;
+    if (this.#usesTimer() ? leftMs <= 0 : this.#delayIterations >= delayIterationsMax) return undefined;
     this.#isDelayed = true;
-    return this.#usesTimer ? Math.ceil(leftMs) : 0;
+    return this.#usesTimer() ? Math.ceil(leftMs) : 0;
   }
 
   /** Records that the entry was delayed by one event loop iteration. */
@@ -79,7 +79,7 @@ export class Gathering {
     this.#delayIterations = 0;
   }
 
-  get #usesTimer(): boolean {
+  #usesTimer(): boolean {
     return this.#delayMsMax >= timerMsMin && !this.#isOneClient;
   }
 
@@ -89,7 +89,7 @@ export class Gathering {
    */
   #adjustBackoff(writes: number): void {
     const missing = this.#expected - writes;
-    if (missing <= this.#answered / (this.#usesTimer ? 3 : 2)) {
+    if (missing <= this.#answered / (this.#usesTimer() ? 3 : 2)) {
       this.#backoff = 1;
       return;
     }

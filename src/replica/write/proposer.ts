@@ -96,7 +96,7 @@ export class Proposer {
     if (open.isEmpty || queue.unproposed !== undefined) return;
     // A key has expired by the clock, but no entry has removed it yet. Reads must not see it, so they need an
     // entry with the current time.
-    if (this.#consensus.leads && this.#isOverdue) {
+    if (this.#consensus.leads && this.#isOverdue()) {
       reached("deadline-passed");
       open.isTick = true;
     }
@@ -121,7 +121,7 @@ export class Proposer {
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
   }
 
-  get #isOverdue(): boolean {
+  #isOverdue(): boolean {
     return this.#parts.engine.isDue(this.#parts.time.estimate());
   }
 

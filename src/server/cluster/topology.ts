@@ -104,12 +104,8 @@ function topologyFrom(server: ServerContext, status: NodeStatus): Topology {
 function memberInfo(server: ServerContext, status: NodeStatus, member: Member): MemberInfo {
   const { id, isVoter } = member;
   const isSelf = id === status.id;
-  const about = decodeAbout(member.about);
-  const peerAddress = parseAddress(about?.peer ?? "");
+  const addresses = addressesOf(member);
   const peer = status.peers.find((one) => one.id === id);
-  // KVORUM ADD records a member's address before it starts. Its incarnation (data directory ID) is set when
-  // it joins.
-  const hasJoined = about !== undefined && about.incarnation !== "";
   // A follower may sync an entry before the leader does. Report the leader's last index, so that no follower seems ahead.
   const own = status.role === "leader" ? status.lastIndex : status.stableIndex;
   const known = id === status.leaderId ? status.commitIndex : 0;
@@ -117,16 +113,39 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
     id,
     isVoter,
     name: nodeName(server.parts.clusterId(), id),
-    client: (hasJoined ? reachable(about.client) : undefined) ?? (isSelf ? ownAddress(server) : undefined),
-    etcd: hasJoined ? reachable(about.etcd) : undefined,
-    sentinel: hasJoined ? reachable(about.sentinel) : undefined,
-    http: hasJoined ? reachable(about.http) : undefined,
-    peer: peerAddress,
-    peerPort: peerAddress?.port ?? 0,
+    client: addresses.client ?? (isSelf ? ownAddress(server) : undefined),
+    etcd: addresses.etcd,
+    sentinel: addresses.sentinel,
+    http: addresses.http,
+    peer: addresses.peer,
+    peerPort: addresses.peer?.port ?? 0,
     index: isSelf ? own : (peer?.match ?? known),
     link: peer === undefined ? "online" : linkTo(peer),
     silentMs: (peer?.ticksSinceHeard ?? 0) * tickMs,
   };
+}
+
+type Addresses = Pick<MemberInfo, "client" | "etcd" | "sentinel" | "http" | "peer">;
+
+/** The topology is polled many times per second, and the members of a configuration are immutable. */
+const parsedAddresses = new WeakMap<Member, Addresses>();
+
+function addressesOf(member: Member): Addresses {
+  let addresses = parsedAddresses.get(member);
+  if (addresses !== undefined) return addresses;
+  const about = decodeAbout(member.about);
+  // KVORUM ADD records a member's address before it starts. Its incarnation (data directory ID) is set when
+  // it joins.
+  const joined = about?.incarnation === "" ? undefined : about;
+  addresses = {
+    client: reachable(joined?.client),
+    etcd: reachable(joined?.etcd),
+    sentinel: reachable(joined?.sentinel),
+    http: reachable(joined?.http),
+    peer: parseAddress(about?.peer ?? ""),
+  };
+  parsedAddresses.set(member, addresses);
+  return addresses;
 }
 
 /**
@@ -173,6 +192,15 @@ function nodeName(clusterId: string, id: string): string {
   return sha1(`${clusterId} ${id}`);
 }
 
+/** The hashes of recently used cluster and member IDs. */
+const hashes = new Map<string, string>();
+const hashesMax = 256;
+
 function sha1(text: string): string {
-  return createHash("sha1").update(text).digest("hex");
+  let hash = hashes.get(text);
+  if (hash !== undefined) return hash;
+  if (hashes.size === hashesMax) hashes.clear();
+  hash = createHash("sha1").update(text).digest("hex");
+  hashes.set(text, hash);
+  return hash;
 }
