@@ -227,8 +227,8 @@ export const replication: readonly Mutant[] = [
     rule: "A new commit index is sent at once.",
     foundBy: ["paper"],
     file: "raft/peers.js",
-    right: "|| peer.sentCommit < commitIndex",
-    wrong: "",
+    right: "peer.sentCommit >= commitIndex",
+    wrong: "true",
   },
   {
     name: "broken-link-unnoticed",

@@ -48,6 +48,8 @@ export const introducedIn = {
    * history can be stopped. Release 0.2.0.
    */
   historyJournal: 8,
+  /** A member needs no reply to a forwarded batch that it receives back in an append. Release 0.2.0. */
+  implicitForwardReplies: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

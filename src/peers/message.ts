@@ -78,7 +78,8 @@ export interface Forward extends Envelope {
 
 /**
  * Reports whether the leader appended a forwarded entry. Command replies are not included: the forwarding
- * node produces them when it applies the entry.
+ * node produces them when it applies the entry. From engine version 8 on, a small entry that was appended
+ * gets no reply, because the forwarding node sees it in the next append.
  */
 export interface ForwardReply extends Envelope {
   readonly type: "forwardReply";

@@ -1,6 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { limits } from "../base/limits.ts";
-import type { NodeId } from "./types.ts";
+import type { LogIndex, NodeId } from "./types.ts";
 
 /** Settings of a Raft member. Timeouts are in ticks; the host application chooses the tick length. */
 export interface Config {
@@ -42,6 +42,12 @@ export interface Config {
    * tells the host to discard its data and rejoin. If it returns false, the process aborts.
    */
   readonly toleratesLostTail: () => boolean;
+
+  /**
+   * Called when a leader has no entries for member `id`, but a higher commit index than the `sentIndex` that it
+   * last sent. If it returns true, no message is sent, and the next `RawNode.ready` asks again.
+   */
+  readonly defersCommit?: (id: NodeId, sentIndex: LogIndex, commitIndex: LogIndex) => boolean;
 }
 
 /**

@@ -308,7 +308,7 @@ export class Leader implements RoleState {
    */
   #handOver(): void {
     reached("leader-removed");
-    this.peers.sendEntries();
+    this.peers.sendEntries(true);
     this.#sendTimeoutNow(this.peers.mostAdvanced);
     this.#raft.becomeFollower(this.#raft.term);
   }

@@ -137,15 +137,17 @@ export class Peers {
     }
   }
 
-  sendEntries(): void {
-    for (const peer of this.#peers.values()) while (this.#isSendDue(peer)) this.#send(peer);
+  /** Sends all appends that are due. With `isLast`, the host cannot defer those that only announce a commit. */
+  sendEntries(isLast: boolean = false): void {
+    for (const peer of this.#peers.values()) while (this.#isSendDue(peer, isLast)) this.#send(peer);
   }
 
-  #isSendDue(peer: Progress): boolean {
+  #isSendDue(peer: Progress, isLast: boolean): boolean {
     if (peer.isPaused) return false;
     const { lastIndex, commitIndex } = this.#raft.log;
-    if (peer.next <= lastIndex || peer.sentCommit < commitIndex) return true;
-    return peer.isCheckDue || peer.state === "probe";
+    if (peer.next <= lastIndex || peer.isCheckDue || peer.state === "probe") return true;
+    if (peer.sentCommit >= commitIndex) return false;
+    return isLast || this.#raft.config.defersCommit?.(peer.id, peer.sentCommit, commitIndex) !== true;
   }
 
   /**

@@ -4,7 +4,7 @@ import type { Wal } from "../log/wal/wal.ts";
 import type { Forward, PeerMessage } from "../peers/message.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Status } from "../raft/ready.ts";
-import type { EntryId, LogIndex, NodeId, ReadToken } from "../raft/types.ts";
+import type { Entry, EntryId, LogIndex, NodeId, ReadToken } from "../raft/types.ts";
 import { type ApplyListener, ApplyLoop } from "./apply/apply-loop.ts";
 import { ClusterTime } from "./apply/cluster-time.ts";
 import { Outages } from "./apply/outages.ts";
@@ -298,6 +298,10 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.#quorums.failed(token);
   }
 
+  replicated(entries: readonly Entry[]): void {
+    this.#proposer.replicated(entries);
+  }
+
   statusChanged({ role, leaderId }: Status): void {
     this.wake();
     this.time.leads = role === "leader";
@@ -334,6 +338,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     switch (message.type) {
       case "logEndRequest":
         this.#quorums.requested(message);
+        if (this.consensus.leads) this.consensus.notices.awaits(message.from, this.#log.lastIndex);
         break;
       case "logEnd":
         if (message.round === noRound) {
@@ -362,8 +367,12 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
    * for the sender's retry.
    */
   #forwarded(message: Forward): void {
-    if (!this.#outages.isTakingOver) this.consensus.send(this.#proposer.forwarded(message));
-    else this.#earlyForwards.set(message.from, { ...message, payload: Buffer.from(message.payload) });
+    if (this.#outages.isTakingOver) {
+      this.#earlyForwards.set(message.from, { ...message, payload: Buffer.from(message.payload) });
+      return;
+    }
+    const reply = this.#proposer.forwarded(message);
+    if (reply !== undefined) this.consensus.send(reply);
   }
 
   #appendEarlyForwards(): void {

@@ -25,6 +25,7 @@ import type {
 } from "../../raft/types.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
 import { tickMs } from "../tick.ts";
+import { CommitNotices } from "./commit-notices.ts";
 import { ConsensusLog } from "./consensus-log.ts";
 import type { ConsensusHost, FailureHandler, SnapshotInstaller } from "./host.ts";
 import { StoredLog } from "./log-view.ts";
@@ -73,6 +74,7 @@ export interface ConsensusParts {
 export class Consensus {
   readonly roster: Roster;
   readonly pauses: Pauses;
+  readonly notices: CommitNotices;
   readonly #parts: ConsensusParts;
   readonly #host: ConsensusHost;
   readonly #time: ClusterTime;
@@ -105,7 +107,9 @@ export class Consensus {
     this.#eventLog = new ConsensusLog(logger);
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
-    this.#node = new RawNode({ ...config, toleratesLostTail }, { ...restored, log: this.#view });
+    this.notices = new CommitNotices(clock, () => this.#input(noInput));
+    const defersCommit = this.notices.defers.bind(this.notices);
+    this.#node = new RawNode({ ...config, toleratesLostTail, defersCommit }, { ...restored, log: this.#view });
     const toleranceMs = Math.max(config.heartbeatTicks, lateTicksMax) * tickMs;
     this.#margin = new TimeoutMargin(2 * toleranceMs, config.electionTicksMin * tickMs);
     this.pauses = new Pauses({
@@ -202,6 +206,7 @@ export class Consensus {
   /** Stops permanently. Nothing is written, sent or decided afterwards. */
   stop(): void {
     this.#isStopped = true;
+    this.notices.reset();
     this.#report();
     this.#snapshots.close();
     this.#persister.fail();
@@ -217,6 +222,7 @@ export class Consensus {
     let result: LogIndex | Refusal = "notLeader";
     this.#input(() => {
       result = this.#node.propose(kind, payload);
+      if (typeof result === "number") this.notices.appended();
     });
     return result;
   }
@@ -436,6 +442,7 @@ export class Consensus {
     }
     const { peers, clock } = this.#parts;
     const { from, to } = message;
+    if (message.type === "readIndexReply") this.notices.awaits(to, message.index);
     const wallMs = message.type === "heartbeatReply" ? clock.wallMs() : 0;
     peers.send({ type: "consensus", from, to, message, timeMs: this.#time.estimate(), wallMs });
   }
@@ -473,7 +480,9 @@ export class Consensus {
   #stepped(message: Message, timeMs: number): void {
     this.#eventLog.message("←", message.from, message);
     this.#node.step(message);
-    if (message.from === this.#node.leaderId) this.#time.adoptLeaderTime(timeMs);
+    if (message.from !== this.#node.leaderId) return;
+    this.#time.adoptLeaderTime(timeMs);
+    if (message.type === "appendEntries" && message.term === this.term) this.#host.replicated(message.entries);
   }
 
   #load(load: Ready["loads"][number]): void {
@@ -496,6 +505,7 @@ export class Consensus {
     }
     this.#eventLog.status(status, this.#node.term);
     this.roster.statusChanged(status);
+    this.notices.reset();
     this.#report();
     if (status.role !== "leader") this.#snapshots.sender.stopAll();
     this.#host.statusChanged(status);

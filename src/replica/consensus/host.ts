@@ -1,7 +1,7 @@
 import type { KvorumError } from "../../base/errors.ts";
 import type { PeerMessage } from "../../peers/message.ts";
 import type { Status } from "../../raft/ready.ts";
-import type { LogIndex, ReadToken, Snapshot } from "../../raft/types.ts";
+import type { Entry, LogIndex, ReadToken, Snapshot } from "../../raft/types.ts";
 
 /** Receives the output of the Raft core. Only `turned` may call back into Consensus synchronously. */
 export interface ConsensusHost {
@@ -14,6 +14,8 @@ export interface ConsensusHost {
   mayRead(token: ReadToken, index: LogIndex): void;
   /** Called when the read index request for `token` was lost or found no leader. The host must retry it. */
   readFailed(token: ReadToken): void;
+  /** Called with entries that the current leader has in its log. They may not be committed. */
+  replicated(entries: readonly Entry[]): void;
   /** Called when the role, the term or the leader has changed. */
   statusChanged(status: Status): void;
   /** Called after all pending output of the Raft core has been delivered. */

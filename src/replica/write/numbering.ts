@@ -125,8 +125,12 @@ export class Numbering {
 
   /** Handles the leader's reply to a forwarded batch. Returns whether the next batch may be sent. */
   answered({ session, sequence, refusal }: ForwardReply): boolean {
+    return refusal === undefined && this.acknowledged(session, sequence);
+  }
+
+  /** Records that the leader has the batch with this number. Returns whether the next batch may be sent. */
+  acknowledged(session: number, sequence: number): boolean {
     if (session === 0 || session !== this.#session || this.next?.sequence !== sequence) return false;
-    if (refusal !== undefined) return false;
     this.#sentMs = 0;
     this.#delivered++;
     return true;

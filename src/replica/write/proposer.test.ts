@@ -31,6 +31,8 @@ class Node {
   leads = false;
   leaderId: string | undefined = "n2";
   term = 1;
+  peerVersion = 7;
+  readonly awaited: string[] = [];
   propose: (kind: EntryKind, payload: Buffer) => LogIndex | Refusal = () => 1;
 
   /** With `hasQueue`, the proposer seals batches itself, instead of getting them from `offer`. */
@@ -44,6 +46,8 @@ class Node {
         return this.propose(kind, payload);
       },
       send: (message: PeerMessage) => this.sent.push(message),
+      notices: { awaits: (id: string, index: LogIndex) => this.awaited.push(`${id} ${index}`) },
+      roster: { engineVersionOf: () => this.peerVersion },
     };
     for (const name of ["leads", "leaderId", "term"] as const)
       Object.defineProperty(consensus, name, { get: () => this[name] });
@@ -80,8 +84,13 @@ class Node {
     this.#proposer.run();
   }
 
-  forwarded(forward: Forward): PeerMessage {
+  forwarded(forward: Forward): PeerMessage | undefined {
     return this.#proposer.forwarded(forward);
+  }
+
+  /** Receives an append with this batch from the leader. */
+  replicated({ payload }: Batch): void {
+    this.#proposer.replicated([{ term: this.term, index: 1, kind: entryKinds.time, payload }]);
   }
 
   /** With a session to forward under. */
@@ -277,6 +286,30 @@ test("another member's entry is proposed if this node is the leader, and the mem
     { ...reply, refusal: undefined },
     { ...reply, refusal: "notLeader" },
   ]);
+});
+
+test("a member of this release gets a reply only for a large or rejected entry", () => {
+  const node = Node.withSession();
+  const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
+  const replyTo = (bytes: number) =>
+    node.forwarded({ ...forward, kind: entryKinds.commands, payload: Buffer.alloc(bytes) })?.type;
+  node.peerVersion = 8;
+  assert.equal(replyTo(100), "forwardReply", "this node does not lead");
+  node.lead(2);
+  assert.deepEqual([replyTo(100), replyTo(100_000)], [undefined, "forwardReply"]);
+  assert.deepEqual(node.awaited, ["n3 1", "n3 1"]);
+});
+
+test("a forwarded batch that comes back in an append is not sent again, and the next one follows", () => {
+  const node = Node.withSession();
+  const [first, second] = [node.batch(), node.batch()];
+  assert.deepEqual([node.offer(first), node.offer(second)], [true, false]);
+  node.replicated(second);
+  assert.equal(node.offer(second), false, "another entry acknowledges nothing");
+  node.replicated(first);
+  node.clock.move(1_000);
+  assert.equal(node.offer(second), true);
+  assert.deepEqual(node.numbers, [1, 2]);
 });
 
 /** Leaders come and go, and lose what was not committed; messages are lost, repeated and late. */

@@ -1,10 +1,11 @@
 import { reached } from "../../base/reached.ts";
 import type { Engine } from "../../engine/engine.ts";
-import { withoutCommands, writeBatchTime } from "../../engine/executor/batch.ts";
+import { BatchReader, withoutCommands, writeBatchTime } from "../../engine/executor/batch.ts";
+import { introducedIn } from "../../engine/version.ts";
 import { entryKinds } from "../../log/entry.ts";
 import type { Forward, ForwardReply } from "../../peers/message.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { EntryKind, LogIndex, NodeId, Refusal } from "../../raft/types.ts";
+import type { Entry, EntryKind, LogIndex, NodeId, Refusal } from "../../raft/types.ts";
 import type { ClusterTime } from "../apply/cluster-time.ts";
 import type { OwnEntries } from "../apply/own-entries.ts";
 import type { Condition } from "../condition.ts";
@@ -62,6 +63,7 @@ export class Proposer {
   readonly #parts: ProposerParts;
   readonly #consensus: Consensus;
   readonly #gathering = new Gathering();
+  readonly #reader = new BatchReader();
   #runsSoon = false;
   #isProposing = false;
   /** Whether `run` is already scheduled for the end of a group commit delay. */
@@ -111,14 +113,32 @@ export class Proposer {
     this.#gathering.answered(writes, queue.open.writes, clock.monotonicMs(), isOneClient);
   }
 
-  /** Appends an entry that another member has forwarded, if this node leads. */
-  forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply {
+  /**
+   * Appends an entry that another member has forwarded, if this node leads. Returns no reply if the member
+   * will soon see the entry in an append (`replicated`). A large entry could be too slow for that.
+   */
+  forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply | undefined {
     const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
     // Copy the payload: it is a view of the connection's reused buffer, and the log retains a reference to
     // it.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
+    if (typeof answer === "number") {
+      this.#consensus.notices.awaits(from, answer);
+      const version = this.#consensus.roster.engineVersionOf(from) ?? 0;
+      if (payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies) return undefined;
+    }
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
+  }
+
+  /** Treats the forwarded batch as acknowledged if it is among these entries of the leader. */
+  replicated(entries: readonly Entry[]): void {
+    if (this.numbering.next === undefined) return;
+    for (const { kind, payload } of entries) {
+      if (kind !== entryKinds.commands && kind !== entryKinds.time) continue;
+      this.#reader.begin(payload);
+      if (this.numbering.acknowledged(this.#reader.session, this.#reader.sequence)) this.runSoon();
+    }
   }
 
   #isOverdue(): boolean {

@@ -1,0 +1,95 @@
+import { reached } from "../../base/reached.ts";
+import type { Clock, Timer } from "../../platform/clock.ts";
+import type { LogIndex, NodeId } from "../../raft/types.ts";
+
+/** The longest time for which a leader keeps a commit from a member, while it expects another entry. */
+export const noticeDelayMs = 5;
+/**
+ * An entry that follows a commit within `noticeDelayMs` adds 1 to a score, and a later one subtracts
+ * `lateEntryPenalty`. Notices are deferred from `busyScoreMin` on, so one short stall does not end that.
+ */
+export const busyScoreMin = 20;
+const busyScoreMax = 30;
+const lateEntryPenalty = 4;
+/** A gap of this length ends the stream of writes, so the first write after it is announced immediately. */
+const quietMs = 50;
+
+/** The lowest and highest log index for whose commit a member's clients wait. */
+interface Awaited {
+  from: LogIndex;
+  to: LogIndex;
+}
+
+/**
+ * Decides when a leader tells the other members about a commit. Every append carries the commit index, so under
+ * a steady stream of writes a separate notice only costs a system call and a wakeup on each side. It is then
+ * deferred until the next append, for `noticeDelayMs` at most. A member whose own write or read waits for the
+ * commit is always told immediately.
+ */
+export class CommitNotices {
+  readonly #clock: Clock;
+  readonly #onDue: () => void;
+  readonly #awaited = new Map<NodeId, Awaited>();
+  #commitIndex: LogIndex = 0;
+  #committedMs = Number.NEGATIVE_INFINITY;
+  #busyScore = 0;
+  /** Whether the expected entry did not arrive in time. */
+  #isDue = false;
+  #timer: Timer | undefined;
+
+  /** `onDue` is called when the deferred notices must be sent. */
+  constructor(clock: Clock, onDue: () => void) {
+    this.#clock = clock;
+    this.#onDue = onDue;
+  }
+
+  /** Records that the leader has appended an entry, which replaces the deferred notices. */
+  appended(): void {
+    const gapMs = this.#clock.monotonicMs() - this.#committedMs;
+    if (gapMs <= noticeDelayMs) this.#busyScore = Math.min(this.#busyScore + 1, busyScoreMax);
+    else this.#busyScore = gapMs > quietMs ? 0 : Math.max(this.#busyScore - lateEntryPenalty, 0);
+    this.#isDue = false;
+    this.#cancelTimer();
+  }
+
+  /** Records that a client of member `id` waits until entry `index` is committed. */
+  awaits(id: NodeId, index: LogIndex): void {
+    const awaited = this.#awaited.get(id) ?? { from: index, to: index };
+    awaited.from = Math.min(awaited.from, index);
+    awaited.to = Math.max(awaited.to, index);
+    this.#awaited.set(id, awaited);
+  }
+
+  /** Whether member `id`, which knows the commit index `sentIndex`, may learn of `commitIndex` later. */
+  defers(id: NodeId, sentIndex: LogIndex, commitIndex: LogIndex): boolean {
+    if (commitIndex > this.#commitIndex) {
+      this.#commitIndex = commitIndex;
+      this.#committedMs = this.#clock.monotonicMs();
+    }
+    const awaited = this.#awaited.get(id);
+    if (awaited !== undefined && awaited.to <= commitIndex) this.#awaited.delete(id);
+    const isAwaited = awaited !== undefined && awaited.from <= commitIndex && awaited.to > sentIndex;
+    if (isAwaited || this.#isDue || this.#busyScore < busyScoreMin) return false;
+    reached("commit-notice-deferred");
+    this.#timer ??= this.#clock.after(noticeDelayMs, this.#expire);
+    return true;
+  }
+
+  /** Stops deferring, for example because the leader has changed. */
+  reset(): void {
+    this.#busyScore = 0;
+    this.#awaited.clear();
+    this.#cancelTimer();
+  }
+
+  #cancelTimer(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  readonly #expire = (): void => {
+    this.#timer = undefined;
+    this.#isDue = true;
+    this.#onDue();
+  };
+}
