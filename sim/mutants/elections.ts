@@ -98,8 +98,8 @@ export const elections: readonly Mutant[] = [
     point: 3,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
-    right: "get #isSticky() {",
-    wrong: "get #isSticky() {\n        return false;",
+    right: "#isSticky() {",
+    wrong: "#isSticky() {\n        return false;",
   },
   {
     name: "pre-vote-unanswered",
@@ -108,7 +108,7 @@ export const elections: readonly Mutant[] = [
     point: 4,
     foundBy: ["simulator", "paper"],
     file: "raft/raft.js",
-    right: "const isGranted = term >= this.#term && ",
+    right: "const isGranted = term >= this.#term &&",
     wrong: "if (term < this.#term) return; const isGranted = ",
   },
   {

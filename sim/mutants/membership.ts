@@ -19,7 +19,7 @@ export const membership: readonly Mutant[] = [
     point: 2,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/leader.js",
-    right: "if (!this.#hasCommittedInTerm) {",
+    right: "if (!this.#hasCommittedInTerm()) {",
     wrong: "if (false) {",
   },
   {
@@ -175,8 +175,8 @@ export const membership: readonly Mutant[] = [
     rule: "A candidate that campaigns at its leader's request is not disruptive (thesis 4.2.3).",
     foundBy: ["paper"],
     file: "raft/raft.js",
-    right: "this.#isSticky && !message.isTransfer",
-    wrong: "this.#isSticky",
+    right: "this.#isSticky() && !message.isTransfer",
+    wrong: "this.#isSticky()",
   },
   {
     name: "only-voter-pushes-leader-aside",

@@ -9,7 +9,7 @@ export const reads: readonly Mutant[] = [
     point: 11,
     foundBy: ["simulator", "storm", "paper"],
     file: "raft/leader.js",
-    right: "if (!this.#reads.isRoundDue || !this.#hasCommittedInTerm)",
+    right: "if (!this.#reads.isRoundDue || !this.#hasCommittedInTerm())",
     wrong: "if (!this.#reads.isRoundDue)",
   },
   {

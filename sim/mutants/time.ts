@@ -19,8 +19,8 @@ export const time: readonly Mutant[] = [
     point: 18,
     foundBy: ["simulator"],
     file: "replica/apply/own-entries.js",
-    right: "wallAheadMs === undefined || !this.#mayWrite",
-    wrong: "wallAheadMs === undefined || this.#mayWrite",
+    right: "wallAheadMs === undefined || !this.#mayWrite()",
+    wrong: "wallAheadMs === undefined || this.#mayWrite()",
   },
   {
     name: "one-wall-clock-believed",

@@ -52,7 +52,10 @@ export const points = {
     "promise-outdated": { of: [6], is: "a vote or acknowledgment becomes durable after its term has ended" },
   },
   "replica/consensus/commit-notices.ts": {
-    "commit-notice-deferred": { of: [11], is: "a busy leader leaves a commit for its next append to announce" },
+    "commit-notice-deferred": {
+      of: [11],
+      is: "a busy leader leaves a commit for its next append to announce",
+    },
   },
   "replica/consensus/pauses.ts": {
     "own-pause-not-counted": {

@@ -410,7 +410,10 @@ export class Raft {
   #answerPreVote(message: PreVote): void {
     const { from, last, term } = message;
     const isGranted =
-      term >= this.#term && !this.#isSticky() && this.#isLogUpToDate(last) && this.#coversLostEntries(message);
+      term >= this.#term &&
+      !this.#isSticky() &&
+      this.#isLogUpToDate(last) &&
+      this.#coversLostEntries(message);
     if (!isGranted) reached("pre-vote-refused");
     const forTerm = term + 1;
     this.send({ type: "preVoteReply", from: this.id, to: from, term: this.#term, forTerm, isGranted });

@@ -109,7 +109,10 @@ export class Consensus {
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
     this.notices = new CommitNotices(clock, () => this.#input(noInput));
     const defersCommit = this.notices.defers.bind(this.notices);
-    this.#node = new RawNode({ ...config, toleratesLostTail, defersCommit }, { ...restored, log: this.#view });
+    this.#node = new RawNode(
+      { ...config, toleratesLostTail, defersCommit },
+      { ...restored, log: this.#view },
+    );
     const toleranceMs = Math.max(config.heartbeatTicks, lateTicksMax) * tickMs;
     this.#margin = new TimeoutMargin(2 * toleranceMs, config.electionTicksMin * tickMs);
     this.pauses = new Pauses({
@@ -189,8 +192,7 @@ export class Consensus {
   get idleMs(): number {
     const { leaderId, ticksToHeartbeat } = this.#node;
     const heartbeatMs = this.#parts.config.heartbeatTicks * tickMs;
-    if (this.#isStopped || leaderId === undefined || this.successor !== undefined)
-      return 0;
+    if (this.#isStopped || leaderId === undefined || this.successor !== undefined) return 0;
     if (ticksToHeartbeat === undefined)
       return this.roster.silentMs(leaderId) < 2 * heartbeatMs ? heartbeatMs : 0;
     if (this.roster.quorumSilentMs > 0) return 0;
@@ -482,7 +484,8 @@ export class Consensus {
     this.#node.step(message);
     if (message.from !== this.#node.leaderId) return;
     this.#time.adoptLeaderTime(timeMs);
-    if (message.type === "appendEntries" && message.term === this.term) this.#host.replicated(message.entries);
+    if (message.type === "appendEntries" && message.term === this.term)
+      this.#host.replicated(message.entries);
   }
 
   #load(load: Ready["loads"][number]): void {

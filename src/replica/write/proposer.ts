@@ -125,7 +125,8 @@ export class Proposer {
     if (typeof answer === "number") {
       this.#consensus.notices.awaits(from, answer);
       const version = this.#consensus.roster.engineVersionOf(from) ?? 0;
-      if (payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies) return undefined;
+      if (payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies)
+        return undefined;
     }
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
