@@ -7,6 +7,7 @@ const setting = { headerTableSize: 1, initialWindowSize: 4 } as const;
 const frameHeaderBytes = 9;
 const prefixBytes = 5;
 const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
+const noBytes = Buffer.alloc(0);
 const windowMax = 2 ** 31 - 1;
 const windowAtFirst = 65_535;
 /**
@@ -65,7 +66,7 @@ export class GrpcChannel {
   readonly #onMessage: () => void;
   #stream = -1;
   #isUnderWay = false;
-  #left: Buffer = Buffer.alloc(0);
+  #left: Buffer = noBytes;
   /** Bytes received for the current response, including the message prefix. A failed call has no message. */
   #answerBytes = 0;
   #receivedBytes = 0;
@@ -110,7 +111,8 @@ export class GrpcChannel {
       this.#take(bytes[at + 3]!, bytes[at + 4]!, stream, bytes.subarray(at + frameHeaderBytes, end));
       at = end;
     }
-    this.#left = bytes.subarray(at);
+    // The chunk may be a reused read buffer.
+    this.#left = at === bytes.length ? noBytes : Buffer.from(bytes.subarray(at));
   }
 
   #take(kind: number, flags: number, stream: number, payload: Buffer): void {

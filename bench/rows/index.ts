@@ -12,6 +12,7 @@ import { etcdApi } from "./etcd-api.ts";
 import { etcdWatch } from "./etcd-watch.ts";
 import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
+import { floor } from "./floor.ts";
 import { history } from "./history.ts";
 import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
@@ -70,6 +71,7 @@ export const rows: readonly Row[] = [
   etcdApi,
   etcdWatch,
   kubernetes,
+  floor,
   failoverKill,
   failoverCut,
   transfer,

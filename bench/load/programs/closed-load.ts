@@ -31,6 +31,7 @@ const keys = Number(options.keys);
 const requests = Number(options.requests);
 const isInSequence = options["in-sequence"];
 
+const readBuffer = Buffer.alloc(65_536);
 const latency = createHistogram();
 let sent = 0;
 let answered = 0;
@@ -44,7 +45,18 @@ for (const start of starts) start();
  * Connects and returns a function that sends the first request. Each reply then triggers the next request.
  */
 async function connect(port: number): Promise<() => void> {
-  const socket = net.connect({ port, host: "127.0.0.1", noDelay: true });
+  // A stream would allocate a buffer for each read, and this program shares its cores with the servers.
+  const onread: net.OnReadOpts = {
+    buffer: readBuffer,
+    callback: (length) => socket.emit("data", readBuffer.subarray(0, length)),
+  };
+  const isGrpc = options.protocol === "etcd";
+  const socket: net.Socket = net.connect({
+    port,
+    host: "127.0.0.1",
+    noDelay: true,
+    ...(isGrpc && { onread }),
+  });
   await once(socket, "connect");
   let sentMs = 0;
   const onAnswer = (error: string | undefined): void => {
@@ -54,12 +66,11 @@ async function connect(port: number): Promise<() => void> {
     else send();
   };
   const isStale = command === "stale-get";
-  const call =
-    options.protocol === "etcd"
-      ? etcdCalls(command, socket, onAnswer)
-      : command === "put"
-        ? writesOver(options.protocol as Protocol, socket, onAnswer)
-        : await readsOver(socket, isStale, onAnswer);
+  const call = isGrpc
+    ? etcdCalls(command, socket, onAnswer)
+    : command === "put"
+      ? writesOver(options.protocol as Protocol, socket, onAnswer)
+      : await readsOver(socket, isStale, onAnswer);
   const send = (): void => {
     if (sent === requests) return;
     const index = isInSequence ? sent % keys : Math.floor(Math.random() * keys);
