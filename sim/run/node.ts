@@ -253,6 +253,7 @@ export class NodeProcess {
       cluster: {
         ...{ peers: this.#watched(peers), first: this.node.first, raft: knobs.raft },
         ...{ snapshotPieceBytes: knobs.snapshotPieceBytes, nodeSessionMs: knobs.nodeSessionMs },
+        busyScoreMin: knobs.busyScoreMin,
       },
     });
     this.server = this.node.options.opened(this);

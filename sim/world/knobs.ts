@@ -1,4 +1,5 @@
 import { type Config, defaultConfig } from "../../src/raft/index.ts";
+import { busyScoreMin } from "../../src/replica/consensus/commit-notices.ts";
 import type { Delay } from "../chance.ts";
 import { type DiskFaultKind, diskFaults } from "../disk/disk-faults.ts";
 import type { SimClockOptions } from "../machine/clock.ts";
@@ -70,6 +71,8 @@ export interface Knobs {
   readonly segmentBytes: number;
   /** The interval between state checks. 0 disables them. */
   readonly stateCheckMs: number;
+  /** With 0, leaders always defer commit notices. Simulated clients are rarely busy enough for the default. */
+  readonly busyScoreMin: number;
   readonly writeTimeoutMs: number;
   /** The number of voters that must store each write. 0 means a majority. */
   readonly writeQuorum: number;
@@ -120,6 +123,7 @@ export function drawKnobs(random: Prng): Knobs {
     faultFor: { minMs: 1, meanMs: random.pick([30, 500, 3_000]) },
     cache: random.chance(0.25) ? drawCache(random) : undefined,
     stateCheckMs: random.pick([0, 200, 2_000]),
+    busyScoreMin: random.pick([0, 2, busyScoreMin]),
   };
 }
 
@@ -205,6 +209,7 @@ export function describeKnobs(knobs: Knobs): string {
     `uncommitted ${raft.uncommittedBytesMax}B`,
     `snapshot ${knobs.snapshotEntries} or ${knobs.snapshotLogBytes}B of segments of ${knobs.segmentBytes}B, sent by ${knobs.snapshotPieceBytes}B`,
     knobs.nodeSessionMs < 60_000 ? `sessions of nodes ${knobs.nodeSessionMs}ms` : undefined,
+    `notices deferred from score ${knobs.busyScoreMin}`,
     `write timeout ${knobs.writeTimeoutMs}ms quorum ${knobs.writeQuorum}`,
     `net ${delayText(network.delay)} ${network.bytesPerMs}B/ms queue ${network.queueBytesMax}B`,
     odds("loss", network.lossChance),

@@ -55,6 +55,8 @@ export interface ClusterOptions {
   readonly snapshotPieceBytes?: number;
   /** Idle timeout of the session that deduplicates this node's write batches (write/numbering.ts). */
   readonly nodeSessionMs?: number;
+  /** How busy a leader must be to defer commit notices (consensus/commit-notices.ts). */
+  readonly busyScoreMin?: number;
 }
 
 /** Returns the quorum and timeout settings from `options`, with defaults filled in. */

@@ -126,6 +126,7 @@ export class Supervisor implements SnapshotInstaller {
       log,
       peers: cluster?.peers ?? noPeers,
       snapshotPieceBytes: cluster?.snapshotPieceBytes ?? limits.snapshotPieceBytes,
+      busyScoreMin: cluster?.busyScoreMin,
       clock,
       logger,
       commandMsMax: () => commandMsMaxOf(engine),

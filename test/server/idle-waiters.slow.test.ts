@@ -25,8 +25,8 @@ test("ten thousand blocked clients need no timers and no log entries, and are se
       turns: clock.turns - before.turns,
     };
   };
-  // The first tick of a new member has work of its own.
-  idleCosts();
+  // A new member has work of its own, and ticks regularly until it has been idle for some time.
+  for (let i = 0; i < 3; i++) idleCosts();
   const withoutWaiters = idleCosts();
   const timersBefore = timers();
 

@@ -29,6 +29,7 @@ interface Awaited {
 export class CommitNotices {
   readonly #clock: Clock;
   readonly #onDue: () => void;
+  readonly #scoreMin: number;
   readonly #awaited = new Map<NodeId, Awaited>();
   #commitIndex: LogIndex = 0;
   #committedMs = Number.NEGATIVE_INFINITY;
@@ -38,7 +39,8 @@ export class CommitNotices {
   #timer: Timer | undefined;
 
   /** `onDue` is called when the deferred notices must be sent. */
-  constructor(clock: Clock, onDue: () => void) {
+  constructor(clock: Clock, onDue: () => void, scoreMin: number = busyScoreMin) {
+    this.#scoreMin = scoreMin;
     this.#clock = clock;
     this.#onDue = onDue;
   }
@@ -69,7 +71,7 @@ export class CommitNotices {
     const awaited = this.#awaited.get(id);
     if (awaited !== undefined && awaited.to <= commitIndex) this.#awaited.delete(id);
     const isAwaited = awaited !== undefined && awaited.from <= commitIndex && awaited.to > sentIndex;
-    if (isAwaited || this.#isDue || this.#busyScore < busyScoreMin) return false;
+    if (isAwaited || this.#isDue || this.#busyScore < this.#scoreMin) return false;
     reached("commit-notice-deferred");
     this.#timer ??= this.#clock.after(noticeDelayMs, this.#expire);
     return true;

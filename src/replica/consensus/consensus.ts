@@ -53,6 +53,8 @@ export interface ConsensusParts {
   readonly log: Wal;
   readonly peers: Peers;
   readonly snapshotPieceBytes: number;
+  /** How busy a leader must be to defer commit notices; undefined for the default. */
+  readonly busyScoreMin: number | undefined;
   /** Returns the time after which a command counts as hung. */
   readonly commandMsMax: () => number;
   readonly clock: Clock;
@@ -107,7 +109,7 @@ export class Consensus {
     this.#eventLog = new ConsensusLog(logger);
     this.#view = new StoredLog(log, directory.snapshots, parts.first, directory.lastSkippedIndex);
     const toleratesLostTail = (): boolean => this.roster.mayLeaderLoseTail;
-    this.notices = new CommitNotices(clock, () => this.#input(noInput));
+    this.notices = new CommitNotices(clock, () => this.#input(noInput), parts.busyScoreMin);
     const defersCommit = this.notices.defers.bind(this.notices);
     this.#node = new RawNode(
       { ...config, toleratesLostTail, defersCommit },
