@@ -77,7 +77,8 @@ export function blocks(words: readonly RequestArgument[]): boolean {
   return false;
 }
 
-function definitionOf(words: readonly RequestArgument[]): Row | undefined {
+/** Returns the definition of the command or subcommand in `words`; undefined if it is unknown. */
+export function definitionOf(words: readonly RequestArgument[]): Row | undefined {
   const top = commandNamed(lower(words[0]));
   if (top === undefined || top.children.length === 0) return top;
   return commandNamed(`${top.name}|${lower(words[1])}`) ?? top;

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { limits } from "../../base/limits.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { ReplyError } from "../../protocol/reply.ts";
+import { anyCommand } from "../api/call.ts";
 import type { Command } from "../api/commands.ts";
 import type { Connection } from "../connection/connection.ts";
 import { ReadCache } from "./read-cache.ts";
@@ -24,4 +25,28 @@ test("failed reads take no space in the cache", async () => {
   // Storing this reply would evict the oldest key if the failed reads had filled the cache.
   await get("other");
   assert.equal(await get("kept"), cached);
+});
+
+test("a write drops the keys that it names, or all keys if it may change others", async () => {
+  let calls = 0;
+  const connection = { protocol: 3, call: async () => ++calls } as unknown as Connection;
+  const client = { listen: async () => connection, pause: async () => {} };
+  const cache = new ReadCache(client, new AbortController().signal, systemClock);
+  const get = () => cache.read(anyCommand(["GET", "cached"], "text"));
+  while ((await get()) === undefined) await new Promise(setImmediate);
+  const keeping = ["SET other 1", "MSET a 1 b 2", "PUBLISH cached 1"];
+  const dropping = [
+    "MSET a 1 cached 2",
+    "EVAL s 0",
+    "FLUSHDB",
+    "SWAPDB 0 1",
+    "LEASE REVOKE 1",
+    "IF a",
+    "NEW a",
+  ];
+  for (const write of [...keeping, ...dropping]) {
+    const before = await get();
+    cache.wrote({ ...anyCommand(write.split(" "), "text"), kind: "write" });
+    assert.equal((await get()) === before, keeping.includes(write), write);
+  }
 });

@@ -2,6 +2,7 @@ import { limits } from "../../base/limits.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { definitionOf } from "../api/call.ts";
 import type { Command } from "../api/commands.ts";
 import type { OperationOptions } from "../api/keyspace.ts";
 import type { Connection } from "../connection/connection.ts";
@@ -50,7 +51,7 @@ export class ReadCache {
     // Do not cache keys that are not valid Unicode: their invalidations would decode to a different string.
     const isText = typeof key === "string" && !/\p{Surrogate}/u.test(key) && bulkForm !== "bytes";
     const connection = this.#connection;
-    if (connection === undefined || !isPlain || !isText || !cacheable.has(String(name).toUpperCase()))
+    if (connection === undefined || !isPlain || !isText || !definitionOf(words)?.isCacheable)
       return undefined;
     if (others.some((word) => typeof word === "object")) return undefined;
     const asked = [name, ...others].join("\0");
@@ -89,10 +90,11 @@ export class ReadCache {
    * Invalidates the keys that this client's own write may have changed, so that its next read sees the write.
    */
   wrote({ kind, words }: Command<unknown>): void {
-    const name = String(words[0]);
-    if (/^s?publish$/i.test(name)) return;
-    if (kind !== "write" || words.length < 2 || changesOthers.test(name)) this.clear();
-    else for (const word of words) this.#drop(textOf(word));
+    const definition = definitionOf(words);
+    if (definition?.publishes !== undefined) return;
+    const namesAllKeys = definition?.isWrite && (definition.script ?? definition.reaches) === undefined;
+    if (kind === "write" && namesAllKeys) for (const word of words) this.#drop(textOf(word));
+    else this.clear();
   }
 
   clear(): void {
@@ -155,14 +157,6 @@ export class ReadCache {
     for (const [asked, reply] of copies) this.#bytes -= sizeOf(asked, reply);
   }
 }
-
-/** The cacheable commands: single-key reads with short replies that change only when the key does. */
-const cacheable: ReadonlySet<string> = new Set(
-  "GET EXISTS STRLEN HGET HEXISTS HLEN LLEN LINDEX SCARD SISMEMBER ZCARD ZSCORE ZRANK".split(" "),
-);
-
-/** Matches writes that may change keys other than those in their arguments. */
-const changesOthers = /^(?:eval|fcall|flush|swapdb|lease|lock|etcd|if)/i;
 
 function isSimple(reply: Reply): reply is string | number | null {
   return reply === null || typeof reply === "string" || typeof reply === "number";

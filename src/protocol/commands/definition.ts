@@ -115,6 +115,8 @@ export interface CommandDefinition {
    * of them.
    */
   readonly subscribes?: "channels" | "patterns";
+  /** Set if the client may cache the reply, because it is short and changes only when the key does. */
+  readonly isCacheable?: true;
   /** Set if the command changes connection state, so that it cannot be sent on a shared connection. */
   readonly changesConnection?: true;
   /** Set if the command does not produce exactly one reply, such as SUBSCRIBE or MONITOR. */

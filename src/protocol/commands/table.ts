@@ -173,6 +173,7 @@ function toCommand(row: CommandDefinition, id: number, fullName: string, childre
     pausesAsWrite: row.pausesAsWrite,
     ignoresPause: row.ignoresPause,
     subscribes: row.subscribes,
+    isCacheable: row.isCacheable,
     changesConnection: row.changesConnection,
     hasManyReplies: row.hasManyReplies,
     blocksConnection: row.blocksConnection,

@@ -2,6 +2,7 @@ import { limits } from "../../../base/limits.ts";
 import { withFile } from "../../../log/file-helpers.ts";
 import type { ReadableFile } from "../../../platform/disk/disk.ts";
 import { systemDisk } from "../../../platform/disk/disk-system.ts";
+import { commandNamed } from "../../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { decodeDump } from "../../../rdb/dump.ts";
 import { problemOf } from "../compare.ts";
@@ -17,9 +18,6 @@ import type { ReplayStore } from "./replay-store.ts";
 
 /** A progress callback, called after each chunk of a file. It may throw to abort the replay. */
 type Progress = (done: number, total: number) => void;
-
-/** Commands that Redis may write to an AOF and that change no data. */
-const ignored: ReadonlySet<string> = new Set(["PING", "PUBLISH", "SPUBLISH", "REPLCONF"]);
 
 /** Replays the files of an AOF into a store, and reports each command that fails. */
 export class Replay {
@@ -80,7 +78,7 @@ export class Replay {
 
   async #execute(words: readonly Buffer[]): Promise<void> {
     const name = nameOf(words);
-    if (ignored.has(name) || (name === "FUNCTION" && this.#skipsFunctions)) return;
+    if (changesNoData(name) || (name === "FUNCTION" && this.#skipsFunctions)) return;
     if (name === "SELECT" && /^\d+$/.test(String(words[1]))) {
       this.#db = Number(words[1]);
       return;
@@ -123,6 +121,11 @@ export class Replay {
       ? null
       : this.#store.execute(db, [isAbsolute ? "PEXPIREAT" : "PEXPIRE", key!, ttl!]);
   }
+}
+
+/** Whether a command in an AOF changes no data: a Pub/Sub message, or Redis' replication traffic. */
+function changesNoData(name: string): boolean {
+  return name === "PING" || name === "REPLCONF" || commandNamed(name.toLowerCase())?.publishes !== undefined;
 }
 
 const loadLibrary: readonly Buffer[] = ["FUNCTION", "LOAD", "REPLACE"].map((word) => Buffer.from(word));

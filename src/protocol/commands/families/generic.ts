@@ -74,6 +74,7 @@ export const genericDefinitions: readonly CommandDefinition[] = family("generic"
   {
     ...countsKeys,
     name: "exists",
+    isCacheable: true,
     since: "1.0.0",
     summary: "Counts how many of the given keys exist",
   },

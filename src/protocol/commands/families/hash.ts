@@ -69,6 +69,7 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
   },
   {
     name: "hget",
+    isCacheable: true,
     arity: 3,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -107,6 +108,7 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
   {
     ...measures,
     name: "hexists",
+    isCacheable: true,
     arity: 3,
     since: "2.0.0",
     summary: "Checks whether a field exists",
@@ -115,6 +117,7 @@ export const hashDefinitions: readonly CommandDefinition[] = family("hash", [
   {
     ...measures,
     name: "hlen",
+    isCacheable: true,
     arity: 2,
     since: "2.0.0",
     summary: "Counts the fields of a hash",

@@ -77,6 +77,7 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
   },
   {
     name: "llen",
+    isCacheable: true,
     arity: 2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -98,6 +99,7 @@ export const listDefinitions: readonly CommandDefinition[] = family("list", [
   },
   {
     name: "lindex",
+    isCacheable: true,
     arity: 3,
     flags: ["readonly"],
     keys: [1, 1, 1],

@@ -42,6 +42,7 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
   },
   {
     name: "sismember",
+    isCacheable: true,
     arity: 3,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -63,6 +64,7 @@ export const setDefinitions: readonly CommandDefinition[] = family("set", [
   },
   {
     name: "scard",
+    isCacheable: true,
     arity: 2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],

@@ -90,6 +90,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
   },
   {
     name: "zscore",
+    isCacheable: true,
     arity: 3,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -110,6 +111,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
   },
   {
     name: "zcard",
+    isCacheable: true,
     arity: 2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -141,6 +143,7 @@ export const sortedSetDefinitions: readonly CommandDefinition[] = family("sorted
   },
   {
     name: "zrank",
+    isCacheable: true,
     arity: -3,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],

@@ -21,6 +21,7 @@ const deletes = {
 export const stringDefinitions: readonly CommandDefinition[] = family("string", [
   {
     name: "get",
+    isCacheable: true,
     arity: 2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
@@ -203,6 +204,7 @@ export const stringDefinitions: readonly CommandDefinition[] = family("string", 
   },
   {
     name: "strlen",
+    isCacheable: true,
     arity: 2,
     flags: ["readonly", "fast"],
     keys: [1, 1, 1],
