@@ -8,3 +8,9 @@ export function emptied<T extends Set<unknown> | Map<unknown, unknown>>(old: T):
   if (old.size === 0) return old;
   return (old instanceof Set ? new Set() : new Map()) as T;
 }
+
+/** Empties a list. A short one keeps its memory, which `length = 0` would free in a slow native call. */
+export function emptyList(list: number[]): void {
+  if (list.length > 16) list.length = 0;
+  while (list.length > 0) list.pop();
+}

@@ -48,7 +48,8 @@ export function copyRange(
   at: number,
 ): void {
   if (end - start > wordCopyBytesMax) {
-    to.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), at);
+    if (from === to) to.copyWithin(at, start, end);
+    else to.set(new Uint8Array(fromView.buffer, fromView.byteOffset + start, end - start), at);
     return;
   }
   let target = at;

@@ -223,7 +223,6 @@ export class Table implements Container {
     const { list } = this;
     const nodes = this.#nodes;
     spend(stepsPerNode + stepsPerSlot * (list.length + nodes.length));
-    countsByPower.fill(0);
     let keys = 1;
     let numbers = countNumber(added);
     for (let i = 0; i < list.length; i++) {
@@ -231,12 +230,13 @@ export class Table implements Container {
       keys++;
       numbers += countNumber(i + 1);
     }
-    for (const node of nodes) {
+    for (let i = 0; i < nodes.length; i++) {
+      const node = nodes[i];
       if (node?.value === undefined) continue;
       keys++;
       numbers += countNumber(node.key);
     }
-    const [size, within] = listSizeFor(numbers);
+    const { size, within } = listSizeFor(numbers);
     this.#resize(size, keys - within);
   }
 
@@ -247,8 +247,9 @@ export class Table implements Container {
     this.#free = this.#nodes.length;
     if (listSize > list.length) allocate(bytesPerItem * (listSize - list.length));
     while (list.length < listSize) list.push(undefined);
-    const cut = list.length > listSize ? list.splice(listSize) : [];
-    for (const [i, value] of cut.entries()) if (value !== undefined) this.set(listSize + i + 1, value);
+    if (list.length > listSize)
+      for (const [i, value] of list.splice(listSize).entries())
+        if (value !== undefined) this.set(listSize + i + 1, value);
     for (let i = nodes.length - 1; i >= 0; i--) {
       const node = nodes[i];
       if (node?.value !== undefined) this.set(node.key, node.value);
@@ -273,9 +274,7 @@ const stepsPerSlot = 16;
 
 function emptyNodes(hashSize: number): undefined[] {
   allocate(16 * hashSize);
-  const nodes: undefined[] = [undefined];
-  while (nodes.length < hashSize) for (let i = nodes.length; i > 0; i--) nodes.push(undefined);
-  return nodes;
+  return new Array<undefined>(1 << (32 - Math.clz32(hashSize - 1)));
 }
 
 /** Scratch histogram for rehashing: element i counts the integer keys in (2^(i-1), 2^i]. */
@@ -289,15 +288,17 @@ function countNumber(key: Value): number {
 
 /**
  * Returns the largest power-of-two size for which more than half of the array part would be used, and the
- * number of keys that it would hold. `numbers` is the total of `countsByPower`.
+ * number of keys that it would hold. `numbers` is the total of `countsByPower`, which is reset to zero.
  */
-function listSizeFor(numbers: number): readonly [size: number, within: number] {
-  let best: readonly [number, number] = [0, 0];
-  let within = 0;
-  for (let i = 0, size = 1; size / 2 < numbers; i++, size *= 2) {
-    within += countsByPower[i]!;
-    if (countsByPower[i]! > 0 && within > size / 2) best = [size, within];
-    if (within === numbers) break;
+function listSizeFor(numbers: number): { size: number; within: number } {
+  const best = { size: 0, within: 0 };
+  for (let i = 0, size = 1, within = 0; within < numbers; i++, size *= 2) {
+    const count = countsByPower[i]!;
+    countsByPower[i] = 0;
+    within += count;
+    if (count === 0 || within <= size / 2) continue;
+    best.size = size;
+    best.within = within;
   }
   return best;
 }

@@ -1,24 +1,29 @@
 /** Maximum string length for which a JavaScript loop is faster than `Buffer.write`. */
 const loopCharactersMax = 32;
-/** Maximum string length for which concatenation is faster than `Buffer.toString`. */
-const shortCharactersMax = 6;
+/** Maximum string length for which `String.fromCharCode` is faster than `Buffer.toString`. */
+const shortCharactersMax = 24;
+/** Reusable argument lists for `String.fromCharCode`, indexed by their length. */
+const codesByLength: readonly number[][] = Array.from({ length: shortCharactersMax + 1 }, (_, length) =>
+  Array.from({ length }, () => 0),
+);
 
 /**
  * Writes a latin1 string at offset `at`. The caller must ensure capacity. Returns the number of bytes
  * written.
  */
 export function writeText(buffer: Buffer, at: number, text: string): number {
-  if (text.length > loopCharactersMax) return buffer.write(text, at, "latin1");
-  for (let i = 0; i < text.length; i++) buffer[at + i] = text.charCodeAt(i);
-  return text.length;
+  const { length } = text;
+  if (length > loopCharactersMax) return buffer.write(text, at, "latin1");
+  for (let i = 0; i < length; i++) buffer[at + i] = text.charCodeAt(i);
+  return length;
 }
 
-/** Returns buffer[from, to) as a latin1 string. Very short ones are built without the cost of a native call. */
+/** Returns buffer[from, to) as a latin1 string. Short ones are built without the cost of a native call. */
 export function readText(buffer: Buffer, from: number, to: number): string {
   if (to - from > shortCharactersMax) return buffer.toString("latin1", from, to);
-  let text = "";
-  for (let i = from; i < to; i++) text += String.fromCharCode(buffer[i]!);
-  return text;
+  const codes = codesByLength[to - from] ?? [];
+  for (let i = 0; i < codes.length; i++) codes[i] = buffer[from + i]!;
+  return String.fromCharCode(...codes);
 }
 
 /** Replaces each CR and LF in a latin1 string with a space, so that it fits on one line of a reply. */

@@ -20,7 +20,8 @@ const handlers: ReadonlyMap<string, (client: ScriptClient) => void> = new Map([
   ["cluster|keyslot", ({ out, args }) => out.integer(keySlot(args.bytes, args.start[2]!, args.end[2]!))],
 ]);
 
-export function isOwn({ fullName, publishes }: Command, engineVersion: number): boolean {
+export function isOwn({ fullName, publishes, route }: Command, engineVersion: number): boolean {
+  if (route !== "local") return false;
   if (fullName === "info") return engineVersion >= introducedIn.productionSizes;
   return publishes !== undefined || handlers.has(fullName);
 }

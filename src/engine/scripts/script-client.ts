@@ -5,7 +5,7 @@ import { Table } from "../../lua/table.ts";
 import type { Value } from "../../lua/value.ts";
 import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
-import { arityFits, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
+import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
@@ -195,9 +195,7 @@ export class ScriptClient {
       state.version < introducedIn.productionSizes ? legacyArities.get(command.fullName) : undefined;
     if (!arityFits(legacy ?? command, args.count))
       return "ERR Wrong number of args calling Redis command from script";
-    // Blocking commands are allowed, and reply immediately instead of blocking.
-    const isForbidden = command.flags.includes("noscript") && !command.flags.includes("blocking");
-    if (isForbidden || !(isOwn(command, state.version) || this.#executor.has(command)))
+    if (isForbiddenById[command.id] || !(isOwn(command, state.version) || this.#executor.has(command)))
       return "ERR This Redis command is not allowed from script";
     const denial = this.user && denialOf(this.user, command, args, state.version);
     if (denial !== undefined) {
@@ -235,6 +233,11 @@ export class ScriptClient {
  */
 const valueTooLong = `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
 const commandTooLong = `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
+
+/** Whether scripts may not call a command. Blocking commands are allowed, and reply immediately. */
+const isForbiddenById: readonly boolean[] = commands.map(
+  ({ flags }) => flags.includes("noscript") && !flags.includes("blocking"),
+);
 
 /** Returns the steps to charge for a command that is encoded but not executed. */
 function stepsOfArguments(values: readonly Value[]): number {

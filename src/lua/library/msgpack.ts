@@ -160,7 +160,7 @@ class Unpacker {
       case 0xcc:
       case 0xcd:
       case 0xce:
-        return this.#integer(2 ** (code - 0xcc));
+        return this.#integer(1 << (code - 0xcc));
       // Redis also reads uint64 values as signed.
       case 0xcf:
         return this.#integer(8, true);
@@ -168,11 +168,11 @@ class Unpacker {
       case 0xd1:
       case 0xd2:
       case 0xd3:
-        return this.#integer(2 ** (code - 0xd0), true);
+        return this.#integer(1 << (code - 0xd0), true);
       case 0xd9:
       case 0xda:
       case 0xdb:
-        return this.#string(this.#integer(2 ** (code - 0xd9)));
+        return this.#string(this.#integer(1 << (code - 0xd9)));
       case 0xdc:
       case 0xdd:
         return new Container(this.#integer(code === 0xdc ? 2 : 4), false);

@@ -1,3 +1,4 @@
+import { emptyList } from "../../../base/emptied.ts";
 import { deadlineOf, modifiedOf } from "../memory/record.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import type { RecordStore } from "./record-store.ts";
@@ -68,13 +69,7 @@ export class UndoLog {
   }
 
   clear(): void {
-    empty(this.#replaced);
-    empty(this.#added);
+    emptyList(this.#replaced);
+    emptyList(this.#added);
   }
-}
-
-/** Empties a list. A short one keeps its memory, which `length = 0` would free in a slow native call. */
-function empty(list: number[]): void {
-  if (list.length > 16) list.length = 0;
-  while (list.length > 0) list.pop();
 }

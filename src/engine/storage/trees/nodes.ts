@@ -1,5 +1,5 @@
 import { assert } from "../../../base/assert.ts";
-import { emptied } from "../../../base/emptied.ts";
+import { emptied, emptyList } from "../../../base/emptied.ts";
 import { Arena } from "../memory/arena.ts";
 import type { PagePool } from "../memory/pages.ts";
 import { firstByte } from "../memory/record.ts";
@@ -252,8 +252,8 @@ export class Nodes {
 
   #forgetTransaction(): void {
     this.#made = emptied(this.#made);
-    this.#replaced.length = 0;
-    this.#dropped.length = 0;
+    emptyList(this.#replaced);
+    emptyList(this.#dropped);
   }
 
   /** Called when the snapshot ends. Queues the nodes that only it needed for incremental freeing. */

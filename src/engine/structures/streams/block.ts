@@ -1,6 +1,6 @@
 import { joinInt64 } from "../../../base/int64.ts";
 import { StreamId } from "../../../base/stream-id.ts";
-import { viewOf } from "../../../base/words.ts";
+import { compareRanges, viewOf } from "../../../base/words.ts";
 import { writeNumber } from "../../../protocol/text-bytes.ts";
 import { backBytes, listpackHeadBytes } from "../../../rdb/packed/listpack.ts";
 import { entryFlags } from "../../../rdb/packed/stream-node.ts";
@@ -168,8 +168,7 @@ export class Block {
     for (let i = 0; i < fields; i++) {
       const [from, to] = [start[first + 2 * i]!, end[first + 2 * i]!];
       shared.read(this.#bytes, this.#view, at);
-      if (shared.length !== to - from) return false;
-      if (bytes.compare(shared.bytes, shared.from, shared.to, from, to) !== 0) return false;
+      if (compareRanges(shared.view, shared.from, shared.to, viewOf(bytes), from, to) !== 0) return false;
       at = partAfter(this.#view, at);
     }
     return true;
