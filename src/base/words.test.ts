@@ -28,3 +28,11 @@ test("a view of a larger buffer is copied from its own offset", () => {
   copyRange(from, viewOf(from), 100, 600, to, viewOf(to), 0);
   assert.ok(to.every((byte) => byte === 7));
 });
+
+test("a long range is copied within one buffer", () => {
+  const bytes = Buffer.from(Array.from({ length: 1000 }, (_, i) => i % 251));
+  const expected = Buffer.from(bytes);
+  bytes.copy(expected, 600, 10, 310);
+  copyRange(bytes, viewOf(bytes), 10, 310, bytes, viewOf(bytes), 600);
+  assert.deepEqual(bytes, expected);
+});

@@ -7,7 +7,7 @@ import { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { writeText } from "../../protocol/text-bytes.ts";
+import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
 import { requestWork } from "../executor/work.ts";
@@ -149,6 +149,12 @@ export class ScriptClient {
     let at = 0;
     for (let i = 0; i < values.length; i++) {
       const word = values[i];
+      args.start[i] = at;
+      if (typeof word === "number" && isShortInteger(word) && at + digitsMax <= this.#bytes.length) {
+        at = writeNumber(this.#bytes, at, word);
+        args.end[i] = at;
+        continue;
+      }
       let text: string;
       if (typeof word === "string") text = word;
       else if (typeof word === "number") text = exactTextOfNumber(word);
@@ -156,7 +162,6 @@ export class ScriptClient {
       if (text.length > limits.valueBytesMax && !budget.rules.isLegacy) return valueTooLong;
       if (at + text.length > limits.commandBytesMax) return commandTooLong;
       if (at + text.length > this.#bytes.length) this.#grow(at, text.length);
-      args.start[i] = at;
       at += writeText(this.#bytes, at, text);
       args.end[i] = at;
     }
@@ -233,6 +238,14 @@ export class ScriptClient {
  */
 const valueTooLong = `TOO_LARGE an argument may have ${limits.valueBytesMax} bytes`;
 const commandTooLong = `TOO_LARGE a command may have ${limits.commandBytesMax} bytes`;
+
+/** Whether a number is a positive integer that `writeNumber` can write without creating a string. */
+function isShortInteger(value: number): boolean {
+  return value > 0 && value < 1e15 && Number.isInteger(value);
+}
+
+/** The capacity in bytes that `writeNumber` requires. */
+const digitsMax = 20;
 
 /** Whether scripts may not call a command. Blocking commands are allowed, and reply immediately. */
 const isForbiddenById: readonly boolean[] = commands.map(

@@ -73,7 +73,7 @@ export class Index {
     table.removeAt(this.#slotOf(table, hash, handle));
     this.size--;
     if (this.#next !== undefined) this.#migrate();
-    else if (this.size < this.#current.capacity * loadMin && this.#current.capacity > capacityMin) {
+    else if (this.size < this.#current.capacity * loadMin && this.#current.capacity > capacityRetained) {
       this.#resize(shrinkage);
     }
   }
@@ -196,6 +196,11 @@ export class Index {
 }
 
 const capacityMin = 64;
+/**
+ * A table of up to this capacity does not shrink. That would free no segment, and a job queue whose few keys
+ * come and go would resize it all the time.
+ */
+const capacityRetained = 512;
 const loadMax = 0.85;
 /** Growth factor of a resize. The load factor afterwards is 0.85 / 1.2 = 0.71. */
 const growth = 1.2;
