@@ -267,3 +267,47 @@ test("an old log entry that deletes more than 100,000 keys stays without effect"
   assert.throws(() => etcdTxn(c, { success }), /delete it in parts/);
   assert.equal(c.run("DBSIZE"), "1000");
 });
+
+test("expired keys that await removal count toward the work of a slice", () => {
+  using _ = lowerLimits({ ...small, expiredPerTick: 20 });
+  const c = etcdEngine(engineVersionMax);
+  for (let i = 0; i < 2_000; i++) c.run("SET", `k/${i}`, "v", "PX", 10);
+  c.run("MSET", "k/1000+", "v", "k/z", "v");
+  c.now += 20;
+  for (const [request_range, keys] of [
+    [prefix, 2],
+    [{ ...prefix, sort_order: 2 }, 2],
+    [{ ...prefix, count_only: true }, 0],
+  ] as const) {
+    const answer = etcdTxn(c, { success: [{ request_range }] }).responses[0]!.response_range!;
+    assert.deepEqual([answer.count, answer.kvs.length], [2n, keys]);
+    assert.ok(c.turns > 100, `${c.turns} turns`);
+  }
+  assert.ok(etcdTxn(c, { compare: [{ ...prefix, target: 0, result: 0, version: 1n }] }).succeeded);
+  assert.ok(c.turns > 100, `${c.turns} turns`);
+  const slices = { finding: 0, deleting: 0 };
+  const reply = execute(c, "DELETERANGE", encoded("DeleteRangeRequest", prefix), () => {
+    slices[c.engine.partlyWritten === 0 ? "finding" : "deleting"]++;
+  });
+  assert.equal(decode("DeleteRangeResponse", reply, reply.indexOf("\n") + 7, reply.length - 2).deleted, 2n);
+  assert.ok(slices.finding > 100 && slices.deleting > 5, JSON.stringify(slices));
+  assert.equal(c.run("EXISTS", "k/1000+", "k/z"), "0");
+});
+
+test("keys that did not exist at the revision of a range count toward the work of a slice", () => {
+  using _ = lowerLimits(small);
+  const c = etcdEngine(engineVersionMax);
+  c.run("SET", "k/z", "v");
+  const revision = BigInt(c.engine.revision);
+  filled(c);
+  for (let i = 0; i < count; i += 2) c.run("DEL", keyOf(i));
+  let slices = 0;
+  const { kvs } = rangeIn(
+    execute(c, "RANGE", encoded("RangeRequest", { ...prefix, revision }), () => slices++),
+  );
+  assert.deepEqual(
+    kvs.map(({ key }) => String(key)),
+    ["k/z"],
+  );
+  assert.ok(slices > 15, `${slices} slices`);
+});

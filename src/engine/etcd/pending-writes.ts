@@ -1,7 +1,7 @@
 import { firstIndexWhere } from "../../base/binary-search.ts";
 import { type Spend, stepsPerCommand } from "../costs.ts";
 import type { Budget, Steps } from "../executor/long/budget.ts";
-import { countKeys, type KeyRange, type VisitKey } from "../state/history/key-range.ts";
+import type { KeyRange, VisitKey } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { Span } from "../storage/trees/item.ts";
@@ -63,17 +63,6 @@ export class PendingWrites {
       into.readRecord(keyspace, keyspace.find(key, 0, key.length));
     else if (piece.put === undefined) into.readRecord(keyspace, 0);
     else this.#readPut(piece.put, into);
-  }
-
-  /** Counts the keys of a range. */
-  *count(range: KeyRange, spend: Spend, budget: Budget): Steps<number> {
-    let count = 0;
-    for (const piece of this.piecesOf(range)) {
-      spend(stepsPerCommand);
-      if (budget.spend(stepsPerCommand)) yield;
-      count += piece.put ? 1 : countKeys(this.#state.etcdKeyspace, piece, spend);
-    }
-    return count;
   }
 
   /** Returns a reader of the keys. */
@@ -163,6 +152,16 @@ class PendingReader extends RangeReader {
       if (!continues) return;
       if (this.budget.spend(stepsPerKeyRead + (piece.put ? putVersion.value.length : 0))) yield;
     }
+  }
+
+  override *count(range: KeyRange): Steps<number> {
+    let count = 0;
+    for (const piece of this.#pending.piecesOf(range)) {
+      this.spend(stepsPerCommand);
+      if (this.budget.spend(stepsPerCommand)) yield;
+      count += piece.put ? 1 : yield* super.count(piece);
+    }
+    return count;
   }
 
   override read({ bytes, from, to }: Span, into: KeyVersion): void {

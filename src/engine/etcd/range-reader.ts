@@ -1,7 +1,13 @@
 import { limits } from "../../base/limits.ts";
 import { type Spend, stepsPerShortElement } from "../costs.ts";
 import { Budget, type Steps } from "../executor/long/budget.ts";
-import { forEachKey, forEachKeyAt, type KeyRange, type VisitKey } from "../state/history/key-range.ts";
+import {
+  countWithoutScan,
+  forEachKey,
+  forEachKeyAt,
+  type KeyRange,
+  type VisitKey,
+} from "../state/history/key-range.ts";
 import type { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import type { Span } from "../storage/trees/item.ts";
@@ -22,6 +28,8 @@ export class RangeReader {
    * expired keys awaited removal, because only reads of the current state omit them.
    */
   mayUseHistory = true;
+  /** The number of keys that `forEach` has examined and omitted, such as expired ones. */
+  skippedKeys = 0;
   readonly #state: State;
   /** The past revision to read, or 0 for the state at the creation of this reader. */
   readonly #revision: number;
@@ -43,13 +51,19 @@ export class RangeReader {
     const { budget, spend } = this;
     const state = this.#state;
     let rest: KeyRange | undefined = range;
-    const visitUntilSpent: VisitKey = (key, version) => {
-      this.#checkValue(version);
-      if (!visit(key, version)) return false;
-      if (!budget.spend(stepsPerKeyRead + key.length + version.value.length)) return true;
+    const charge = (key: Span, valueBytes: number): boolean => {
+      if (!budget.spend(stepsPerKeyRead + key.length + valueBytes)) return true;
       const last = key.copy();
       rest = isReversed ? { from: range.from, to: last } : { from: keyAfter(last), to: range.to };
       return false;
+    };
+    const visitUntilSpent: VisitKey = (key, version) => {
+      this.#checkValue(version);
+      return visit(key, version) && charge(key, version.value.length);
+    };
+    const skip = (key: Span): boolean => {
+      this.skippedKeys++;
+      return charge(key, 0);
     };
     for (;;) {
       const part: KeyRange = rest;
@@ -57,12 +71,21 @@ export class RangeReader {
       const keyspace = state.etcdKeyspace;
       const revision = this.#pastRevision();
       if (revision === 0 || (isReversed && !state.history.hasChangesAfter(keyspace.db, revision)))
-        forEachKey(keyspace, part, isReversed, visitUntilSpent, spend);
+        forEachKey(keyspace, part, isReversed, visitUntilSpent, spend, skip);
       else if (isReversed) throw new ReadOvertaken();
-      else forEachKeyAt(keyspace, state.history, part, revision, visitUntilSpent, spend);
+      else forEachKeyAt(keyspace, state.history, part, revision, visitUntilSpent, spend, skip);
       if (rest === undefined) return;
       yield;
     }
+  }
+
+  /** Counts the keys of a range at the current revision. Throws like `forEach`. */
+  *count(range: KeyRange): Steps<number> {
+    const known = countWithoutScan(this.#state.etcdKeyspace, range, this.spend);
+    if (known !== undefined) return known;
+    let count = 0;
+    yield* this.forEach(range, false, () => ++count > 0);
+    return count;
   }
 
   /** Reads a key that `forEach` has visited. Throws like `forEach`. */

@@ -5,7 +5,6 @@ import type { Slice } from "../executor/execution.ts";
 import type { Budget, Steps } from "../executor/long/budget.ts";
 import { isLarge } from "../executor/long/runner.ts";
 import {
-  countKeys,
   countKeysAt,
   countPartAt,
   countRecords,
@@ -79,17 +78,15 @@ function* writeKeys(
   const isPast = isPastOf(request, revision);
   const keyspace = state.etcdKeyspace;
   const range = keyRangeOf(key, rangeEnd);
-  const count = isPast
-    ? ((isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined) ??
-      countKeysAt(keyspace, state.history, range, request.revision, spend))
-    : pending === undefined
-      ? countKeys(keyspace, range, spend)
-      : yield* pending.count(range, spend, budget);
   const reader =
     isPast || pending === undefined
       ? new RangeReader(state, isPast ? request.revision : 0, spend, budget)
       : pending.reader(spend, budget);
   reader.mayUseHistory = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
+  const count = isPast
+    ? ((isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined) ??
+      countKeysAt(keyspace, state.history, range, request.revision, spend))
+    : yield* reader.count(range);
   if (!request.countOnly && count > 0) {
     const isInOrder = sortTarget === 0 && (sortOrder !== descending || !isPast);
     writer.boolean(3, yield* isInOrder ? writeInOrder() : writeSorted(state, request, range, reader, writer));

@@ -12,7 +12,7 @@ import { writeKeyValue } from "./key-value.ts";
 import { partlyWriting } from "./partly-writing.ts";
 import { PendingWrites } from "./pending-writes.ts";
 import { keyRangeOf } from "./range.ts";
-import { keyAfter } from "./range-reader.ts";
+import { keyAfter, stepsPerKeyRead } from "./range-reader.ts";
 import type { DeleteRequest, PutRequest } from "./requests.ts";
 import type { ResponseWriter } from "./response.ts";
 import { WorkMeter } from "./work-meter.ts";
@@ -29,8 +29,9 @@ export class EtcdWrites {
   readonly pending: PendingWrites;
   /** Number of keys in the ranges that `checkDelete` has validated, counted once for each range. */
   #toDelete = 0;
-  /** The number of keys that the request changes, and the bytes of these keys and of their previous values. */
-  #changedKeys = 0;
+  /** The number of keys that applying the writes examines: those it changes, and expired ones in deleted ranges. */
+  #scannedKeys = 0;
+  /** The bytes of the keys that the request changes, and of their previous values. */
   #changedBytes = 0;
   readonly #state: State;
   readonly #writer: ResponseWriter;
@@ -58,7 +59,7 @@ export class EtcdWrites {
       return;
     }
     yield* operations;
-    if (this.#changedKeys > limits.elementsAtOnce || this.#changedBytes > limits.etcdChangedBytesAtOnce)
+    if (this.#scannedKeys > limits.elementsAtOnce || this.#changedBytes > limits.etcdChangedBytesAtOnce)
       yield* partlyWriting(state, 1 << state.etcdDatabase, this.#apply());
     else withoutPauses(this.#apply());
   }
@@ -137,7 +138,9 @@ export class EtcdWrites {
     } else {
       const range = keyRangeOf(key, rangeEnd);
       // The work limit does not apply, because a request deletes each key at most once.
-      yield* pending.reader(uncounted, this.meter.budget).forEach(range, false, answer);
+      const reader = pending.reader(uncounted, this.meter.budget);
+      yield* reader.forEach(range, false, answer);
+      this.#scannedKeys += reader.skippedKeys;
       pending.deleteRange(range);
     }
     writer.number(2, deleted);
@@ -156,7 +159,7 @@ export class EtcdWrites {
 
   #countChange(key: Span, previous: KeyVersion): void {
     this.changed = true;
-    this.#changedKeys++;
+    this.#scannedKeys++;
     this.#changedBytes += key.length + (previous.exists ? previous.value.length : 0);
   }
 
@@ -188,13 +191,20 @@ export class EtcdWrites {
   }
 
   *#applyDeleteRange({ from, to }: KeyRange): Steps {
+    const { budget } = this.meter;
     for (let rest = from; ; ) {
       const keys: Buffer[] = [];
-      const collect = (each: Span): boolean => keys.push(each.copy()) < keysPerLookup;
-      forEachKey(this.#state.etcdKeyspace, { from: rest, to }, false, collect);
-      for (const key of keys) if (this.meter.budget.spend(this.#applyDelete(key))) yield;
-      if (keys.length < keysPerLookup) return;
-      rest = keyAfter(keys.at(-1)!);
+      let examined = 0;
+      const examine = (each: Span): boolean => {
+        if (++examined < keysPerLookup) return true;
+        rest = keyAfter(each.copy());
+        return false;
+      };
+      const collect = (each: Span): boolean => keys.push(each.copy()) > 0 && examine(each);
+      forEachKey(this.#state.etcdKeyspace, { from: rest, to }, false, collect, uncounted, examine);
+      for (const key of keys) if (budget.spend(this.#applyDelete(key))) yield;
+      if (budget.spend((examined - keys.length) * stepsPerKeyRead)) yield;
+      if (examined < keysPerLookup) return;
     }
   }
 

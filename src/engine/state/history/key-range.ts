@@ -28,6 +28,12 @@ export interface KeyRange {
  */
 export type VisitKey = (key: Span, version: KeyVersion) => boolean;
 
+/**
+ * Called for a key that a scan examines and omits, because it has expired or did not exist at the requested
+ * revision. Returns false to stop.
+ */
+export type SkipKey = (key: Span) => boolean;
+
 /** Returns the ordered key index of a keyspace, after building the rest of it if necessary. */
 function orderOf(keyspace: Keyspace): KeyOrder {
   const order = keyspace.orderKeys();
@@ -49,20 +55,25 @@ export function countRecords(keyspace: Keyspace, { from, to }: KeyRange): number
 }
 
 /** The number of keys in a range that a reader can see. */
-export function countKeys(keyspace: Keyspace, range: KeyRange, spend: Spend = uncounted): number {
+export function countKeys(keyspace: Keyspace, range: KeyRange): number {
+  const known = countWithoutScan(keyspace, range, uncounted);
+  if (known !== undefined) return known;
+  let count = 0;
+  forEachKey(keyspace, range, false, () => ++count > 0);
+  skipped.rows += count;
+  return count;
+}
+
+/** Like `countKeys`, but returns undefined if so many keys have expired that the range must be scanned. */
+export function countWithoutScan(keyspace: Keyspace, range: KeyRange, spend: Spend): number | undefined {
   let count = countRecords(keyspace, range);
   const expired = keyspace.deadlines.forEachExpired((handle) => {
     if (isWithin(keyOf(keyspace, handle), range.from, range.to)) count--;
   });
   skipped.rows += expired;
   spend(expired * stepsPerLookup);
-  if (expired < limits.expiredPerTick) return count;
-  // Only `limits.expiredPerTick` expired keys were checked, and which ones differs between members, so count
-  // the live keys one by one.
-  count = 0;
-  forEachKey(keyspace, range, false, () => ++count > 0, spend);
-  skipped.rows += count;
-  return count;
+  // At most `limits.expiredPerTick` expired keys were checked, and which ones differs between members.
+  return expired < limits.expiredPerTick ? count : undefined;
 }
 
 /**
@@ -122,8 +133,9 @@ export function forEachKey(
   isReversed: boolean,
   visit: VisitKey,
   spend: Spend = uncounted,
+  skip?: SkipKey,
 ): void {
-  forEachRecord(keyspace, range, isReversed, false, visit, spend);
+  forEachRecord(keyspace, range, isReversed, false, visit, spend, skip);
 }
 
 /** Like `forEachKey`. With `withExpired`, also visits expired keys that await removal. */
@@ -134,6 +146,7 @@ export function forEachRecord(
   withExpired: boolean,
   visit: VisitKey,
   spend: Spend = uncounted,
+  skip?: SkipKey,
 ): void {
   const order = orderOf(keyspace);
   const first = order.rankOf(from, 0, from.length);
@@ -145,7 +158,7 @@ export function forEachRecord(
     spend(stepsPerLookup + stepsPerHashedByte * keyLength(keyspace.arena, handle));
     if (!withExpired && !keyspace.isLive(handle)) {
       skipped.rows++;
-      return left > 0;
+      return skip?.(keyOf(keyspace, handle)) !== false && left > 0;
     }
     present.readRecord(keyspace, handle);
     return visit(keyOf(keyspace, handle), present) && left > 0;
@@ -160,10 +173,15 @@ export function forEachKeyAt(
   revision: number,
   visit: VisitKey,
   spend: Spend = uncounted,
+  skip?: SkipKey,
 ): void {
-  const visitExisting: VisitKey = (key, version) => !version.exists || visit(key, version);
+  const visitExisting: VisitVersion = (key, version, isCompacted) =>
+    version.exists ? visit(key, version) : isCompacted || skip?.(key) !== false;
   forEachVersionAt(keyspace, history, range, revision, visitExisting, spend);
 }
+
+/** Like `VisitKey`. `isCompacted` marks a removed key that other members may have freed already. */
+type VisitVersion = (key: Span, version: KeyVersion, isCompacted: boolean) => boolean;
 
 /**
  * Merges the current keys of a range with its removed ones, and visits each with its version at a revision,
@@ -174,7 +192,7 @@ function forEachVersionAt(
   history: History,
   range: KeyRange,
   revision: number,
-  visit: VisitKey,
+  visit: VisitVersion,
   spend: Spend,
 ): void {
   const changes = history.of(keyspace.db);
@@ -195,7 +213,7 @@ function forEachVersionAt(
     }
     if (!continues) return false;
     changes.rewind(keyspace, key, revision, version, spend);
-    continues = visit(key, version);
+    continues = visit(key, version, false);
     return continues;
   }
 
@@ -204,12 +222,14 @@ function forEachVersionAt(
     removed = removals.nextKey(past, true);
     removedVersion.exists = false;
     changes.rewind(keyspace, past, revision, removedVersion, spend);
-    // Compacted removals cost no steps, because each member frees them at its own pace.
-    if (removedVersion.exists || removals.firstAfter(past, history.firstKnown(keyspace.db) - 1) >= 0) {
+    // Compacted removals must not affect the step count, because each member frees them at its own pace.
+    const isCompacted =
+      !removedVersion.exists && removals.firstAfter(past, history.firstKnown(keyspace.db) - 1) < 0;
+    if (!isCompacted) {
       spend(stepsPerRemovedKey + 8 * key.length);
       skipped.rows += stepsPerRemovedKey / stepsPerLookup;
     }
-    continues = visit(past, removedVersion);
+    continues = visit(past, removedVersion, isCompacted);
   }
 }
 
