@@ -99,3 +99,23 @@ test("a leader sends a snapshot in place of a damaged segment that ends in an un
   await cluster.settled();
   await assertHasData(lagging);
 });
+
+test("a leader reads a damaged segment that its start has skipped once, and then sends the snapshot", async (t) => {
+  const { cluster, leader, errors } = await startLeader(t, 8_192);
+  await leader.durable.save(true);
+  cluster.kill("n1");
+  const disk = cluster.disks.get("n1")!;
+  const [path, bytes] = [...disk.snapshotFiles()].find(
+    ([path, bytes]) => path.endsWith(".log") && bytes.includes("key9"),
+  )!;
+  // Damage the header of the record, so that the segment cannot even be indexed.
+  await disk.flipBit(path, 8 * (bytes.lastIndexOf(0xa7, bytes.indexOf("key9")) - 40));
+  await cluster.startNode("n1");
+  let opens = 0;
+  cluster.disks.get("n1")!.onCall = (_, call, opened) => {
+    if (call === "open" && opened === path) opens++;
+  };
+  await assertCatchesUp(cluster);
+  assert.equal(errors.filter((line) => line.startsWith("cannot read entry")).length, 1);
+  assert.equal(opens, 1);
+});
