@@ -16,6 +16,7 @@ import type { CallCredentials } from "./calls/credentials.ts";
 import { CallDeadlines } from "./calls/deadlines.ts";
 import type { Store } from "./calls/lane.ts";
 import { codes, EtcdError, noLeader, stopped } from "./calls/status.ts";
+import { UnreadOutput } from "./calls/unread-output.ts";
 import { FirstRanges } from "./first-ranges.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { GrpcCall } from "./grpc/grpc-call.ts";
@@ -249,6 +250,7 @@ export class EtcdServer implements CallHost {
       isUnauthenticated: () => client.isUnauthenticated,
       accept: (call) => new GrpcCall(call, client, this),
       flushSoon: (one) => this.#flushSoon(one),
+      flushed: () => unread.update(),
       // Ending the congestion executes delayed reads. Defer that, so that they do not run in the middle of a
       // send or of another command.
       congestionChanged: (one) => {
@@ -256,8 +258,12 @@ export class EtcdServer implements CallHost {
         else this.clock.nextTurn(() => client.setCongested(one.isCongested));
       },
       failed: (one) => void this.#server.clock.after(limits.shutdownMsMax, () => one.destroy()),
-      closed: (one) => void this.#grpc.delete(one),
+      closed: (one) => {
+        this.#grpc.delete(one);
+        unread.close();
+      },
     });
+    const unread: UnreadOutput = new UnreadOutput(connection.output, client.memory, this.clock);
     this.#grpc.add(connection);
     return connection;
   }

@@ -1,11 +1,13 @@
-import { equal, match, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { request } from "node:http";
 import http2 from "node:http2";
+import { connect } from "node:net";
 import { test } from "node:test";
 import { Front } from "../support/etcd/front.ts";
 import { GrpcClient } from "../support/etcd/grpc.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
+import { lowerLimits } from "../support/with-limits.ts";
 
 /** `maxmemory-clients` on the etcd port. */
 
@@ -75,3 +77,80 @@ test("requests that wait for the store count toward maxmemory-clients", async ()
   equal(await redis.call("DBSIZE"), 2);
   await until(() => clientMemory.bytes < 200_000);
 });
+
+const allKeys = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
+
+/** Waits until one client has been disconnected and its memory is no longer counted. */
+async function oneIsEvicted({ redis }: Front): Promise<void> {
+  const { stats, clientMemory } = redis.server;
+  await until(
+    () => stats.evictedClients > 0 && stats.etcd!.openConnections === 1 && clientMemory.bytes === 0,
+  );
+  equal(stats.evictedClients, 1);
+}
+
+test("unread ranges and watch events count toward maxmemory-clients", async () => {
+  using _ = lowerLimits({ etcdUnreadMsMax: 600_000 });
+  for (const method of ["KV/Range", "Watch/Watch"]) {
+    await using front = await Front.start(settings);
+    await using writer = await GrpcClient.connect(front.port);
+    await using stalled = await GrpcClient.connect(front.port, "127.0.0.1", 0);
+    await put(writer, "k", 300_000);
+    for (let i = 0; i < 6; i++) {
+      if (method === "KV/Range")
+        stalled.call(method, ["RangeRequest", allKeys], "RangeResponse").catch(() => {});
+      else {
+        const call = stalled.open(method, "WatchRequest", "WatchResponse");
+        call.send({ create_request: { ...allKeys, start_revision: 2n } });
+        call.next().catch(() => {});
+      }
+    }
+    await oneIsEvicted(front);
+    await put(writer, "k", 1);
+  }
+});
+
+test("a response above maxmemory-clients is sent to a client that reads it", async () => {
+  using _ = lowerLimits({ etcdUnreadMsMax: 600_000 });
+  await using front = await Front.start(settings);
+  await using client = await GrpcClient.connect(front.port);
+  for (let i = 0; i < 4; i++) await put(client, `k${i}`, 600_000);
+  const { kvs } = await client.call("KV/Range", ["RangeRequest", allKeys], "RangeResponse");
+  const body = JSON.stringify({ key: "AA==", range_end: "AA==" });
+  const response = await fetch(`http://127.0.0.1:${front.port}/v3/kv/range`, { method: "POST", body });
+  deepEqual([kvs.length, ((await response.json()) as { kvs: unknown[] }).kvs.length], [4, 4]);
+  await until(() => front.redis.server.clientMemory.bytes === 0);
+  equal(front.redis.server.stats.evictedClients, 0);
+});
+
+test("a single response counts once its gRPC client has stopped reading", async () => {
+  await using front = await Front.start(settings);
+  await using writer = await GrpcClient.connect(front.port);
+  await using stalled = await GrpcClient.connect(front.port, "127.0.0.1", 0);
+  for (let i = 0; i < 2; i++) await put(writer, `k${i}`, 600_000);
+  using _ = lowerLimits({ etcdUnreadMsMax: 10 });
+  await rejects(stalled.call("KV/Range", ["RangeRequest", allKeys], "RangeResponse"));
+  await oneIsEvicted(front);
+});
+
+for (const [what, path, request, keys, requests] of [
+  ["range", "kv/range", { key: "AA==", range_end: "AA==" }, 30, 1],
+  ["pipelined ranges", "kv/range", { key: btoa("k0") }, 1, 40],
+  ["watch", "watch", { create_request: { key: "AA==", range_end: "AA==", start_revision: 2 } }, 30, 1],
+] as const)
+  test(`a JSON client that does not read its ${what} is disconnected above maxmemory-clients`, async () => {
+    await using front = await Front.start({ maxmemoryClients: 700_000 });
+    await using writer = await GrpcClient.connect(front.port);
+    // The responses must exceed what the kernel buffers.
+    for (let i = 0; i < keys; i++) await put(writer, `k${i}`, 600_000);
+    using _ = lowerLimits({ etcdUnreadMsMax: requests === 1 ? 10 : 600_000 });
+    const body = JSON.stringify(request);
+    const socket = connect(front.port, "127.0.0.1").on("error", () => {});
+    try {
+      const head = `POST /v3/${path} HTTP/1.1\r\nHost: kvorum\r\nContent-Length: ${body.length}\r\n\r\n`;
+      socket.write((head + body).repeat(requests));
+      await oneIsEvicted(front);
+    } finally {
+      socket.destroy();
+    }
+  });

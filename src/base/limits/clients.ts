@@ -62,6 +62,11 @@ export const clientLimits = {
    */
   etcdStalledMsMax: 30_000,
   /**
+   * How long an etcd client may read nothing before even its largest response counts toward
+   * `maxmemory-clients`. It is longer than a garbage collection pause or a TCP retransmission.
+   */
+  etcdUnreadMsMax: 5_000,
+  /**
    * Default output buffer limits for Pub/Sub clients, as in Redis. A client is disconnected immediately above
    * the hard limit, or after staying above the soft limit for `messageOutputMsMax`.
    */

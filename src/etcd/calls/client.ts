@@ -5,8 +5,8 @@ import { commandNamed } from "../../protocol/commands/table.ts";
 import type { OutputPool } from "../../protocol/output-pool.ts";
 import { decode, encode } from "../messages/codec.ts";
 import type { Draft, Message } from "../messages/schema.ts";
+import { ConnectionMemory } from "./connection-memory.ts";
 import { type ReplyReceiver, RequestLane, type Store } from "./lane.ts";
-import { RequestMemory } from "./request-memory.ts";
 import type { EtcdError } from "./status.ts";
 
 /**
@@ -61,7 +61,7 @@ export class Client {
   verifiedUsers: unknown;
   /** Bytes of partially received requests. */
   partBytes = 0;
-  readonly memory: RequestMemory;
+  readonly memory: ConnectionMemory;
   readonly #writes: RequestLane;
   /** The queue for lease keep-alives, which must not wait behind writes delayed by CLIENT PAUSE. */
   readonly #keepAlives: RequestLane;
@@ -70,7 +70,7 @@ export class Client {
 
   constructor(store: Store, pool: OutputPool, stream?: Stream) {
     this.stream = stream;
-    this.memory = new RequestMemory(store, stream);
+    this.memory = new ConnectionMemory(store, stream);
     this.#writes = new RequestLane(store, "linearizable", pool, this.memory);
     this.#keepAlives = new RequestLane(store, "linearizable", pool, this.memory);
     this.#reads = new RequestLane(store, "linearizable", pool, this.memory);

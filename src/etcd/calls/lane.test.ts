@@ -10,8 +10,8 @@ import { LATER } from "../../replica/contract.ts";
 import { MemoryReplica } from "../../replica/memory.ts";
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import { StartupGate } from "../startup.ts";
+import { ConnectionMemory } from "./connection-memory.ts";
 import { RequestLane } from "./lane.ts";
-import { RequestMemory } from "./request-memory.ts";
 
 /** Two lanes of a cache. `submitted` collects views of the bodies that reach the replica, and `copies` their text at that time. */
 function setUp() {
@@ -29,7 +29,8 @@ function setUp() {
     return LATER;
   };
   const store = Object.assign(server, { gate: new StartupGate(server, () => {}) });
-  const newLane = () => new RequestLane(store, "linearizable", server.outputPool, new RequestMemory(server));
+  const newLane = () =>
+    new RequestLane(store, "linearizable", server.outputPool, new ConnectionMemory(server));
   return { clock, server, submitted, copies, first: newLane(), second: newLane() };
 }
 

@@ -10,7 +10,7 @@ import { FULL, LATER, type Origin, type ReadMode, type Request } from "../../rep
 import { ADMIT, HOLD } from "../../server/admission.ts";
 import type { ServerContext } from "../../server/context.ts";
 import type { StartupGate } from "../startup.ts";
-import type { RequestMemory } from "./request-memory.ts";
+import type { ConnectionMemory } from "./connection-memory.ts";
 import { type EtcdError, etcdError, stopped, tooManyRequests } from "./status.ts";
 
 /** Receives the reply to a request. Its methods must not submit another request synchronously. */
@@ -67,7 +67,7 @@ export class RequestLane implements Origin {
   readonly out: ReplyWriter;
   isGone = false;
   readonly #store: Store;
-  readonly #memory: RequestMemory;
+  readonly #memory: ConnectionMemory;
   readonly #request: Request;
   readonly #inFlight = new Fifo<ReplyReceiver>();
   readonly #held = new Fifo<QueuedRequest>();
@@ -78,7 +78,7 @@ export class RequestLane implements Origin {
   /** Whether the replica has asked for the first queued request to be submitted again. */
   #isRetrying = false;
 
-  constructor(store: Store, readMode: ReadMode, pool: OutputPool, memory: RequestMemory) {
+  constructor(store: Store, readMode: ReadMode, pool: OutputPool, memory: ConnectionMemory) {
     this.#store = store;
     this.#memory = memory;
     this.out = new LaneWriter(pool);

@@ -5,6 +5,7 @@ import type { Call, CallHost, Method } from "../calls/call.ts";
 import type { Client } from "../calls/client.ts";
 import type { CallCredentials } from "../calls/credentials.ts";
 import { codes, EtcdError, errorOf } from "../calls/status.ts";
+import { type Output, UnreadOutput } from "../calls/unread-output.ts";
 import { decode, encode } from "../messages/codec.ts";
 import { fromJson, JsonError, toJson, toJsonPieces } from "../messages/json.ts";
 import { valuesIn } from "./values.ts";
@@ -13,7 +14,7 @@ import { valuesIn } from "./values.ts";
  * One call through the JSON gateway: a POST with a JSON body and a JSON response. A streaming method sends
  * each message as {"result": …} on its own line, and the response stays open until the call ends.
  */
-export class JsonCall implements Call {
+export class JsonCall implements Call, Output {
   readonly client: Client;
   readonly needsLeader = false;
   isOver = false;
@@ -23,6 +24,10 @@ export class JsonCall implements Call {
   readonly pass: CallCredentials;
   onDrained: () => void = ignore;
   onOver: () => void = ignore;
+  sentBytes = 0;
+  /** The size of the large response that is being converted to JSON. */
+  #largeBytes = 0;
+  readonly #unread: UnreadOutput;
   readonly #response: ServerResponse;
   readonly #method: Method;
   readonly #host: CallHost;
@@ -42,8 +47,24 @@ export class JsonCall implements Call {
     this.#host = host;
     this.#startMs = host.clock.monotonicMs();
     if (method.streamsResponses || method.isLong) host.longCalls.add(this);
-    response.on("drain", () => this.onDrained());
-    response.on("close", () => this.#close(codes.canceled));
+    this.#unread = new UnreadOutput(this, client.memory, host.clock);
+    response.on("drain", () => {
+      this.#unread.update();
+      this.onDrained();
+    });
+    response.on("close", () => {
+      this.#unread.close();
+      this.#close(codes.canceled);
+    });
+  }
+
+  get queuedBytes(): number {
+    return this.#response.closed ? 0 : this.#largeBytes + this.#response.writableLength;
+  }
+
+  /** A pipelined response has no socket until the earlier ones are sent, so the client is not reading it yet. */
+  get largestBytes(): number {
+    return this.#response.socket === null ? 0 : this.queuedBytes;
   }
 
   /** Parses the request body and executes the call. `timeout` is the value of the Grpc-Timeout header. */
@@ -77,15 +98,20 @@ export class JsonCall implements Call {
     if (this.isOver) return;
     parts.unshift(this.#host.answers.frameStart(revision, parts));
     this.client.setCongested(true);
+    this.#largeBytes = headBytes + parts[0]!.readUInt32BE(1);
     this.#sendLarge(parts)
       .catch((error: unknown) => this.refused(errorOf(error)))
-      .finally(() => this.client.setCongested(false));
+      .finally(() => {
+        this.#largeBytes = 0;
+        this.#unread.update();
+        this.client.setCongested(false);
+      });
   }
 
   /** Converts a framed message to JSON in time slices, as fast as the client reads it. */
   async #sendLarge(parts: Buffer[]): Promise<void> {
     const { clock } = this.#host;
-    const frame = Buffer.allocUnsafeSlow(headBytes + parts[0]!.readUInt32BE(1));
+    const frame = Buffer.allocUnsafeSlow(this.#largeBytes);
     for (let at = 0; parts.length > 0; await yieldToEventLoop(clock)) at += parts.shift()!.copy(frame, at);
     if (this.isOver) return;
     this.#response.setHeader("content-type", "application/json");
@@ -93,7 +119,7 @@ export class JsonCall implements Call {
     for (const piece of toJsonPieces(this.#method.response, frame, headBytes, frame.length)) {
       text += piece;
       if (text.length < textPerTurn) continue;
-      if (!this.#response.write(text))
+      if (!this.#write(text))
         await new Promise<void>((resolve) => {
           this.onDrained = resolve;
           this.onOver = resolve;
@@ -120,14 +146,28 @@ export class JsonCall implements Call {
       return true;
     }
     if (!this.#response.headersSent) this.#response.setHeader("content-type", "application/json");
-    if (this.#method.streamsResponses) return this.#response.write(text);
+    if (this.#method.streamsResponses) return this.#write(text);
     this.#unaryBody = text;
     return true;
   }
 
   sendRaw(bytes: Buffer): boolean {
     this.#host.review(this);
-    return this.isOver || this.#response.write(bytes);
+    return this.isOver || this.#write(bytes);
+  }
+
+  /** Returns false if the caller should wait for `onDrained`. */
+  #write(data: string | Buffer): boolean {
+    const hasRoom = this.#response.write(data, () => {
+      this.sentBytes += data.length;
+    });
+    if (!hasRoom) this.#countSoon();
+    return hasRoom;
+  }
+
+  /** Counts the unread output in a microtask, because it may disconnect clients and the caller may be applying a write. */
+  #countSoon(): void {
+    queueMicrotask(() => this.#unread.update());
   }
 
   #textOf(frames: Buffer, from: number, to: number): string {
@@ -145,6 +185,7 @@ export class JsonCall implements Call {
   end(): void {
     if (this.isOver) return;
     this.#response.end(this.#unaryBody);
+    if (this.#response.writableLength > 0) this.#countSoon();
     this.#close(codes.ok);
   }
 

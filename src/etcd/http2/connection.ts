@@ -18,6 +18,8 @@ export interface Http2Host {
   accept(stream: Http2Stream): StreamHandler;
   /** Schedules a call to the connection's `flush` after the current event. */
   flushSoon(connection: Http2Connection): void;
+  /** Called after each flush, which may have changed the connection's `output`. */
+  flushed?(): void;
   /** Called when the connection's `isCongested` has changed. */
   congestionChanged?(connection: Http2Connection): void;
   /**
@@ -108,6 +110,11 @@ export class Http2Connection implements SocketHandler, FrameHandler {
     return this.#outlet.isCongested;
   }
 
+  /** The amounts of queued and sent output. */
+  get output(): Readonly<Pick<Outlet, "queuedBytes" | "largestBytes" | "sentBytes">> {
+    return this.#outlet;
+  }
+
   /** Ends a congested connection whose client has read nothing for too long. Call it periodically. */
   checkProgress(nowMs: number): void {
     const { isCongested, sentBytes } = this.#outlet;
@@ -145,7 +152,7 @@ export class Http2Connection implements SocketHandler, FrameHandler {
       this.#isGone = true;
       this.#socket.end();
       this.#host.closed(this, undefined);
-    }
+    } else this.#host.flushed?.();
   }
 
   frame(type: number, flagBits: number, id: number, bytes: Buffer, from: number, to: number): void {

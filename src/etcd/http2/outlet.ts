@@ -29,8 +29,8 @@ export class Outlet {
   streamWindow: number = initialWindow;
   /** The memory held by the queued body data of all streams. */
   #waitingBytes = 0;
-  /** The largest number of bytes that one stream has had queued since the connection became congested. */
-  #largestStreamBytes = 0;
+  /** The most bytes that one stream has had queued, but no more than all streams have queued now. */
+  largestBytes = 0;
   /** Whether more than `limits.etcdOutputBytesMax` is queued. */
   isCongested = false;
   /** The number of DATA bytes sent so far. */
@@ -88,6 +88,11 @@ export class Outlet {
     return this.#out.length + this.#socket.unsentBytes;
   }
 
+  /** The memory of all output that the client has not received. */
+  get queuedBytes(): number {
+    return this.#waitingBytes + this.unsentBytes;
+  }
+
   /** Applies a connection-level WINDOW_UPDATE. Returns false if the window exceeds the protocol's maximum. */
   allow(bytes: number): boolean {
     this.#window += bytes;
@@ -108,8 +113,8 @@ export class Outlet {
   hold(bytes: number, streamBytes: number): void {
     this.#waitingBytes += bytes;
     const isCongested = this.#waitingBytes > limits.etcdOutputBytesMax;
-    this.#largestStreamBytes = isCongested ? Math.max(this.#largestStreamBytes, streamBytes) : 0;
-    if (bytes > 0 && this.#waitingBytes - this.#largestStreamBytes > limits.outputBytesMax)
+    this.largestBytes = Math.min(Math.max(this.largestBytes, streamBytes), this.#waitingBytes);
+    if (bytes > 0 && this.#waitingBytes - this.largestBytes > limits.outputBytesMax)
       this.#events.overflowed();
     if (isCongested === this.isCongested) return;
     this.isCongested = isCongested;

@@ -5,10 +5,10 @@ import type { CountedClient } from "../../server/memory/client-memory.ts";
 export type MemoryHost = Pick<ServerContext, "clientMemory" | "parts">;
 
 /**
- * Counts the buffered requests of one etcd connection toward `maxmemory-clients`, which limits the clients of
- * all ports together.
+ * Counts the buffered requests and unread responses of one etcd connection toward `maxmemory-clients`, which
+ * limits the clients of all ports together.
  */
-export class RequestMemory implements CountedClient {
+export class ConnectionMemory implements CountedClient {
   countedBytes = 0;
   isGone: boolean;
   readonly #host: MemoryHost;
