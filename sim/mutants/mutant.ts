@@ -7,6 +7,8 @@ export interface Patch {
   /** The correct text, which must occur exactly once in the file. */
   readonly right: string;
   readonly wrong: string;
+  /** A second replacement in the same file, for a rule that is enforced twice. */
+  readonly also?: Pick<Patch, "right" | "wrong">;
 }
 
 /**
@@ -14,9 +16,10 @@ export interface Patch {
  * - `simulator`: runs of whole clusters, `npm run sim -- --mutants`;
  * - `storm`: randomized runs of bare Raft cores, test/support/raft/storm.ts;
  * - `paper`: tests of individual claims in the Raft papers, test/paper. Only these find bugs that break no
- *   guarantee but disrupt a cluster, stall it or exhaust its memory.
+ *   guarantee but disrupt a cluster, stall it or exhaust its memory;
+ * - `etcd`: the comparison with a real etcd across restarts, test/etcd/restart-differential.slow.test.ts.
  */
-export type Finder = "simulator" | "storm" | "paper";
+export type Finder = "simulator" | "storm" | "paper" | "etcd";
 
 /** A plausible bug, or one that another implementation has had. */
 export interface Mutant extends Patch {

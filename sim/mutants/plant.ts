@@ -34,10 +34,14 @@ export class Planted {
   }
 
   /** Returns the text of the patch's file with the bug applied. */
-  patched({ file, right, wrong }: Patch): string {
-    const source = readFileSync(this.pathOf(file), "utf8");
-    assert.equal(source.split(right).length - 1, 1, `the bug finds its place in ${file} once: ${right}`);
-    return source.replace(right, () => wrong);
+  patched(patch: Patch): string {
+    const { file, also } = patch;
+    let source = readFileSync(this.pathOf(file), "utf8");
+    for (const { right, wrong } of also === undefined ? [patch] : [patch, also]) {
+      assert.equal(source.split(right).length - 1, 1, `the bug finds its place in ${file} once: ${right}`);
+      source = source.replace(right, () => wrong);
+    }
+    return source;
   }
 
   /** The script of a worker thread that runs seeds on the copy. */

@@ -59,8 +59,8 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
   let received = 0;
   async function send(request: AnyRequest): Promise<void> {
     const [answer] = await Promise.all(both.map((client) => ask(client, request)));
-    if (!("revision" in answer!)) return;
-    random.revision = answer.revision;
+    if (typeof answer!.revision !== "number") return;
+    random.revision = answer!.revision;
     if (request.method === "KV/Compact") compacted = (request.draft as { revision: bigint }).revision;
   }
   for (let round = 0; round < rounds; round++) {
@@ -106,11 +106,21 @@ export async function compareWatches(seed: number, rounds: number): Promise<void
 
 const noDelete = 1;
 
+/** What a watch has reported. `compacted` is 0 unless a compaction has ended it. */
+interface Watched {
+  readonly created: boolean;
+  readonly compacted: bigint;
+  readonly events: Message<"WatchResponse">["events"];
+}
+
 /**
  * Starts a watch. The result reads its events up to a revision, however the server splits them into
  * responses.
  */
-async function begin(client: GrpcClient, create_request: Draft<"WatchCreateRequest">) {
+export async function begin(
+  client: GrpcClient,
+  create_request: Draft<"WatchCreateRequest">,
+): Promise<(last: bigint) => Promise<Watched>> {
   const call = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
   call.send({ create_request });
   const { created } = (await call.next()).value!;
@@ -162,7 +172,10 @@ async function post(port: number, { method, request, draft }: AnyRequest) {
  * A server's response without the parts that must differ: its identity, its term, and the exact remaining
  * seconds of a lease.
  */
-async function ask(client: GrpcClient, { method, request, draft, response }: AnyRequest) {
+export async function ask(
+  client: GrpcClient,
+  { method, request, draft, response }: AnyRequest,
+): ReturnType<Ask> {
   try {
     const answer = await client.call(method, [request, draft as never], response);
     const { header, TTL, leases, keys, ...fields } = answer as Partial<
@@ -183,7 +196,7 @@ async function ask(client: GrpcClient, { method, request, draft, response }: Any
 }
 
 /** Describes the first difference between two responses, or returns "" if they are equal. */
-function firstDifference(answered: unknown, expected: unknown, place = "answer"): string {
+export function firstDifference(answered: unknown, expected: unknown, place = "answer"): string {
   const [a, b] = [answered, expected].map((one) => (Buffer.isBuffer(one) ? one.toString("latin1") : one));
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null)
     return a === b ? "" : `${place} is ${shown(a)}, and etcd's ${shown(b)}`;
@@ -195,7 +208,7 @@ function firstDifference(answered: unknown, expected: unknown, place = "answer")
   return "";
 }
 
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   return JSON.stringify(value, (_, one) => {
     if (typeof one === "bigint") return Number(one);
     return one?.type === "Buffer" ? Buffer.from(one.data).toString("latin1") : one;

@@ -13,6 +13,8 @@ export const allKeys: readonly Buffer[] = ["a", "b", "b/1", "b/2", "c", "c\0", "
   Buffer.from(key, "latin1"),
 );
 
+export const leaseIds: readonly bigint[] = [1n, 2n, 3n, 0x7fff_ffff_ffff_ffffn];
+
 /** Generates requests that interact: few keys, few leases, and revisions near the current one. */
 export class RandomRequests {
   readonly #chance: Chance;
@@ -152,7 +154,7 @@ export class RandomRequests {
   }
 
   #lease(): bigint {
-    return this.#chance.pick([1n, 2n, 3n, 0x7fff_ffff_ffff_ffffn]);
+    return this.#chance.pick(leaseIds);
   }
 
   #revision(): bigint {
@@ -160,7 +162,7 @@ export class RandomRequests {
   }
 }
 
-function of<Request extends MessageName>(
+export function of<Request extends MessageName>(
   method: string,
   request: Request,
   draft: Draft<Request>,

@@ -12,6 +12,8 @@ export const etcd: { readonly path: string; readonly skip: string | false } = re
 export interface RealEtcd extends AsyncDisposable {
   readonly port: number;
   readonly process: ChildProcess;
+  /** Stops the process, and starts it again with the same data and ports. */
+  restart(): Promise<void>;
 }
 
 /**
@@ -22,16 +24,34 @@ export async function startEtcd(urls: readonly string[] = [], ...options: string
   const folder = mkdtempSync(join(tmpdir(), "kvorum-etcd-"));
   const [port, peerPort] = [await freePort(), await freePort()];
   const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
-  const child = spawn(
-    etcd.path,
-    [
-      ...["--data-dir", folder, "--log-level", "error", "--name", "one", "--initial-cluster", `one=${peer}`],
-      ...["--listen-client-urls", [client, ...urls].join(","), "--advertise-client-urls", client],
-      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...options,
-    ],
-    { stdio: "ignore" },
-  );
+  const flags = [
+    ...["--data-dir", folder, "--log-level", "error", "--name", "one", "--initial-cluster", `one=${peer}`],
+    ...["--listen-client-urls", [client, ...urls].join(","), "--advertise-client-urls", client],
+    ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
+    ...options,
+  ];
+  let running = await run(flags, client);
+  return {
+    port,
+    get process() {
+      return running.child;
+    },
+    async restart() {
+      running.child.kill("SIGTERM");
+      await running.ended;
+      running = await run(flags, client);
+    },
+    async [Symbol.asyncDispose]() {
+      running.child.kill("SIGKILL");
+      await running.ended;
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Starts the process, and waits until it is healthy at the URL `client`. */
+async function run(flags: readonly string[], client: string) {
+  const child = spawn(etcd.path, flags, { stdio: "ignore" });
   const ended = once(child, "exit");
   const isHealthy = async (): Promise<boolean> => {
     const response = await fetch(`${client}/health`).catch(() => undefined);
@@ -41,13 +61,5 @@ export async function startEtcd(urls: readonly string[] = [], ...options: string
     if (child.exitCode !== null) throw new Error("etcd does not start");
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
-  return {
-    port,
-    process: child,
-    async [Symbol.asyncDispose]() {
-      child.kill("SIGKILL");
-      await ended;
-      rmSync(folder, { recursive: true, force: true });
-    },
-  };
+  return { child, ended };
 }
