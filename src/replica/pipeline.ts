@@ -405,6 +405,12 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.#proposer.answered(batch);
   }
 
+  /** Whether another member, even one that is being removed, may have acknowledged a write that is not applied here. */
+  get #mayTrail(): boolean {
+    if (!this.loop.isBehind) return false;
+    return !this.consensus.isWholeCluster || this.progress.placed.configuration.members.length > 1;
+  }
+
   progressed(): void {
     const { consensus, reads } = this;
     const { applied } = this.progress;
@@ -412,7 +418,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
       this.#kept.release(this.#clock.monotonicMs() - consensus.pauses.extend(this.#settings.writeTimeoutMs));
     this.changes.applied(applied);
     if (consensus.isWholeCluster) this.#log.evict(applied.index);
-    reads.isAtOnce = consensus.isAlone && consensus.leads && applied.term === consensus.term;
+    reads.isAtOnce =
+      consensus.isAlone && consensus.leads && applied.term === consensus.term && !this.#mayTrail;
     // Before it serves its first client, a sole voter raises the engine version (the version of the rules for
     // applying entries) if it can.
     if (this.#condition.isStarting && reads.isAtOnce && !this.ownEntries.raisesVersion()) {

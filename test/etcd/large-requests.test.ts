@@ -134,3 +134,27 @@ test("stale reads on every member see all of a large delete or none of it", asyn
   await Promise.all(readers);
   ok((await deleting).startsWith("$"));
 });
+
+test("during a large delete, the only voter's reads see the later writes that a replica has acknowledged", async (t) => {
+  using _ = lowerLimits(small);
+  const cluster = new ClusterRun(["n1"], {}, patientRaft);
+  t.after(() => cluster.close());
+  const leader = await cluster.startNode("n1");
+  await leader.durable.member.changeMembers({ type: "addLearner", id: "n2", about: "" });
+  const replica = await cluster.startNode("n2", { members: [] });
+  await cluster.settled();
+  await replica.client().call("MSET", ...pairs);
+  // Hold the delete on the leader, as a slower machine would.
+  let isHeld = true;
+  const { executor } = leader.engine;
+  const execute = executor.execute.bind(executor);
+  executor.execute = (...parts) => {
+    const slice = execute(...parts);
+    return slice && (() => !isHeld && slice());
+  };
+  await replica.client().call("ETCD", "DELETERANGE", encoded("DeleteRangeRequest", prefix));
+  await replica.client().call("SET", "later", "1");
+  const reading = leader.client().call("GET", "later");
+  isHeld = false;
+  equal(await reading, "$1\r\n1\r\n");
+});
