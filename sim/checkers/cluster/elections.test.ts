@@ -155,6 +155,10 @@ test("a leader's time goes with its monotonic clock, and never back", () => {
   assert.equal(checker.finish().length, 2);
   report(30_403, 110_154, 5, 30_000);
   assert.match(checker.finish()[2]!.text, /lets 4 ms pass in 10002.0 ms/);
+  // A sleep that is only just within the tolerance is detected after a moment too.
+  report(33_503, 110_160, 5, 33_094);
+  report(33_507, 113_258, 5, 33_094);
+  assert.equal(checker.finish().length, 3);
 });
 
 test("a wall clock is followed when it has stood for a while, and not before", () => {

@@ -31,8 +31,8 @@ export class LeadersTime implements Checker {
   readonly name = "leaders-time";
   readonly #violations: Violations = new Violations(this.name);
   readonly #reported: WeakMap<object, Reported> = new WeakMap();
-  /** When each process first sent a time after a sleep that it had not yet detected. */
-  readonly #wokeMs: WeakMap<object, number> = new WeakMap();
+  /** The first time that each process sent after the latest sleep that it had not yet detected. */
+  readonly #afterSleep: WeakMap<object, Reported> = new WeakMap();
 
   /** Checks a cluster time that a leader sends to the other members. */
   reported(process: object, node: NodeId, reported: Reported): void {
@@ -44,19 +44,28 @@ export class LeadersTime implements Checker {
     // Short sleeps are detected together once their sum exceeds the threshold, and the last of them is at
     // most that long too.
     const unnoticedMs = reported.sleptMs === 0 ? 0 : 2 * limits.sleepMsMin;
-    const isRight = wentMs >= 0 && Math.abs(wentMs - passedMs) <= passedMs * slew + roundingMs + unnoticedMs;
-    const wokeMs = this.#wokeMs.get(process) ?? reported.upMs;
-    if (isRight) {
-      this.#wokeMs.delete(process);
-    } else if (wentMs >= 0 && reported.sleptMs > before.sleptMs && reported.upMs - wokeMs < noticeMs) {
+    const excessMs = Math.abs(wentMs - passedMs) - passedMs * slew - roundingMs;
+    if (
+      wentMs >= 0 &&
+      excessMs > 0 &&
+      reported.sleptMs > before.sleptMs &&
+      this.#hasJustWoken(process, reported)
+    ) {
       // Check again with the leader's next message.
-      this.#wokeMs.set(process, wokeMs);
       this.#reported.set(process, before);
-    } else {
+    } else if (wentMs < 0 || excessMs > unnoticedMs) {
       this.#violations.add(
         `${node}, which leads term ${reported.term}, lets ${wentMs} ms pass in ${passedMs.toFixed(1)} ms of its clock.`,
       );
     }
+  }
+
+  #hasJustWoken(process: object, reported: Reported): boolean {
+    const first = this.#afterSleep.get(process);
+    if (first !== undefined && reported.sleptMs - first.sleptMs < roundingMs)
+      return reported.upMs - first.upMs < noticeMs;
+    this.#afterSleep.set(process, reported);
+    return true;
   }
 
   finish(): readonly Violation[] {
