@@ -47,9 +47,10 @@ async function measure(bench: Bench): Promise<Findings> {
   for (const { connections, requests: count } of levels) {
     const requests = bench.isQuick ? count / quickDivisor : count;
     const load = { protocol: "etcd", command: "put", connections, keys, requests } as const;
-    const on = ({ pids, specs }: Cluster) => {
-      const ports = specs.map(({ port }) => port).reverse();
-      return () => closedLoad({ pids, ports }, load);
+    const on = (cluster: Cluster) => async () => {
+      const leader = cluster === bare ? bare.specs[0]! : await cluster.leader();
+      const followersFirst = [...cluster.specs.filter((spec) => spec !== leader), leader];
+      return closedLoad({ pids: cluster.pids, ports: followersFirst.map(({ port }) => port) }, load);
     };
     await on(bare)();
     const label = `c${connections}`;

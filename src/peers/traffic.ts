@@ -28,6 +28,6 @@ export function probeOf(ends: Ends, nowMs: number): PeerMessage {
 }
 
 /** A boot counter that no node reaches, which marks a probe. */
-const probeBoot = 2 ** 48 - 1;
+export const probeBoot: number = 2 ** 48 - 1;
 /** Times are sent in units of 10 µs, so that the 48-bit field `round` lasts for 89 years. */
 const ticksPerMs = 100;

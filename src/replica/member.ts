@@ -16,6 +16,7 @@ import {
   type Administration,
   type Count,
   FULL,
+  LATER,
   type PauseStats,
   type Persistence,
   type Replica,
@@ -111,7 +112,11 @@ export class Member implements Replica, Administration {
     const isWrite = command.isLogged || mayWait(command, args);
     activity.begin();
     try {
-      return isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
+      const verdict = isWrite ? this.#writes.submit(request) : this.#reads.submit(request);
+      // A queued command causes Raft input, which shows the liveness thread that this thread is not blocked.
+      // Other commands need ticks for that.
+      if (verdict !== LATER) this.#ticker.wake();
+      return verdict;
     } finally {
       activity.end();
     }

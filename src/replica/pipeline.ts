@@ -2,6 +2,7 @@ import { assert } from "../base/assert.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Wal } from "../log/wal/wal.ts";
 import type { Forward, PeerMessage } from "../peers/message.ts";
+import { probeBoot } from "../peers/traffic.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Status } from "../raft/ready.ts";
 import type { Entry, EntryId, LogIndex, NodeId, ReadToken } from "../raft/types.ts";
@@ -234,6 +235,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
         this.#onIdle = resolve;
       });
     }
+    this.consensus.notices.reset();
+    this.consensus.tick();
     this.#isOpen = false;
     this.consensus.stop();
     this.changes.failAll();
@@ -338,7 +341,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     switch (message.type) {
       case "logEndRequest":
         this.#quorums.requested(message);
-        if (this.consensus.leads) this.consensus.notices.awaits(message.from, this.#log.lastIndex);
+        // WAIT and quorum reads depend on what all members know to be committed.
+        if (message.boot !== probeBoot) this.consensus.notices.reset();
         break;
       case "logEnd":
         if (message.round === noRound) {

@@ -39,7 +39,7 @@ export interface ApplyLoopParts {
   readonly queue: WriteQueue;
   /** The clients blocked in commands such as BLPOP. Absent on a node without clients. */
   readonly waiting?: WaitingClients;
-  readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened">;
+  readonly numbering: Pick<Numbering, "find" | "settled" | "drop" | "opened" | "rejected">;
   readonly quorums: Pick<Quorums, "isBeyond" | "isHeld">;
   /** Logged commands that the operator has excluded from execution. */
   readonly skipped: readonly SkippedCommand[];
@@ -282,6 +282,7 @@ export class ApplyLoop {
       reached("node-session-lost");
       for (const lost of this.#parts.numbering.drop()) lost.error ??= sessionLost;
     }
+    if (admission === "gap") this.#parts.numbering.rejected(batch);
     batch.isAdmitted = admission === "apply";
     return batch.isAdmitted;
   }

@@ -11,8 +11,9 @@ class Leader {
   index = 0;
 
   /** Appends and commits an entry after `gapMs`. Returns whether the notice to n2 is deferred. */
-  write(gapMs: number): boolean {
+  write(gapMs: number, hasSeveralClients = true): boolean {
     this.clock.move(gapMs);
+    this.notices.sealed(hasSeveralClients);
     this.notices.appended();
     this.index++;
     return this.defers("n2");
@@ -29,9 +30,10 @@ class Leader {
   }
 }
 
-test("occasional writes and short bursts are announced immediately", () => {
+test("occasional writes, a lone client's writes and short bursts are announced immediately", () => {
   const leader = new Leader();
   for (let i = 0; i < 100; i++) assert.equal(leader.write(noticeDelayMs + 1), false);
+  for (let i = 0; i < 100; i++) assert.equal(leader.write(1, false), false);
   for (let i = 1; i < busyScoreMin; i++) assert.equal(leader.write(1), false);
   assert.equal(leader.write(1), true);
 });

@@ -2,16 +2,16 @@ import { reached } from "../../base/reached.ts";
 import type { Clock, Timer } from "../../platform/clock.ts";
 import type { LogIndex, NodeId } from "../../raft/types.ts";
 
-/** The longest time for which a leader keeps a commit from a member, while it expects another entry. */
+/** The longest time for which a leader delays a commit notice while it expects another entry. */
 export const noticeDelayMs = 5;
 /**
- * An entry that follows a commit within `noticeDelayMs` adds 1 to a score, and a later one subtracts
- * `lateEntryPenalty`. Notices are deferred from `busyScoreMin` on, so one short stall does not end that.
+ * A batch of several clients that follows a commit within `noticeDelayMs` adds 1 to a score. Any other batch
+ * of the leader subtracts `penalty`. Notices are deferred from `busyScoreMin` on, so one short stall does not end that.
  */
 export const busyScoreMin = 20;
 const busyScoreMax = 30;
-const lateEntryPenalty = 4;
-/** A gap of this length ends the stream of writes, so the first write after it is announced immediately. */
+const penalty = 4;
+/** The score returns to 0 when the leader has had no batch of its own for this long. */
 const quietMs = 50;
 
 /** The lowest and highest log index for whose commit a member's clients wait. */
@@ -23,8 +23,9 @@ interface Awaited {
 /**
  * Decides when a leader tells the other members about a commit. Every append carries the commit index, so under
  * a steady stream of writes a separate notice only costs a system call and a wakeup on each side. It is then
- * deferred until the next append, for `noticeDelayMs` at most. A member whose own write or read waits for the
- * commit is always told immediately.
+ * deferred until the next append, for `noticeDelayMs` at most. A member whose own write or linearizable read
+ * waits for the commit is told immediately. A lone client never causes a deferral, because its next write may
+ * depend on what a follower does with this one.
  */
 export class CommitNotices {
   readonly #clock: Clock;
@@ -33,8 +34,9 @@ export class CommitNotices {
   readonly #awaited = new Map<NodeId, Awaited>();
   #commitIndex: LogIndex = 0;
   #committedMs = Number.NEGATIVE_INFINITY;
+  #sealedMs = Number.NEGATIVE_INFINITY;
   #busyScore = 0;
-  /** Whether the expected entry did not arrive in time. */
+  /** Whether notices must be sent immediately until the next entry is appended. */
   #isDue = false;
   #timer: Timer | undefined;
 
@@ -45,11 +47,20 @@ export class CommitNotices {
     this.#onDue = onDue;
   }
 
+  /** Records that the leader is about to append a batch of its own clients. */
+  sealed(hasSeveralClients: boolean): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#sealedMs > quietMs) this.#busyScore = 0;
+    this.#sealedMs = nowMs;
+    const isBusy = hasSeveralClients && nowMs - this.#committedMs <= noticeDelayMs;
+    this.#busyScore = isBusy
+      ? Math.min(this.#busyScore + 1, busyScoreMax)
+      : Math.max(this.#busyScore - penalty, 0);
+  }
+
   /** Records that the leader has appended an entry, which replaces the deferred notices. */
   appended(): void {
-    const gapMs = this.#clock.monotonicMs() - this.#committedMs;
-    if (gapMs <= noticeDelayMs) this.#busyScore = Math.min(this.#busyScore + 1, busyScoreMax);
-    else this.#busyScore = gapMs > quietMs ? 0 : Math.max(this.#busyScore - lateEntryPenalty, 0);
+    if (this.#clock.monotonicMs() - this.#sealedMs > quietMs) this.#busyScore = 0;
     this.#isDue = false;
     this.#cancelTimer();
   }
@@ -77,8 +88,9 @@ export class CommitNotices {
     return true;
   }
 
-  /** Stops deferring, for example because the leader has changed. */
+  /** Stops deferring until the score has grown again. The next Raft output includes the deferred notices. */
   reset(): void {
+    this.#isDue = true;
     this.#busyScore = 0;
     this.#awaited.clear();
     this.#cancelTimer();

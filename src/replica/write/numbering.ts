@@ -146,8 +146,18 @@ export class Numbering {
   settled(batch: Batch): void {
     const position = this.#inFlight.indexOf(batch);
     this.#inFlight.splice(0, position + 1);
+    // An earlier copy of the unacknowledged batch was applied.
+    if (position >= this.#delivered) this.#sentMs = 0;
     this.#delivered = Math.max(0, this.#delivered - position - 1);
     this.#usedMs = this.#clock.monotonicMs();
+  }
+
+  /** Records that a copy of this batch was not applied because it was out of order. The batch is sent again. */
+  rejected(batch: Batch): void {
+    const position = this.#inFlight.indexOf(batch);
+    if (position < 0 || position >= this.#delivered) return;
+    this.#delivered = position;
+    this.#sentMs = 0;
   }
 
   /** Called when an entry that opens a session is applied. Adopts the session if `label` is this node's. */

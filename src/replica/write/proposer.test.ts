@@ -46,7 +46,11 @@ class Node {
         return this.propose(kind, payload);
       },
       send: (message: PeerMessage) => this.sent.push(message),
-      notices: { awaits: (id: string, index: LogIndex) => this.awaited.push(`${id} ${index}`) },
+      notices: {
+        sealed() {},
+        reset() {},
+        awaits: (id: string, index: LogIndex) => this.awaited.push(`${id} ${index}`),
+      },
       roster: { engineVersionOf: () => this.peerVersion },
     };
     for (const name of ["leads", "leaderId", "term"] as const)
@@ -288,16 +292,19 @@ test("another member's entry is proposed if this node is the leader, and the mem
   ]);
 });
 
-test("a member of this release gets a reply only for a large or rejected entry", () => {
+test("a member of this release gets a reply only for a large, repeated or rejected entry", () => {
   const node = Node.withSession();
   const forward = { type: "forward", from: "n3", to: "n1", session: 9, sequence: 4, voters: 0 } as const;
-  const replyTo = (bytes: number) =>
-    node.forwarded({ ...forward, kind: entryKinds.commands, payload: Buffer.alloc(bytes) })?.type;
+  const replyTo = (sequence: number, bytes: number) =>
+    node.forwarded({ ...forward, sequence, kind: entryKinds.commands, payload: Buffer.alloc(bytes) })?.type;
   node.peerVersion = 8;
-  assert.equal(replyTo(100), "forwardReply", "this node does not lead");
+  assert.equal(replyTo(4, 100), "forwardReply", "this node does not lead");
   node.lead(2);
-  assert.deepEqual([replyTo(100), replyTo(100_000)], [undefined, "forwardReply"]);
-  assert.deepEqual(node.awaited, ["n3 1", "n3 1"]);
+  assert.deepEqual(
+    [replyTo(4, 100), replyTo(4, 100), replyTo(5, 100_000), replyTo(6, 100)],
+    [undefined, "forwardReply", "forwardReply", undefined],
+  );
+  assert.deepEqual(node.awaited, ["n3 1", "n3 1", "n3 1", "n3 1"]);
 });
 
 test("a forwarded batch that comes back in an append is not sent again, and the next one follows", () => {
@@ -310,6 +317,29 @@ test("a forwarded batch that comes back in an append is not sent again, and the 
   node.clock.move(1_000);
   assert.equal(node.offer(second), true);
   assert.deepEqual(node.numbers, [1, 2]);
+});
+
+test("a batch that is applied before the new leader acknowledges it does not delay the next one", () => {
+  const node = Node.withSession();
+  const [first, second] = [node.batch(), node.batch()];
+  node.offer(first);
+  node.reply(1);
+  node.offer(second);
+  node.follow(2, "n3");
+  node.resume();
+  node.numbering.settled(first);
+  node.resume();
+  assert.deepEqual(node.numbers, [1, 2, 1, 2]);
+});
+
+test("a batch is sent again if the copy that acknowledged it was out of order", () => {
+  const node = Node.withSession();
+  const batch = node.batch();
+  node.offer(batch);
+  node.replicated(batch);
+  node.numbering.rejected(batch);
+  node.resume();
+  assert.deepEqual(node.numbers, [1, 1]);
 });
 
 /** Leaders come and go, and lose what was not committed; messages are lost, repeated and late. */

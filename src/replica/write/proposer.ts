@@ -64,6 +64,8 @@ export class Proposer {
   readonly #consensus: Consensus;
   readonly #gathering = new Gathering();
   readonly #reader = new BatchReader();
+  /** The sequence number of the last entry that was appended for each other member. */
+  readonly #lastForwarded = new Map<NodeId, number>();
   #runsSoon = false;
   #isProposing = false;
   /** Whether `run` is already scheduled for the end of a group commit delay. */
@@ -107,29 +109,39 @@ export class Proposer {
   }
 
   /** Records that a batch was answered. */
-  answered({ writes, origins }: Batch): void {
+  answered(batch: Batch): void {
     const { queue, clock } = this.#parts;
-    const isOneClient = origins[0] === origins.at(-1);
-    this.#gathering.answered(writes, queue.open.writes, clock.monotonicMs(), isOneClient);
+    this.#gathering.answered(batch.writes, queue.open.writes, clock.monotonicMs(), isOfOneClient(batch));
   }
 
-  /**
-   * Appends an entry that another member has forwarded, if this node leads. Returns no reply if the member
-   * will soon see the entry in an append (`replicated`). A large entry could be too slow for that.
-   */
-  forwarded({ from, session, sequence, kind, voters, payload }: Forward): ForwardReply | undefined {
+  /** Appends an entry that another member has forwarded, if this node leads. Returns the reply, if one is needed. */
+  forwarded(message: Forward): ForwardReply | undefined {
+    const { from, session, sequence, kind, voters, payload } = message;
     const mayAppend = this.#consensus.leads && !this.#parts.condition.isLoading;
     // Copy the payload: it is a view of the connection's reused buffer, and the log retains a reference to
     // it.
     const answer = mayAppend ? this.#append(kind, Buffer.from(payload), voters) : "notLeader";
     if (typeof answer === "number") {
-      this.#consensus.notices.awaits(from, answer);
-      const version = this.#consensus.roster.engineVersionOf(from) ?? 0;
-      if (payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies)
-        return undefined;
+      // A write quorum above the majority is confirmed by members that know of the commit.
+      if (voters > 0) this.#consensus.notices.reset();
+      else this.#consensus.notices.awaits(from, answer);
+      if (this.#isSeenSoon(message)) return undefined;
     }
     const refusal = typeof answer === "string" ? answer : undefined;
     return { type: "forwardReply", from: this.#parts.id, to: from, session, sequence, refusal };
+  }
+
+  /**
+   * Whether the sender of an appended entry will soon see it in an append (`replicated`), and so needs no reply.
+   * That can take too long if the entry is large or the sender lags, in which case it repeats the message.
+   */
+  #isSeenSoon({ from, sequence, payload }: Forward): boolean {
+    const isRepeated = this.#lastForwarded.get(from) === sequence;
+    this.#lastForwarded.set(from, sequence);
+    const version = this.#consensus.roster.engineVersionOf(from) ?? 0;
+    return (
+      !isRepeated && payload.length < forwardAtOnceBytes && version >= introducedIn.implicitForwardReplies
+    );
   }
 
   /** Treats the forwarded batch as acknowledged if it is among these entries of the leader. */
@@ -174,7 +186,9 @@ export class Proposer {
 
   #seal(): Batch {
     const { queue, time, clock } = this.#parts;
-    this.#gathering.proposed(queue.open.writes, clock.monotonicMs());
+    const { open } = queue;
+    this.#gathering.proposed(open.writes, clock.monotonicMs());
+    if (open.writes > 0 && this.#consensus.leads) this.#consensus.notices.sealed(!isOfOneClient(open));
     const batch = queue.seal(time.estimate());
     this.#propose();
     queue.drain();
@@ -305,6 +319,10 @@ export class Proposer {
     writeBatchTime(entryPayload, timeMs);
     return this.#consensus.propose(isRefused ? entryKinds.time : kind, entryPayload);
   }
+}
+
+function isOfOneClient({ origins }: Batch): boolean {
+  return origins[0] === origins.at(-1);
 }
 
 function kindOf({ writes }: Batch): EntryKind {

@@ -42,6 +42,8 @@ export class ClusterRun {
    * that it has announced none yet.
    */
   readonly engineVersions: Map<string, number | undefined> = new Map();
+  /** Further options for the members that start from now on. */
+  clusterOptions: { busyScoreMin?: number } = {};
   readonly #listeners = new Map<string, PeerListener>();
   readonly #first: Configuration;
   #starts = 0;
@@ -82,7 +84,7 @@ export class ClusterRun {
       nodeId: id,
       clock: new MortalClock(),
       identity: { clusterId: "0123456789abcdef0123456789abcdef", hashKey: [1, 2] },
-      cluster: { peers: this.#peersOf(id), first, raft: this.#raft },
+      cluster: { peers: this.#peersOf(id), first, raft: this.#raft, ...this.clusterOptions },
     });
     this.nodes.set(id, node);
     return node;

@@ -1,0 +1,61 @@
+import { deepEqual, equal } from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { engineVersionMax } from "../../src/engine/version.ts";
+import type { PeerMessage } from "../../src/peers/message.ts";
+import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
+import { until } from "../support/until.ts";
+
+/** Members omit ticks and messages that nothing depends on. */
+
+/** Starts three members whose leader defers every commit notice that it may. */
+async function start(t: TestContext) {
+  const cluster = new ClusterRun(["n1", "n2", "n3"], {}, { ...patientRaft, heartbeatTicks: 10 });
+  t.after(() => cluster.close());
+  cluster.clusterOptions = { busyScoreMin: 0 };
+  for (const id of ["n1", "n2", "n3"]) await cluster.startNode(id);
+  const leaderId = await cluster.leader();
+  const leader = cluster.nodes.get(leaderId)!;
+  const follower = [...cluster.nodes].find(([id]) => id !== leaderId)![1];
+  await until(() => follower.engine.version === engineVersionMax);
+  return { cluster, leader, follower };
+}
+
+test("a follower applies the last write without the help of a heartbeat, and gets no reply to its forwards", async (t) => {
+  const { cluster, leader, follower } = await start(t);
+  const client = follower.client();
+  await client.call("SET", "opens", "the session");
+  const sent: PeerMessage[] = [];
+  cluster.loses = (message) => {
+    sent.push(message);
+    // Heartbeats carry the commit index too.
+    if (message.type === "consensus" && message.message.type === "heartbeat")
+      Object.assign(message.message, { commitIndex: 0 });
+    return false;
+  };
+  await leader.client().call("SET", "at", "the leader");
+  await cluster.settled();
+  for (let i = 0; i < 10; i++) equal(await client.call("INCR", "n"), `:${i + 1}\r\n`);
+  await cluster.settled();
+  const count = (type: string): number => sent.filter((message) => message.type === type).length;
+  // A forward is repeated, and then gets a reply, only if this process stalls.
+  equal(count("forwardReply"), count("forward") - 10);
+});
+
+test("a write wakes a sleeping member only if it leaves a deadline", async (t) => {
+  const { leader } = await start(t);
+  const { pauses } = leader.durable.member.consensus;
+  const sleeps = t.mock.method(pauses, "sleep");
+  const wakeups = (): number => sleeps.mock.calls.filter((call) => call.arguments[0] === 0).length;
+  const client = leader.client();
+  /** Returns how many sleeps were cut short by a write that is submitted at the start of a sleep. */
+  const wakeupsBy = async (...options: string[]): Promise<number> => {
+    await until(() => (sleeps.mock.calls.at(-1)?.arguments[0] ?? 0) > 0);
+    const before = wakeups();
+    await client.call("SET", "k", "v", ...options);
+    return wakeups() - before;
+  };
+  // A stall of this process also ends a sleep, because the write is then overdue.
+  let plain = 1;
+  for (let attempts = 0; plain > 0 && attempts < 10; attempts++) plain = await wakeupsBy("EX", "3600");
+  deepEqual([plain, await wakeupsBy("PX", "50")], [0, 1]);
+});
