@@ -174,7 +174,7 @@ test("a running node stops applying at the first entry of a later engine version
     skipped: [],
     queue: new WriteQueue(systemClock, () => {}),
     quorums: { isHeld: () => true, isBeyond: () => false },
-    numbering: { find: () => undefined, settled() {}, drop: () => [], opened() {} },
+    numbering: { find: () => undefined, settled() {}, rejected() {}, drop: () => [], opened() {} },
     listener: { batchApplied() {}, configurationApplied() {}, progressed() {} },
     failures: { applyFailed: assert.fail, failed: (error) => failures.push(error) },
   });
