@@ -220,7 +220,8 @@ export class Applier {
     const { args } = this.#reader;
     readWholeCommand(bytes, offset + 1, args);
     const command = isRead ? asRead(commandOf(args), args) : commandOf(args);
-    if (command.route === "read" && origin.isGone) {
+    // A read-only command in the log, such as the EVAL_RO that stores its script, must run on every member.
+    if (isRead && command.route === "read" && origin.isGone) {
       batch.replies?.push(none);
       return false;
     }
