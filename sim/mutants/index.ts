@@ -2,6 +2,7 @@ import { applications } from "./applications.ts";
 import { collections } from "./collections.ts";
 import { coordination } from "./coordination.ts";
 import { elections } from "./elections.ts";
+import { etcd } from "./etcd.ts";
 import { liveness } from "./liveness.ts";
 import { membership } from "./membership.ts";
 import type { Finder, Mutant } from "./mutant.ts";
@@ -25,6 +26,7 @@ export const mutants: readonly Mutant[] = [
   ...collections,
   ...coordination,
   ...applications,
+  ...etcd,
   ...stateCheck,
 ];
 

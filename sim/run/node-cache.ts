@@ -27,7 +27,8 @@ export class NodeCache {
     // pages.
     this.#evictor = new Evictor(replica, clock, settings, {
       get countedBytes() {
-        return engine.recordBytes + engine.eviction.looseBytes;
+        const reservedBytes = engine.etcdDatabase === 0 ? 0 : engine.etcdKeyspace.usedBytes;
+        return engine.recordBytes - reservedBytes + engine.eviction.looseBytes;
       },
       overdueBytes: 0,
       overdueChanges: () => [],

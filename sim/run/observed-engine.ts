@@ -47,6 +47,8 @@ export class ObservedEngine extends Engine {
   readonly onCommand: ((command: Command, args: Arguments) => void)[] = [];
   /** Called for each blocked command that is served. */
   onServed: ((waiter: Waiter) => void) | undefined;
+  /** Called after each slice of a write but the last. */
+  onSlice: (() => void) | undefined;
   override readonly executor: Executor = new ObservedExecutor(this);
 
   override advance(now: number, most: number): number {
@@ -71,7 +73,7 @@ class ObservedExecutor extends Executor {
   override execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
     if (command.wrappedCommandAt !== undefined) this.#outer = args;
     const before = this.#engine.revision;
-    const slice = super.execute(command, args, db, out);
+    const slice = this.#observed(super.execute(command, args, db, out), command);
     if (command.wrappedCommandAt !== undefined) this.#outer = undefined;
     if (command.wrappedCommandAt === undefined && slice === undefined)
       for (const listener of this.#engine.onCommand) listener(command, args);
@@ -150,6 +152,16 @@ class ObservedExecutor extends Executor {
     if (isSure !== false)
       this.#notify(wireOf(args), out, Math.max(0, this.#engine.now, estimate), this.#engine.revision);
     return isSure;
+  }
+
+  #observed(slice: Slice | undefined, { isWrite }: Command): Slice | undefined {
+    const { onSlice } = this.#engine;
+    if (slice === undefined || !isWrite || onSlice === undefined) return slice;
+    return (isGone) => {
+      const isDone = slice(isGone);
+      if (!isDone) onSlice();
+      return isDone;
+    };
   }
 
   #notify(wire: string, out: ReplyWriter, time: number, before: number): void {

@@ -17,6 +17,7 @@ import { entriesOf } from "./ask-engine.ts";
 import { SimClient } from "./client.ts";
 import { ClusterObserver } from "./cluster-observer.ts";
 import { CollectionSource } from "./collections.ts";
+import { sliceEtcdRequests } from "./etcd/slicing.ts";
 import { type NodeProcess, SimNode } from "./node.ts";
 import { ClusterOperator } from "./operator.ts";
 import { limited, type RunOptions } from "./options.ts";
@@ -137,6 +138,7 @@ export class SimRun {
   }
 
   async run(): Promise<RunResult> {
+    using _ = sliceEtcdRequests();
     observeReached((point) => this.#reached.count(point));
     try {
       await this.#safety();

@@ -61,6 +61,12 @@ export class Storm {
 
   begin(): void {
     if (this.#faults.length > 0) this.#next();
+    const faults = this.#faults.filter((fault) => interruptions.has(fault));
+    this.#world.interrupt = (machine) => {
+      if (this.#isOver || faults.length === 0) return;
+      this.#world.faults.count("fault during a sliced write");
+      this.#strike(this.#random.pick(faults), machine);
+    };
   }
 
   /** Heals all faults and restarts every machine that is down. */
@@ -87,13 +93,12 @@ export class Storm {
     const { scheduler, knobs } = this.#world;
     scheduler.after(drawMs(this.#random, knobs.faultEvery), () => {
       if (this.#isOver) return;
-      this.#strike(this.#random.pick(this.#faults));
+      this.#strike(this.#random.pick(this.#faults), this.#victim());
       this.#next();
     });
   }
 
-  #strike(fault: StormFault): void {
-    const machine = this.#victim();
+  #strike(fault: StormFault, machine: SimMachine): void {
     if (isOperatorFault(fault)) {
       this.#operator!.strike(fault, machine);
       return;
@@ -309,6 +314,15 @@ export class Storm {
     return others.length > 0 ? this.#random.pick(others).id : undefined;
   }
 }
+
+/** The faults that end a process or its leadership. */
+const interruptions: ReadonlySet<StormFault> = new Set([
+  "crash",
+  "machine off",
+  "pause",
+  "transfer",
+  "clean restart",
+]);
 
 const needsProcess: ReadonlySet<MachineFault> = new Set([
   "crash",

@@ -18,6 +18,8 @@ export class SimWorld {
   readonly machines: SimMachine[] = [];
   /** Returns the machines whose nodes are currently known to be leaders. Faults hit them more often. */
   leading: () => readonly SimMachine[] = () => [];
+  /** Injects a fault into a machine that is in the middle of a sliced write. Does nothing outside a storm. */
+  interrupt: (machine: SimMachine) => void = () => {};
 
   constructor(random: Prng, knobs: Knobs) {
     this.random = random;

@@ -7,6 +7,7 @@ import type { SimWorld } from "../../world/world.ts";
 import { Applications } from "../applications/applications.ts";
 import { Coordination } from "../coordination/coordination.ts";
 import type { SimWatcher } from "../coordination/watcher.ts";
+import { EtcdUsers } from "../etcd/etcd-users.ts";
 import type { NodeProcess, SimNode } from "../node.ts";
 import { serverOf } from "../node-server.ts";
 import type { Program, ProgramParts } from "./program.ts";
@@ -15,7 +16,7 @@ import type { Program, ProgramParts } from "./program.ts";
 export interface ProgramCounts {
   /** Programs that use locks, leases and watches: see ../coordination. */
   readonly programs: number;
-  /** Programs that use blocking pops, streams and scripts: see ../applications. */
+  /** Programs that use blocking pops, streams and scripts (../applications). One more then uses the etcd API (../etcd). */
   readonly applications: number;
 }
 
@@ -75,6 +76,7 @@ export class Programs {
     this.#teams = [
       [new Coordination(world.knobs, world.scheduler, nodes), counts.programs],
       [new Applications(world.knobs), counts.applications],
+      [new EtcdUsers(world, new Prng(parts.seed ^ 0x65746364)), Math.min(counts.applications, 1)],
     ];
   }
 
