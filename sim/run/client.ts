@@ -141,10 +141,12 @@ export class SimClient {
     const asked = this.#asked.find(({ pending }) => pending.wire === wire && pending.index === 0);
     if (asked === undefined) return;
     const { pending } = asked;
-    const { appliedIndex } = nodeProcess.member!;
+    const { appliedIndex, consensus, status } = nodeProcess.member!;
     pending.index = appliedIndex + 1;
     const { mode, committedBefore } = pending;
-    if (mode === "linearizable" && !isWriting(pending.action))
+    // A standalone node answers reads during a sliced write, which no client can know to be committed.
+    const isExempt = consensus.isWholeCluster && appliedIndex < status.applyIndex;
+    if (mode === "linearizable" && !isWriting(pending.action) && !isExempt)
       this.#parts.watch.checkers.readPoints.read({
         ...{ node: nodeProcess.id, what: JSON.stringify(wire), appliedIndex, committedBefore },
       });

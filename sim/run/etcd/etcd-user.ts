@@ -34,7 +34,7 @@ export class EtcdUser extends Application {
 
   protected async work(): Promise<void> {
     if (!this.#isSetUp) await this.#setUp();
-    const value = Buffer.from(String(++this.#rounds));
+    const value = Buffer.from(`round ${++this.#rounds}`);
     const success = Array.from({ length: groupSize }, (_, i) => ({
       request_put: { key: Buffer.from(`${group.key}${i}`), value },
     }));

@@ -8,7 +8,7 @@ import { EtcdUser, groupSize } from "./etcd-user.ts";
 import { endTurn } from "./slicing.ts";
 
 /**
- * Programs that use a database reserved for the etcd API. Their writes are applied in slices, between which
+ * Programs that use a database reserved for the etcd API. Their deletes are applied in slices, between which
  * this class starts snapshots and faults, because random timing would rarely hit those moments.
  */
 export class EtcdUsers implements Team {

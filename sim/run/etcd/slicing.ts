@@ -13,13 +13,13 @@ export function endTurn(): void {
 }
 
 /**
- * Enables `endTurn` and lowers the limits of etcd requests, until the result is disposed. A write to a few
- * short keys then takes one slice for each.
+ * Enables `endTurn` and lowers the limits of etcd requests, until the result is disposed. A request that
+ * deletes or overwrites a few hundred bytes then takes one slice for each key.
  */
 export function sliceEtcdRequests(): Disposable {
   const { etcdElementsPerSlice, etcdChangedBytesAtOnce } = limits;
   const original = Object.getOwnPropertyDescriptor(Applier.prototype, "isTurnOver")!;
-  Object.assign(limits, { etcdElementsPerSlice: 10, etcdChangedBytesAtOnce: 100 });
+  Object.assign(limits, { etcdElementsPerSlice: 10, etcdChangedBytesAtOnce: 300 });
   mustEndTurn = false;
   Object.defineProperty(Applier.prototype, "isTurnOver", {
     get(this: Applier): boolean {
