@@ -29,7 +29,8 @@ export const etcd: readonly Mutant[] = [
     bug: "Eviction removes keys that Redis clients have written to the reserved database.",
     rule: reserved,
     foundBy: ["simulator"],
-    run: { applications: 1 },
+    // The other applications fill the cache.
+    run: { applications: 5 },
     file: "engine/state/eviction/eviction.js",
     right: "if (this.#state.isReservedForEtcd(db))",
     wrong: "if (false)",

@@ -87,7 +87,10 @@ export class Programs {
   /** Creates the server of a node's process that has just created its engine. */
   opened(nodeProcess: NodeProcess): Server {
     for (const [team, count] of this.#teams) if (count > 0 && !nodeProcess.isStray) team.follow(nodeProcess);
-    return serverOf(nodeProcess, this.#sockets, { historyBytesMax: this.#historyBytesMax });
+    const { world, counts } = this.#parts;
+    // The server sets the engine's policy, which node-cache.ts needs to evict beside the applications.
+    const maxmemoryPolicy = (counts.programs === 0 && world.knobs.cache?.policy) || "noeviction";
+    return serverOf(nodeProcess, this.#sockets, { historyBytesMax: this.#historyBytesMax, maxmemoryPolicy });
   }
 
   died(nodeProcess: NodeProcess): void {
