@@ -235,8 +235,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
         this.#onIdle = resolve;
       });
     }
-    this.consensus.notices.reset();
-    this.consensus.tick();
+    this.consensus.notices.flush();
     this.#isOpen = false;
     this.consensus.stop();
     this.changes.failAll();

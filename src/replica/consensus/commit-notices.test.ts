@@ -46,6 +46,14 @@ test("a deferred notice becomes due if no entry follows", () => {
   assert.deepEqual([leader.dueCalls, leader.defers("n2"), leader.defers("n3")], [1, false, false]);
 });
 
+test("a leader that stops sends its deferred notices once", () => {
+  const leader = Leader.busy();
+  leader.notices.flush();
+  leader.notices.flush();
+  leader.clock.move(noticeDelayMs);
+  assert.deepEqual([leader.dueCalls, leader.defers("n2")], [1, false]);
+});
+
 test("a short stall does not end the deferral, but a quiet period or a new term does", () => {
   assert.equal(Leader.busy().write(2 * noticeDelayMs), true);
   assert.equal(Leader.busy().write(1_000), false);

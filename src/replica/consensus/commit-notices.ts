@@ -84,7 +84,7 @@ export class CommitNotices {
     const isAwaited = awaited !== undefined && awaited.from <= commitIndex && awaited.to > sentIndex;
     if (isAwaited || this.#isDue || this.#busyScore < this.#scoreMin) return false;
     reached("commit-notice-deferred");
-    this.#timer ??= this.#clock.after(noticeDelayMs, this.#expire);
+    this.#timer ??= this.#clock.after(noticeDelayMs, () => this.flush());
     return true;
   }
 
@@ -96,14 +96,16 @@ export class CommitNotices {
     this.#cancelTimer();
   }
 
+  /** Sends the deferred notices now, if there are any. */
+  flush(): void {
+    if (this.#timer === undefined) return;
+    this.#cancelTimer();
+    this.#isDue = true;
+    this.#onDue();
+  }
+
   #cancelTimer(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
   }
-
-  readonly #expire = (): void => {
-    this.#timer = undefined;
-    this.#isDue = true;
-    this.#onDue();
-  };
 }
