@@ -12,9 +12,8 @@ interface File {
 }
 
 const quota = 100;
-const prefix = "example:files:";
 await using client = new KvClient(process.env.KVORUM_CONNECT);
-const files = client.prefix(prefix);
+const files = client.prefix("example:files:");
 
 /** Adds a file. Returns false if the name exists or the owner's quota would be exceeded. */
 async function add(path: string, file: File): Promise<boolean> {
@@ -43,8 +42,7 @@ async function move(from: string, to: string): Promise<boolean> {
 /** Lists a folder's files in order. The range is fetched in pages, so a folder can have millions of files. */
 async function list(folder: string): Promise<string[]> {
   const paths: string[] = [];
-  for await (const { key } of client.range(prefix + folder, { history: true }))
-    paths.push(key.slice(prefix.length));
+  for await (const { key } of files.range(folder, { history: true })) paths.push(key);
   return paths;
 }
 

@@ -4,7 +4,7 @@
  *     node dist/examples/nightly-job.js
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { KvClient } from "kvorum";
+import { type HeldLock, KvClient } from "kvorum";
 
 /** Five seconds by default, for the demonstration. A nightly job would use 24 * 60 * 60_000. */
 const periodMs = Number(process.argv[2] ?? 5_000);
@@ -19,8 +19,7 @@ async function writeReport(run: number, signal: AbortSignal): Promise<void> {
 /**
  * Every server calls this under the lock. The first one does the work, and the others see that it is done.
  */
-async function runOnce(run: number): Promise<void> {
-  await using lock = await client.lock("report/lock", { ttl: 2_000 });
+async function runOnce(run: number, lock: HeldLock): Promise<void> {
   if (Number(await client.get("report/done")) >= run) return;
   await writeReport(run, lock.signal);
   // A server that lost the lock while it was suspended must not mark the work as done.
@@ -36,5 +35,7 @@ console.log("waits for the next run");
 for (;;) {
   const next = Math.floor(Date.now() / periodMs) + 1;
   await sleep(next * periodMs - Date.now());
-  await runOnce(next).catch((error: Error) => console.log(`run ${next} is left to others: ${error.message}`));
+  await client
+    .withLock("report/lock", (lock) => runOnce(next, lock), { ttl: 2_000 })
+    .catch((error: Error) => console.log(`run ${next} is left to others: ${error.message}`));
 }

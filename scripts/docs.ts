@@ -3,10 +3,11 @@ import { join } from "node:path";
 import type { Command, CommandGroup } from "../src/protocol/commands/definition.ts";
 import { commands } from "../src/protocol/commands/table.ts";
 import { configOnlySettings, type Setting, sections } from "../src/settings/table.ts";
+import { settingTypesPath, settingTypesSource } from "./setting-types.ts";
 
 /**
  * Writes docs/reference/commands.md from the command definitions, and the tables of docs/reference/configuration.md from the
- * setting definitions:
+ * setting definitions, as well as the option types of `kvorum/server`:
  *
  *     npm run build && node dist/scripts/docs.js
  */
@@ -112,4 +113,5 @@ function table(title: string, head: readonly string[], rows: readonly (readonly 
 if (process.argv[1] === import.meta.filename) {
   writeFileSync(commandsPath, commandsPage());
   writeFileSync(configurationPath, configurationPage());
+  writeFileSync(settingTypesPath, settingTypesSource());
 }

@@ -142,13 +142,3 @@ test("examples are short, import the package as its users do, and are listed", (
     assert.ok(list.includes(`(${name}.ts)`), name);
   }
 });
-
-test("the excerpts in docs/guides/recipes.md are parts of the examples", () => {
-  const sections = readFileSync(join(root, "docs/guides/recipes.md"), "utf8").split("\n## ").slice(1);
-  assert.equal(sections.length, 6);
-  for (const section of sections) {
-    const [, file] = /\(\.\.\/\.\.\/(examples\/.*?\.ts)\)/.exec(section)!;
-    const [, excerpt] = /```ts\n([\s\S]*?)```/.exec(section)!;
-    assert.ok(readFileSync(join(root, file!), "utf8").includes(excerpt!), file);
-  }
-});

@@ -10,6 +10,19 @@ export class UsageError extends Error {
   override readonly name = "UsageError";
 }
 
+/**
+ * The data directory no longer belongs to a member of its cluster. A special `exitCode` tells a service manager
+ * that a restart cannot help.
+ */
+export class RemovedError extends KvorumError {
+  readonly exitCode: number;
+
+  constructor(reason: string, exitCode: number) {
+    super("ERR", reason);
+    this.exitCode = exitCode;
+  }
+}
+
 /** A failure that the command has already printed. The program exits with code 1 and prints nothing more. */
 export class ReportedError extends Error {
   override readonly name = "ReportedError";
@@ -29,7 +42,7 @@ export class CommandEnded extends ReportedError {
 }
 
 export function exitCodeOf(error: unknown): number {
-  if (error instanceof CommandEnded) return error.exitCode;
+  if (error instanceof CommandEnded || error instanceof RemovedError) return error.exitCode;
   const isUsage = error instanceof UsageError || error instanceof ConfigError;
   return isUsage ? exitCodes.usageError : exitCodes.failed;
 }

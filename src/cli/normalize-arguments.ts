@@ -3,11 +3,14 @@ import { UsageError } from "./failure.ts";
 
 /** Commands whose last argument is a command line of another program. */
 const runners: readonly string[] = ["lock", "lease"];
+/** Flags whose value redis-server accepts as several arguments, and the arguments that can continue such a value. */
+const listFlags: readonly string[] = ["--client-output-buffer-limit", "--latency-tracking-info-percentiles"];
+const listItem = /^(?:\d|(?:normal|replica|slave|pubsub)$)/i;
 
 /**
  * Rewrites arguments that Commander would misread. `-h HOST` becomes `--connect HOST`, for compatibility with
  * redis-cli. `--` is inserted before the command run by `kvorum lock` or `kvorum lease`, so that Commander
- * does not parse its options.
+ * does not parse its options. Flags of redis-server that kvorum also has are joined with their arguments.
  */
 export function normalizeArguments(program: Command, args: readonly string[]): string[] {
   const words = [...args];
@@ -19,11 +22,22 @@ export function normalizeArguments(program: Command, args: readonly string[]): s
     if (child !== undefined) command = child;
     else if (isOption(word)) {
       if (word === "-h") words[at] = meaningOfH(command, words[at + 1]);
+      if (takesValue(command, "--config")) joinRedisArguments(words, at);
       if (takesValue(command, words[at]!)) at++;
     } else if (++operands === command.registeredArguments.length && runners.includes(command.name()))
       return words.toSpliced(at, 0, "--");
   }
   return words;
+}
+
+/** Rewrites the flag at `at` if it is written in a way that only redis-server understands. */
+function joinRedisArguments(words: string[], at: number): void {
+  const flag = words[at]!;
+  // Without a value, this is the internal flag with which `kvorum cluster` starts its nodes.
+  if (flag === "--supervised" && /^(?:no|auto|systemd|upstart)$/i.test(words[at + 1] ?? ""))
+    words.splice(at, 2, `${flag}=${words[at + 1]}`);
+  if (!listFlags.includes(flag)) return;
+  while (listItem.test(words[at + 2] ?? "")) words.splice(at + 1, 2, `${words[at + 1]} ${words[at + 2]}`);
 }
 
 function meaningOfH(command: Command, next: string | undefined): string {

@@ -1,18 +1,17 @@
 import { type Command, Option } from "commander";
-import { limits } from "../base/limits.ts";
+import { nearestName } from "../base/nearest-name.ts";
 import { type ConfigReading, readConfig } from "../node/config.ts";
-import { expandPath, systemFiles } from "../platform/disk/files.ts";
-import type { FileReading } from "../settings/file-entries.ts";
+import { readForeignFlags } from "../settings/foreign/flags.ts";
+import { loadConfigFile } from "../settings/load-file.ts";
 import { configFileVariable } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
+import { normalizeArguments } from "./normalize-arguments.ts";
 
-/** Adds --config and a flag for each setting to a command. */
+/** Adds --config and a flag for each setting to a command. `readConfigOf` handles the flags of Redis and etcd. */
 export function addSettingOptions(command: Command): Command {
-  command.addOption(
-    new Option("--config <FILE>", "YAML file with settings; flags and variables take precedence").env(
-      configFileVariable,
-    ),
-  );
+  const formats = "YAML file of kvorum or etcd, or a redis.conf; flags and variables take precedence";
+  command.addOption(new Option("--config <FILE>", formats).env(configFileVariable));
+  command.addOption(new Option("--config-file <FILE>", "etcd's name for --config").hideHelp());
   for (const setting of settings) {
     const { flag, type, placeholder = type.placeholder, help, default: initial, variable } = setting;
     const more = [
@@ -20,23 +19,63 @@ export function addSettingOptions(command: Command): Command {
       variable,
     ].flat();
     const usage = placeholder === undefined ? flag : `${flag} <${placeholder}>`;
-    command.addOption(new Option(usage, `${help} (${more.join("; ")})`));
+    const option = new Option(usage, `${help} (${more.join("; ")})`);
+    // Repeated --client-output-buffer-limit flags accumulate, because each can name another class of clients.
+    if (setting.key === "outputLimits")
+      option.argParser((value, before) => (before ? `${before} ${value}` : value));
+    command.addOption(option);
   }
-  return command;
+  return command
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .addHelpText(
+      "after",
+      "\nThe flags of redis-server and etcd are also accepted, such as --port and --initial-cluster.",
+    );
 }
 
 /** Reads the configuration from a command's options, the environment and the file. */
 export async function readConfigOf(command: Command): Promise<ConfigReading> {
+  const { flags: foreignFlags, unknown } = readForeignFlags(command.args);
+  const unexpected = unknown ?? (foreignFlags.length > 0 ? strayArgument(command) : undefined);
+  if (unexpected !== undefined) command.error(unknownArgument(unexpected, command));
   const options = command.optsWithGlobals<Record<string, unknown>>();
-  const file = typeof options.config === "string" ? await readFile(expandPath(options.config)) : undefined;
+  const path = options.configFile ?? options.config;
+  const file = typeof path === "string" ? await loadConfigFile(path) : undefined;
   const flags = Object.fromEntries(
     settings.map(({ name, flag }) => [name, options[new Option(flag).attributeName()]]),
   );
-  return readConfig({ flags, environment: process.env, file });
+  return readConfig({ flags, foreignFlags, environment: process.env, file });
 }
 
-async function readFile(path: string): Promise<FileReading> {
-  // Imported only here, because loading the YAML parser adds a sixth to the startup time of a node.
-  const { readConfigFile } = await import("../settings/config-file.ts");
-  return readConfigFile({ path, text: systemFiles.readSavedText(path, limits.configBytesMax) });
+/**
+ * Returns an extra argument after one of kvorum's own options, if there is one. Commander removes those options
+ * from `command.args`, so the argument would seem to belong to an earlier flag of Redis or etcd.
+ */
+function strayArgument(command: Command): string | undefined {
+  const words = normalizeArguments(programOf(command), process.argv.slice(2));
+  for (let i = 0; i < words.length; i++) {
+    const option = command.options.find(({ long }) => long === words[i]!.split("=")[0]);
+    if (option === undefined) continue;
+    if (option.required && !words[i]!.includes("=")) i++;
+    const next = words[i + 1];
+    if (next !== undefined && !next.startsWith("-") && next !== command.name()) return next;
+  }
+  return undefined;
+}
+
+function programOf(command: Command): Command {
+  return command.parent === null ? command : programOf(command.parent);
+}
+
+/** Returns the error for an argument that no program knows, in the format of Commander's own errors. */
+function unknownArgument(word: string, { options }: Command): string {
+  // The word is not shown, because it may be the second half of an unquoted password.
+  if (!word.startsWith("-")) return "error: too many arguments; a configuration file goes after --config";
+  const flag = word.replace(/=.*/s, "");
+  const meant = nearestName(
+    flag.replace(/^--?/, ""),
+    options.filter(({ hidden }) => !hidden).map((option) => option.name()),
+  );
+  return `error: unknown option '${flag}'${meant === undefined ? "" : `\n(Did you mean --${meant}?)`}`;
 }

@@ -3,6 +3,8 @@ import { type Address, parseAddress, parseAddressOrPath } from "../base/address.
 import { limits } from "../base/limits.ts";
 import { expandPath, systemFiles } from "../platform/disk/files.ts";
 import type { TlsOptions } from "../platform/net/net-connect.ts";
+import { readVariable } from "../settings/variables.ts";
+import { expandUrls, withoutCredentials } from "./connect-url.ts";
 import { UsageError } from "./failure.ts";
 
 /** The servers to connect to, with user, password and database. */
@@ -33,10 +35,11 @@ export function addTargetOptions(command: Command): Command {
 /** Adds the server connection options to a command. */
 export function addServerOptions(command: Command): Command {
   return command
+    .hook("preAction", expandUrls)
     .addOption(
       new Option(
         "-c, --connect <HOST:PORT,...>",
-        `servers to try, in this order; also -h HOST (default: KVORUM_HOST, or ${defaultAddress})`,
+        `servers to try, in this order, or redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE] (rediss:// for TLS); also -h HOST (default: KVORUM_HOST, or ${defaultAddress})`,
       ).env("KVORUM_CONNECT"),
     )
     .addOption(
@@ -71,10 +74,17 @@ export function targetOf(options: Readonly<Record<string, unknown>>): Target {
   return {
     addresses,
     username: user as string | undefined,
-    password: password as string | undefined,
+    password: (password as string | undefined) ?? readVariable(process.env, "KVORUM_PASSWORD")?.value,
     db: number,
     tls: tlsOf(options),
   };
+}
+
+/** Like `targetOf`, for a command that copies all databases and must not ignore the database of a URL. */
+export function wholeTargetOf(options: Readonly<Record<string, unknown>>): Target {
+  const target = targetOf(options);
+  if (target.db === 0) return target;
+  throw new UsageError(`--connect: this command copies all databases: remove /${target.db} from the URL`);
 }
 
 /**
@@ -93,6 +103,8 @@ function tlsOf({ tls, tlsCa, tlsCert, tlsKey }: Readonly<Record<string, unknown>
 
 function readAddresses(list: string, given: string | undefined): Address[] {
   const port = given ?? portOfVariable();
+  if (list.includes("@") && !list.includes("/"))
+    throw new UsageError("--connect: a user or password needs a URL: redis://USER:PASSWORD@HOST:PORT");
   const names = list.split(",").map((name) => name.trim());
   if (!isPort(port)) throw new UsageError(`--port: expected a port, such as ${defaultPort}, got "${port}"`);
   if (
@@ -125,7 +137,7 @@ function readAddress(name: string, port: string): Address {
     : (parseAddressOrPath(name) ?? parseAddress(`${name}:${port}`));
   if (address !== undefined) return address;
   throw new UsageError(
-    `--connect: expected HOST:PORT, such as ${defaultAddress}, got ${JSON.stringify(name)}`,
+    `--connect: expected HOST:PORT, such as ${defaultAddress}, got ${JSON.stringify(withoutCredentials(name))}`,
   );
 }
 

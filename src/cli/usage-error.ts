@@ -8,6 +8,7 @@ import { settingForForeignName } from "../settings/suggestions.ts";
 export function usageError(text: string, args: readonly string[], topic: string): string {
   const line = text
     .replace(/^error: /, "")
+    .replace(/(?<=:\/\/)\S*@/g, "…@")
     .trim()
     .replace(/\s*\n\s*/g, " ");
   const [, kind, word = ""] = /^unknown (command|option) '([^']+)'/.exec(line) ?? [];
@@ -18,16 +19,22 @@ export function usageError(text: string, args: readonly string[], topic: string)
   const meant = kind === "option" ? optionMeant(word.replace(/^--?/, ""), topic) : undefined;
   if (meant !== undefined) return `unknown option '${word}' (Did you mean ${meant}?)`;
   if (line.includes("(Did you mean")) return line;
-  if (kind === "option") return `${line} (an argument that begins with a dash goes after --)`;
+  if (kind === "option" && !takesSettings(topic))
+    return `${line} (an argument that begins with a dash goes after --)`;
   return `${line} (kvorum ${kind === "command" ? "" : `${topic} `}--help shows the usage)`;
 }
 
 /** Returns kvorum's equivalent of an option that users know from other servers, if there is one. */
 function optionMeant(typed: string, topic: string): string | undefined {
-  if (topic === "start" || topic === "config") {
+  if (takesSettings(topic)) {
     const name = settingForForeignName(typed);
     return name === "listen" ? "--listen HOST:PORT" : name && `--${name}`;
   }
-  if (/^(?:host|server|url)$/.test(typed)) return "--connect HOST:PORT";
+  if (/^(?:host|server)$/.test(typed)) return "--connect HOST:PORT";
+  if (/^(?:u|ur[il])$/.test(typed)) return "--connect URL";
   return typed === "a" ? "--password" : undefined;
+}
+
+function takesSettings(topic: string): boolean {
+  return topic === "start" || topic === "config";
 }

@@ -59,6 +59,18 @@ export function answeredError({ code, message }: ReplyError, isInDoubt: boolean)
 }
 
 /**
+ * Converts the error reply to a script that can write. A failed script keeps its earlier writes, and it can
+ * return any error, so only a few errors prove that nothing was applied.
+ */
+export function scriptError(reply: ReplyError, isInDoubt: boolean): KvClientError {
+  const error = answeredError(reply, isInDoubt);
+  const isUnchanged = /^ERR Error compiling script|^TOO_LARGE .* has changed nothing/.test(reply.message);
+  return error.applied !== "no" || isUnchanged
+    ? error
+    : new KvClientError(error.code, error.message, "maybe");
+}
+
+/**
  * Converts a rejected connection to a `KvClientError`. `isInDoubt` means that an earlier attempt at the write
  * may have been applied.
  */

@@ -1,7 +1,11 @@
 import { test } from "node:test";
+import { z } from "zod";
+import type { Reply } from "../protocol/reply.ts";
 import type { KvClient } from "./api/client.ts";
 import type { Revised } from "./api/commands.ts";
 import type { Keyspace, SetOptions } from "./api/keyspace.ts";
+import { Script } from "./api/script.ts";
+import type { LiveConfig } from "./coordination/live-config.ts";
 
 /**
  * Type tests for the client. This code is compiled but never run: each directive must precede a type error.
@@ -133,6 +137,59 @@ export async function typesOfCollections(client: KvClient): Promise<void> {
   client.sortedSet("scores").range({ from: 1 });
   // @ts-expect-error pages are several operations
   client.transaction().add((keys) => keys.sortedSet("scores").range());
+}
+
+export async function typesOfScripts(client: KvClient): Promise<void> {
+  const take = new Script<number | null, [stock: string], [count: number]>("");
+  exact(client.eval(take, ["stock"], [2], { timeout: 100 })).is<number | null>();
+  exact(client.eval("return 1")).is<Reply>();
+  exact(client.eval<number>("return 1", ["a"], [1, "b"])).is<number>();
+  exact(client.eval(new Script("", { parse: z.array(z.string()).parse }), ["a"])).is<string[]>();
+  const both = client.transaction().has("a");
+  exact(both.add((keys) => keys.eval(take, ["stock"], [2])).commit()).is<[boolean, number | null]>();
+
+  // @ts-expect-error the count is a number
+  await client.eval(take, ["stock"], ["2"]);
+  // @ts-expect-error the script takes one key
+  await client.eval(take, ["stock", "other"], [2]);
+  // @ts-expect-error the arguments are missing
+  await client.eval(take, ["stock"]);
+  // @ts-expect-error the result of parse must be the declared one
+  new Script<number>("", { parse: String });
+}
+
+export async function typesOfCoordination(client: KvClient): Promise<void> {
+  const app = client.prefix("app:").prefix(Buffer.of(255));
+  exact(app.withLock("a", async ({ token }) => token)).is<number>();
+  exact(app.withLock("a", ({ signal }) => signal.aborted, { wait: 0 })).is<boolean>();
+  for await (const { value } of app.range("", { as: "bytes" })) value.readUInt8(0);
+  const schema = z.object({
+    zip: z.string().transform(Number),
+    limits: z.object({ burst: z.number() }).default({ burst: 1 }),
+    flags: z.record(z.string(), z.boolean()),
+  });
+  const config = await app.config("shop", { schema });
+  await config.set("zip", "10115");
+  await config.set("limits", { burst: 2 });
+  await config.set("flags/dark", true);
+  await config.set({ zip: "1", "limits/burst": 3 }, { timeout: 100 });
+  await (await app.config("any")).set("a/b", [1]);
+  await (await app.config<{ n: number }>("typed")).set("n", 1);
+  await app.config<z.output<typeof schema>>("shop", { schema });
+  config satisfies LiveConfig<{ zip: number }>;
+
+  // @ts-expect-error set takes the schema's input
+  await config.set("zip", 10115);
+  // @ts-expect-error there is no such field
+  await config.set("limits/brust", 1);
+  // @ts-expect-error a burst is a number
+  await config.set({ "limits/burst": "many" });
+  // @ts-expect-error withLock releases the lock
+  await app.withLock("a", (lock) => lock.release());
+  // @ts-expect-error a transaction cannot wait for a lock
+  client.transaction().add((keys) => keys.lock("a"));
+  // @ts-expect-error a view cannot prefix the keys of an arbitrary command
+  await app.call("GET", "a");
 }
 
 test("the client's types are as declared (checked at compile time)", () => {});

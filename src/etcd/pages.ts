@@ -1,5 +1,5 @@
 import { accessOf, loginChallenge } from "../server/access/http-login.ts";
-import { noLeader, unreadiness } from "../server/cluster/readiness.ts";
+import { etcdHealth, unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Page, Pages } from "./gateway/gateway.ts";
 import { etcdClusterVersion, etcdVersion } from "./version.ts";
@@ -8,11 +8,7 @@ import { etcdClusterVersion, etcdVersion } from "./version.ts";
 export function pagesOf(server: ServerContext, metrics: () => string): Pages {
   return {
     "/version": () => json(200, { etcdserver: etcdVersion, etcdcluster: etcdClusterVersion }),
-    "/health": () => {
-      const reason = unreadiness(server);
-      const etcdReason = reason === noLeader ? "RAFT NO LEADER" : reason;
-      return json(reason === "" ? 200 : 503, { health: String(reason === ""), reason: etcdReason });
-    },
+    "/health": () => ({ ...etcdHealth(server), type: "application/json" }),
     "/livez": () => ({ type: "text/plain; charset=utf-8", text: "ok\n" }),
     "/readyz": () => {
       const reason = unreadiness(server);

@@ -140,13 +140,45 @@ export type Value =
   | Text
   | readonly Value[]
   | { readonly pairs: readonly (readonly [Value, Value])[] }
-  | { readonly error: string };
+  | { readonly error: string }
+  /** Only in a console: a status, a verbatim string or a very large or infinite number, shown without quotes. */
+  | { readonly literal: string };
 
 /**
  * One line of the response to POST /api/follow, which also takes a `CommandsRequest`. The response has a JSON
  * line for each reply and each later push message, until the client closes the connection.
  */
 export type FollowLine = { readonly reply: Value } | { readonly push: readonly Value[] };
+
+/**
+ * One line of the response to POST /api/console, whose body is `{"db": NUMBER}`. The response represents one
+ * client connection, and continues until either side closes it. The first line is `opened`.
+ */
+export type ConsoleLine = (
+  | { readonly opened: string; readonly member: string; readonly commands: readonly CommandHelp[] }
+  | FollowLine
+  | { readonly closed: string }
+) & { readonly state?: ConsoleState };
+
+export interface ConsoleState {
+  readonly db: number;
+  readonly mode: "normal" | "transaction" | "subscribed" | "monitor";
+}
+
+export interface CommandHelp {
+  /** The name in upper case, including any subcommand: "CLIENT LIST". */
+  readonly name: string;
+  readonly syntax: string;
+  readonly summary: string;
+}
+
+/** The body of POST /api/console/input, which sends one command. Its replies appear in the console's response. */
+export interface ConsoleInput {
+  /** The secret token in the console's `opened` line. */
+  readonly connection: string;
+  /** The command, quoted as for redis-cli. */
+  readonly line: string;
+}
 
 /** The response body of a rejected request. */
 export interface Refusal {

@@ -44,11 +44,7 @@ export async function follow(
   stream: Stream,
 ): Promise<void> {
   const { db = 0, commands } = await readCommandsRequest(server, request, stream);
-  const writeLine = (line: FollowLine): void => {
-    response.write(`${JSON.stringify(line)}\n`);
-    // Disconnect a client that reads too slowly. It can reconnect and resume where it left off.
-    if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
-  };
+  const writeLine = (line: FollowLine): void => writeJsonLine(response, line);
   let bufferedPushes: (readonly Reply[])[] | undefined = [];
   const client = new InnerClient(server, stream, (message) => {
     if (bufferedPushes === undefined) writeLine({ push: message.map(jsonOf) });
@@ -57,24 +53,32 @@ export async function follow(
   response.once("close", () => client.close());
   await logIn(server, client, request, stream, db);
   const replies = await client.call(argumentsOf(commands));
-  client.whenClosed(() => response.end());
-  response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
   for (const reply of replies) writeLine({ reply: jsonOf(reply) });
   for (const message of bufferedPushes) writeLine({ push: message.map(jsonOf) });
   bufferedPushes = undefined;
+  client.whenClosed(() => response.end());
+}
+
+/** Writes one line of a streamed response. Disconnects a client that reads too slowly. */
+export function writeJsonLine(response: ServerResponse, line: unknown): void {
+  if (response.destroyed || response.writableEnded) return;
+  if (!response.headersSent)
+    response.writeHead(200, { "content-type": "application/x-ndjson", "cache-control": "no-store" });
+  if (response.writableLength > limits.httpUnreadBytesMax) response.destroy();
+  else response.write(`${JSON.stringify(line)}\n`);
 }
 
 /**
- * Authenticates `client` as the user who sent `request`, and selects `db`. Rejects with `HttpError` if that
- * fails.
+ * Authenticates `client` as the user who sent `request`, and selects `db`. Resolves with the client ID, or
+ * rejects with `HttpError`.
  */
-async function logIn(
+export async function logIn(
   server: ServerContext,
   client: InnerClient,
   request: IncomingMessage,
   stream: Stream,
   db: number,
-): Promise<void> {
+): Promise<number> {
   const { access } = server;
   const login = loginOf(request);
   const isProven = login !== undefined && access.isSecured(login.user);
@@ -91,17 +95,44 @@ async function logIn(
     throw new HttpError(isWrong ? 401 : 503, hello.message.replace(/^[A-Z]+ /, ""), isWrong);
   }
   if (select instanceof ReplyError) throw new HttpError(400, select.message);
+  return Number([...(hello as ReadonlyMap<Reply, Reply>)].find(([name]) => String(name) === "id")![1]);
 }
 
-/**
- * Reads and validates the request body. Requiring a JSON content type forces a CORS preflight for
- * cross-origin requests.
- */
 async function readCommandsRequest(
   server: ServerContext,
   request: IncomingMessage,
   stream: Stream,
 ): Promise<CommandsRequest> {
+  const body = await readJson(server, request, stream);
+  if (!isCommandsRequest(body)) throw noCommands;
+  const { access } = server;
+  if (access.needsPassword || isLocalRequest(request, stream)) return body;
+  // A remote client must not reach by a command a user whom `logIn` would deny it.
+  if (body.commands.flatMap(usersSelectedBy).some((user) => !access.isSecured(user))) throw notLocal;
+  return body;
+}
+
+/** Returns the users to which a command can switch the connection. */
+function usersSelectedBy(words: readonly Text[]): string[] {
+  const wordAt = (index: number): string => bytesOf(words[index] ?? "").toString("latin1");
+  switch (wordAt(0).toLowerCase()) {
+    case "reset":
+      return ["default"];
+    case "auth":
+      return [words.length > 2 ? wordAt(1) : "default"];
+    case "hello":
+      return words.flatMap((_, index) => (wordAt(index).toLowerCase() === "auth" ? [wordAt(index + 1)] : []));
+    default:
+      return [];
+  }
+}
+
+/** Reads the request body. Requiring a JSON content type forces a CORS preflight for cross-origin requests. */
+export async function readJson(
+  server: ServerContext,
+  request: IncomingMessage,
+  stream: Stream,
+): Promise<unknown> {
   if (!/^application\/json\b/i.test(request.headers["content-type"] ?? "")) throw noJson;
   const isShort = Number(request.headers["content-length"]) <= limits.unauthenticatedRequestBytesMax;
   if (!isShort && (await senderOf(server, request, stream)) === undefined) throw unauthenticated;
@@ -110,14 +141,11 @@ async function readCommandsRequest(
     if (body.length + part.length > limits.httpBodyBytesMax) throw tooLong;
     body.add(part);
   }
-  let parsed: unknown;
   try {
-    parsed = JSON.parse(body.take().toString());
+    return JSON.parse(body.take().toString());
   } catch {
     throw noJson;
   }
-  if (!isCommandsRequest(parsed)) throw noCommands;
-  return parsed;
 }
 
 function isCommandsRequest(value: unknown): value is CommandsRequest {

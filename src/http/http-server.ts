@@ -6,9 +6,10 @@ import type { Listener, Stream, StreamHandler } from "../platform/net/net.ts";
 import { finalHttpResponse } from "../platform/net/tls-port.ts";
 import { hostOf } from "../server/access/host.ts";
 import { type Access, accessOf, loginChallenge } from "../server/access/http-login.ts";
-import { unreadiness } from "../server/cluster/readiness.ts";
+import { etcdHealth, unreadiness } from "../server/cluster/readiness.ts";
 import type { ServerContext } from "../server/context.ts";
 import { executeCommands, follow } from "./commands.ts";
+import { Consoles } from "./consoles.ts";
 import { dashboardFile, dashboardHeaders } from "./dashboard-files.ts";
 import { HttpError } from "./http-error.ts";
 import { metricsOf } from "./metrics.ts";
@@ -32,12 +33,14 @@ export class HttpServer {
   readonly #server: ServerContext;
   readonly #http: Server;
   readonly #observer: Observer;
+  readonly #consoles: Consoles;
   readonly #streams = new Map<object, Stream>();
   #listener: Listener | undefined;
 
   constructor(server: ServerContext) {
     this.#server = server;
     this.#observer = new Observer(server);
+    this.#consoles = new Consoles(server);
     this.#http = createServer(
       {
         headersTimeout: limits.httpRequestMsMax,
@@ -131,11 +134,9 @@ export class HttpServer {
   async #handleRequest(path: string, request: IncomingMessage): Promise<Answer> {
     if (request.method !== "GET" && request.method !== "HEAD")
       return { status: 405, text: "only GET and HEAD are answered here\n", headers: { allow: "GET, HEAD" } };
+    const probe = this.#probe(path);
+    if (probe !== undefined) return probe;
     switch (path) {
-      case "/healthz":
-        return healthy;
-      case "/readyz":
-        return this.#readiness();
       case "/metrics": {
         const denied = denials[await this.#accessOf(request)];
         if (denied !== undefined) return denied;
@@ -184,24 +185,36 @@ export class HttpServer {
       case "POST /api/follow":
         await follow(this.#server, request, response, stream);
         return undefined;
+      case "POST /api/console":
+        await this.#consoles.open(request, response, stream);
+        return undefined;
+      case "POST /api/console/input":
+        await this.#consoles.input(request, stream);
+        return json({});
       default:
         if (request.method === "OPTIONS") return { status: 204, text: "", headers: preflight };
-        throw new HttpError(404, "there are GET /api/overview, POST /api/commands and POST /api/follow");
+        throw new HttpError(
+          404,
+          "unknown route: use GET /api/overview, or POST /api/commands, /api/follow or /api/console",
+        );
     }
   }
 
   /**
-   * Serves /healthz and /readyz over unencrypted HTTP even if the port requires TLS, because health probes
-   * have no client certificate.
+   * Serves the health probes over unencrypted HTTP even if the port requires TLS, because they have no client
+   * certificate.
    */
   #answerProbe(first: Buffer): string | undefined {
-    const [, page] = /^GET \/(healthz|readyz)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];
-    if (page === undefined) return undefined;
-    const { status, text } = page === "healthz" ? healthy : this.#readiness();
-    return finalHttpResponse(status, text);
+    const [, path = ""] = /^GET (\/\w+)[ ?]/.exec(first.toString("latin1", 0, 16)) ?? [];
+    const probe = this.#probe(path);
+    return probe && finalHttpResponse(probe.status, probe.text);
   }
 
-  #readiness(): Answer {
+  /** Returns the response if `path` is a health probe. /livez and /health are etcd's, for --listen-metrics-urls. */
+  #probe(path: string): Answer | undefined {
+    if (path === "/healthz" || path === "/livez") return healthy;
+    if (path === "/health") return { ...etcdHealth(this.#server), type: "application/json" };
+    if (path !== "/readyz") return undefined;
     const reason = unreadiness(this.#server);
     return reason === "" ? healthy : { status: 503, text: `${reason}\n` };
   }

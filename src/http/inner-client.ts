@@ -22,6 +22,8 @@ export class InnerClient implements Stream {
   readonly localAddress: string;
   readonly certifiedName: string | undefined;
   readonly unsentBytes = 0;
+  /** Receives the replies that no `call` waits for: those to `send`, and the output of MONITOR. */
+  onReply: ((reply: Reply) => void) | undefined;
   readonly #server: ServerContext;
   readonly #pushed: (message: readonly Reply[]) => void;
   readonly #handler: StreamHandler;
@@ -29,12 +31,12 @@ export class InnerClient implements Stream {
   readonly #waiting = new Fifo<Waiting>();
   #unread: Buffer = nothing;
   #isPaused = false;
-  /** The number of reply bytes received since the last `call`. */
+  /** The number of reply bytes received since the last `call`, or since the last message to `onReply`. */
   #replyBytes = 0;
   #end: Error | undefined;
   /** The error with which the node rejected this connection, if any. */
   #refusal: HttpError | undefined;
-  #whenClosed: () => void = () => {};
+  #whenClosed: (why: Error) => void = () => {};
 
   /** `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. */
   constructor(server: ServerContext, from: Stream, pushed: (message: readonly Reply[]) => void) {
@@ -56,9 +58,20 @@ export class InnerClient implements Stream {
         }),
     );
     this.#replyBytes = 0;
+    this.send(commands);
+    return Promise.all(replies);
+  }
+
+  /** Sends commands without waiting for their replies. */
+  send(commands: readonly (readonly RequestArgument[])[]): void {
+    if (this.#end !== undefined) return;
     this.#unread = Buffer.concat([this.#unread, ...commands.map(encodeRequest)]);
     this.#feed();
-    return Promise.all(replies);
+  }
+
+  /** Whether the node has not yet read all commands that were sent. */
+  get hasBacklog(): boolean {
+    return this.#unread.length > 0;
   }
 
   /** Closes the connection and rejects all pending commands with `why`. */
@@ -70,19 +83,20 @@ export class InnerClient implements Stream {
     // Defer the notification, because the server-side connection may be in the middle of processing a
     // command.
     this.#server.clock.nextTurn(() => this.#handler.closed(undefined));
-    this.#whenClosed();
+    this.#whenClosed(why);
   }
 
   /** Calls `action` when the connection closes, or immediately if it is already closed. */
-  whenClosed(action: () => void): void {
+  whenClosed(action: (why: Error) => void): void {
     if (this.#end === undefined) this.#whenClosed = action;
-    else action();
+    else action(this.#end);
   }
 
   write(bytes: Buffer): boolean {
     if (this.#end !== undefined) return true;
     this.#replyBytes += bytes.length;
-    if (this.#waiting.size > 0 && this.#replyBytes > limits.httpReplyBytesMax) {
+    const expectsReply = this.#waiting.size > 0 || this.onReply !== undefined;
+    if (expectsReply && this.#replyBytes > limits.httpReplyBytesMax) {
       this.close(tooLong);
       return true;
     }
@@ -95,6 +109,7 @@ export class InnerClient implements Stream {
         if (found === BROKEN) this.close(new Error(this.#decoder.error));
         return true;
       }
+      if (this.onReply !== undefined) this.#replyBytes = 0;
     }
   }
 
@@ -125,6 +140,7 @@ export class InnerClient implements Stream {
   #take(reply: Reply): void {
     const waiting = this.#waiting.shift();
     if (waiting !== undefined) waiting.resolve(reply);
+    else if (this.onReply !== undefined) this.onReply(reply);
     // An error that arrives before any request means that the client limit has been reached.
     else if (reply instanceof ReplyError)
       this.#refusal = new HttpError(503, reply.message.replace(/^[A-Z]+ /, ""));

@@ -16,6 +16,17 @@ export function jsonOf(reply: Reply): Value {
   return reply as null | boolean | number | string;
 }
 
+/** Like `jsonOf`, but distinguishes bulk strings from the other replies that JSON represents as strings. */
+export function consoleJsonOf(reply: Reply): Value {
+  if (reply instanceof Map)
+    return { pairs: [...reply].map(([key, value]) => [consoleJsonOf(key), consoleJsonOf(value)]) };
+  if (reply instanceof Set || Array.isArray(reply)) return [...(reply as Iterable<Reply>)].map(consoleJsonOf);
+  const value = jsonOf(reply);
+  if (typeof value !== "string" || Buffer.isBuffer(reply)) return value;
+  const type = typeof reply === "bigint" ? "(integer) " : typeof reply === "number" ? "(double) " : "";
+  return { literal: type + value };
+}
+
 export function isText(value: unknown): value is Text {
   return typeof value === "string" || (isObject(value) && typeof value.base64 === "string");
 }

@@ -1,5 +1,6 @@
 import { type Alarm, refusalAlarm } from "../base/health.ts";
 import { limits } from "../base/limits.ts";
+import type { PeerNetwork } from "../peers/network.ts";
 import { corrupt } from "../replica/errors.ts";
 import type { ServerContext } from "../server/context.ts";
 
@@ -12,17 +13,21 @@ const oomAlarmMs = 60_000;
  * often too brief to notice.
  */
 const repairAlarmMs = 600_000;
+const containerAdvice =
+  "maxmemory has its default value: raise the memory limit of the members' containers, set maxmemory, or delete keys.";
 
 /**
  * Determines this node's active alarms. To add one to `kvorum status` and the dashboard, add it to `current`.
  */
 export class LocalAlarms {
   readonly #server: ServerContext;
+  readonly #network: PeerNetwork | undefined;
   #oomErrors = 0;
   #lastOomMs = Number.NEGATIVE_INFINITY;
 
-  constructor(server: ServerContext) {
+  constructor(server: ServerContext, network?: PeerNetwork) {
     this.#server = server;
+    this.#network = network;
   }
 
   /**
@@ -40,6 +45,7 @@ export class LocalAlarms {
       etcdDatabaseAlarm(server),
       etcdQuotaAlarm(server),
       ...certificateAlarms(server),
+      previousSecretAlarm(this.#network?.needingPreviousSecret()),
     ].filter((alarm) => alarm !== undefined);
   }
 
@@ -56,7 +62,9 @@ export class LocalAlarms {
     // Memory that deleted keys have freed is still allocated, but new keys can use it.
     const isNearlyFull =
       budget.countedBytes - replica.store.eviction.looseBytes > nearlyFull * maxmemoryBytes;
-    const advice = "Raise maxmemory on all members, or delete keys.";
+    const advice = settings.hasDefaultLimit
+      ? containerAdvice
+      : "Raise maxmemory on all members, or delete keys.";
     if (clock.monotonicMs() - this.#lastOomMs < oomAlarmMs && (isNearlyFull || budget.freeBytes() < 0)) {
       const detail = `Writes were refused with OOM in the last minute (maxmemory-policy ${maxmemoryPolicy}). ${advice}`;
       return { severity: "critical", summary: "memory is full", detail };
@@ -81,13 +89,14 @@ function etcdDatabaseAlarm({ etcdDatabase: { conflict } }: ServerContext): Alarm
 }
 
 function etcdQuotaAlarm({ replica, settings, budget }: ServerContext): Alarm | undefined {
-  if (replica.store.etcdDatabase === 0 || settings.etcdQuotaBytes === 0) return undefined;
-  const advice = "Raise etcd-quota, or delete keys.";
+  if (replica.store.etcdDatabase === 0) return undefined;
+  const advice = budget.isContainerFull ? containerAdvice : "Raise etcd-quota, or delete keys.";
   if (budget.isOverEtcdQuota) {
     const detail = `Puts and lease grants of etcd clients are refused. ${advice}`;
     return { severity: "critical", summary: "the etcd database is full", detail };
   }
-  if (budget.etcdSize.usedBytes <= nearlyFull * settings.etcdQuotaBytes) return undefined;
+  if (settings.etcdQuotaBytes === 0 || budget.etcdSize.usedBytes <= nearlyFull * settings.etcdQuotaBytes)
+    return undefined;
   const detail = `Less than 10 % of etcd-quota is free. ${advice}`;
   return { severity: "warning", summary: "the etcd database is almost full", detail };
 }
@@ -140,6 +149,18 @@ function snapshotAlarm({ replica }: ServerContext): Alarm | undefined {
   if (replica.persistence?.lastSaveOk !== false) return undefined;
   const detail = "The write-ahead log grows until a snapshot succeeds. See the member's log for the reason.";
   return { severity: "warning", summary: "the last snapshot failed", detail };
+}
+
+/** `needing` lists the members that may need the previous cluster secret; undefined if there is no such secret. */
+function previousSecretAlarm(needing: readonly string[] | undefined): Alarm | undefined {
+  if (needing === undefined) return undefined;
+  if (needing.length > 0) {
+    const detail = `These members are not connected or do not have the new cluster-secret: ${needing.join(", ")}. Restart them with both secrets.`;
+    return { severity: "warning", summary: "cluster-secret-previous is still needed", detail };
+  }
+  const detail =
+    "All members have the new cluster-secret. The old one is accepted until this member is restarted without it. If cluster-secret is not set, move the value there instead.";
+  return { severity: "warning", summary: "cluster-secret-previous can be removed", detail };
 }
 
 function certificateAlarms({ parts, clock }: ServerContext): Alarm[] {

@@ -51,8 +51,9 @@ export class ClusterExistsError extends Error {
   }
 }
 
-/** The interval at which missing members are polled. */
-const pollIntervalMs = 200;
+/** Missing members are polled at an interval that doubles from the first of these values to the second. */
+const pollMsMin = 10;
+const pollMsMax = 200;
 
 /**
  * Bootstraps a cluster: on the first start, the members agree on the list of initial members. Each member
@@ -68,7 +69,7 @@ const pollIntervalMs = 200;
 export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
   const { listed, clock, logger, isWanted } = parts;
   let lastLogged = "";
-  while (isWanted()) {
+  for (let pollMs = pollMsMin; isWanted(); pollMs = Math.min(2 * pollMs, pollMsMax)) {
     const others = [...listed].filter(([id]) => id !== parts.id);
     const results = await Promise.all(others.map(([id, address]) => poll(parts, id, address)));
     for (const one of results) {
@@ -80,7 +81,7 @@ export async function bootstrap(parts: BootstrapParts): Promise<Binding> {
     const text = missing.join("; ");
     if (text !== lastLogged && text !== "") logger.info(`waiting for the first members: ${text}`);
     lastLogged = text;
-    await pause(clock, pollIntervalMs);
+    await pause(clock, pollMs);
   }
   throw new Error("the node was stopped while it waited for the first members");
 }

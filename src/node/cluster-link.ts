@@ -1,21 +1,26 @@
 import { type Address, formatAddress, isWildcardHost, parseAddress } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
 import type { AdvertisedAddresses, MemberMetadata } from "../peers/about.ts";
 import { type NetworkParts, PeerNetwork } from "../peers/network.ts";
+import { ClusterSecrets } from "../peers/secrets.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import type { HostProcess } from "../platform/process.ts";
 import type { Random } from "../platform/random.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
+import { bufferLimit } from "../replica/durable-options.ts";
 import type { Member } from "../replica/member.ts";
+import { containerBytesOf } from "../server/memory/container.ts";
 import { bootstrap, ClusterExistsError, listText, type Who } from "./bootstrap.ts";
 import type { HealthMonitor } from "./health-monitor.ts";
 import { join } from "./joining.ts";
-import { MembershipManager } from "./membership.ts";
+import { MembershipManager, type MembershipParts } from "./membership.ts";
 
 /** The settings for bootstrapping or joining a cluster. */
 export interface ClusterLinkConfig {
@@ -33,6 +38,10 @@ export interface ClusterLinkConfig {
    */
   readonly syncsLate: boolean;
   readonly secret: string;
+  /** A second secret that is accepted while `secret` is being rotated. Empty or absent if there is none. */
+  readonly previousSecret?: string;
+  /** The setting `container-memory`, which limits the buffers for received log entries. */
+  readonly containerBytes?: number;
 }
 
 /** The addresses at which others reach this node. */
@@ -48,17 +57,15 @@ export interface OpenPorts {
   readonly http: Address | undefined;
 }
 
-export interface ClusterLinkParts extends Omit<NetworkParts, "secret" | "boots" | "hints"> {
+export interface ClusterLinkParts extends Omit<NetworkParts, "secrets" | "boots" | "hints"> {
   readonly health: HealthMonitor;
   readonly directory: DataDirectory;
   readonly boots: PeerBoots;
   readonly clock: Clock;
   readonly random: Random;
+  readonly process: HostProcess;
   readonly logger: Logger;
-  /**
-   * Called with the reason when the node must stop because its data directory no longer belongs to a member.
-   */
-  readonly removed: (reason: string) => void;
+  readonly removed: MembershipParts["removed"];
 }
 
 /**
@@ -87,6 +94,7 @@ export class ClusterLink {
     this.#parts = parts;
     this.#networkLogger = new SummedLogger(parts.logger, parts.clock);
     const { directory } = parts;
+    const containerBytes = containerBytesOf(config, parts.process);
     this.network = new PeerNetwork(
       () => {
         const { nodeId, clusterId, incarnation, boot, isUnbound } = directory.identity;
@@ -102,8 +110,9 @@ export class ClusterLink {
       {
         ...parts,
         logger: this.#networkLogger,
-        secret: config.secret,
+        secrets: new ClusterSecrets(config.secret, config.previousSecret),
         hints: config.listed,
+        entryBlockBytesMax: bufferLimit({ containerBytes }, limits.bulkBlockBytes),
         connectFailed: (reason) => void this.#stopIfOutdated(reason),
       },
     );
@@ -121,7 +130,7 @@ export class ClusterLink {
     const { nodeId, isOutdatedCopy } = directory.identity;
     if (isOutdatedCopy || !reason.endsWith(`: ${outdatedStartText(nodeId)}`)) return;
     await directory.markOutdatedCopy().catch((error: unknown) => logger.error(String(error)));
-    removed(outdatedCopyText(directory.path));
+    removed(outdatedCopyText(directory.path), "unconfirmed");
   }
 
   #who(): Who {

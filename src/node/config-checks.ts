@@ -1,5 +1,7 @@
 import { isLoopback, isWildcardHost } from "../base/address.ts";
+import { limits } from "../base/limits.ts";
 import { isS3, s3KeysMissing } from "../platform/s3/location.ts";
+import { requiresPassword } from "../settings/acl-file.ts";
 import type { NodeConfig } from "./node-config.ts";
 
 /** Checks the rules that involve several settings. Returns the reasons why the node must not start. */
@@ -18,7 +20,7 @@ export function refusalsOf(config: NodeConfig): string[] {
     ["http-listen", config.httpListen?.host],
     ["sentinel-listen", config.sentinelListen?.host],
   ] as const) {
-    if (at === undefined || isLoopback(at) || server.requirepass !== "" || insecure) continue;
+    if (at === undefined || isLoopback(at) || requiresPassword(server) || insecure) continue;
     if (config.tls?.clients === "yes" && config.tls.plain !== "yes") continue;
     refusals.push(
       `${name} (${sources[name]}): ${at} can be reached from other machines; set KVORUM_REQUIREPASS, or add --insecure`,
@@ -29,6 +31,10 @@ export function refusalsOf(config: NodeConfig): string[] {
   if (server.redisMode === "standalone" && server.redirect === "moved")
     refusals.push(
       `redirect (${sources.redirect}): a standalone master never replies MOVED; leave out redirect or redis-mode (${sources["redis-mode"]})`,
+    );
+  if (server.containerBytes && server.containerBytes < limits.containerBytesMin)
+    refusals.push(
+      `container-memory (${sources["container-memory"]}): no node runs in ${server.containerBytes} bytes; give a size with its unit, such as 512mb`,
     );
   if (!memory) refusals.push(...clusterRefusalsOf(config));
   refusals.push(...tlsRefusalsOf(config));
@@ -103,6 +109,10 @@ function clusterRefusalsOf({
   if (needsMemberTls({ peerListen, place, insecure }) && tls?.cluster !== "yes")
     refusals.push(
       `peer-listen (${sources["peer-listen"]}): ${peerListen.host} can be reached from other machines; set KVORUM_CLUSTER_SECRET, or add --insecure`,
+    );
+  if (place.secret === "" && place.previousSecret && !insecure)
+    refusals.push(
+      `cluster-secret-previous (${sources["cluster-secret-previous"]}): without cluster-secret, nodes that have no secret are accepted too; set KVORUM_CLUSTER_SECRET, or add --insecure`,
     );
   const isReachable = peerAnnounce === undefined ? !isWildcardHost(peerListen.host) : !isWildcardHost(host);
   if ((listed.size > 1 || join !== undefined) && announce === undefined && !isReachable)

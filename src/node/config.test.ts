@@ -5,10 +5,19 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { TemporaryFolder } from "../../test/support/temporary-folder.ts";
 import { ConfigError } from "../settings/config-error.ts";
-import { type ConfigFile, readConfigFile } from "../settings/config-file.ts";
+import { readConfigFile } from "../settings/config-file.ts";
+import type { ConfigFile } from "../settings/file-entries.ts";
 import type { ConfigInput } from "../settings/read-settings.ts";
 import { settings } from "../settings/table.ts";
 import { type ConfigReading, readConfig } from "./config.ts";
+
+test("a previous cluster secret without a current one needs --insecure", () => {
+  const refusalsOf = (flags: Record<string, string>): string =>
+    read({ flags: { "cluster-secret-previous": "old", ...flags } }).refusals.join();
+  assert.match(refusalsOf({}), /nodes that have no secret are accepted too/);
+  assert.equal(refusalsOf({ "cluster-secret": "new" }), "");
+  assert.equal(refusalsOf({ insecure: "yes" }), "");
+});
 
 test("by default all clients together may use a tenth of the memory", () => {
   const held = (given?: string): number =>
@@ -106,7 +115,7 @@ test("every invalid value is rejected with its source and what was expected", ()
     ["maxclients", "0", "a whole number from 1 to 1000000"],
     ["maxclients", "1e3", "a whole number from 1 to 1000000"],
     ["timeout", "-1", "a whole number from 0 to 2147483"],
-    ["tcp-keepalive", "5s", "a whole number from 0 to 2147483"],
+    ["tcp-keepalive", "1.5", "a whole number from 0 to 2147483"],
     ["maxmemory", "-1", "a number of bytes, such as 500mb or 2gb, or 0"],
     ["maxmemory", "1tb", "a number of bytes, such as 500mb or 2gb, or 0"],
     ["maxmemory", "9999999999gb", "a number of bytes, such as 500mb or 2gb, or 0"],

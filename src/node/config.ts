@@ -23,6 +23,8 @@ export interface ConfigReading {
   readonly refusals: readonly string[];
   /** Likely mistakes that do not prevent a node from starting. */
   readonly warnings: readonly string[];
+  /** What became of the options of Redis and etcd that were not applied as written. They need no action. */
+  readonly notes: readonly string[];
 }
 
 /**
@@ -30,14 +32,14 @@ export interface ConfigReading {
  * ConfigError that lists all invalid values.
  */
 export function readConfig(input: ConfigInput): ConfigReading {
-  const { values, sources, warnings } = readSettings(input);
+  const { values, sources, warnings, notes } = readSettings(input);
   const config = toConfig(values, sources, input.environment);
   const effective = settings.map((setting): EffectiveSetting => {
     const { name, key, isSecret } = setting;
     const value = formatValue(setting, values[key], "start");
     return { name, value: isSecret && value !== "" ? "(hidden)" : value, source: sources[name]! };
   });
-  return { config, settings: effective, refusals: refusalsOf(config), warnings };
+  return { config, settings: effective, refusals: refusalsOf(config), warnings, notes };
 }
 
 function toConfig(
@@ -65,6 +67,8 @@ function toConfig(
       wantsVote: values.replicaOf === "",
       syncsLate: values.fsync === "interval",
       secret: values.clusterSecret,
+      previousSecret: values.previousClusterSecret,
+      containerBytes: values.containerBytes,
     },
     tls: tlsOf(values),
     writeQuorum: values.writeQuorum,
@@ -88,7 +92,10 @@ function toConfig(
     snapshotLogBytes: values.snapshotLogBytes,
     insecure: values.insecure,
     loglevel: values.loglevel,
-    server: values.cacheBytes > 0 ? asCache(values) : values,
+    server:
+      values.cacheBytes > 0
+        ? asCache(values)
+        : { ...values, allowsDefaultMaxmemory: sources.maxmemory === "default" },
     sources,
   };
 }

@@ -41,7 +41,7 @@ export class HealthMonitor implements HealthView {
 
   /** Starts checking and sending alarms. `network` is undefined for a node that cannot have peers. */
   start(server: ServerContext, network: PeerNetwork | undefined): void {
-    this.#local = new LocalAlarms(server);
+    this.#local = new LocalAlarms(server, network);
     this.#network = network;
     this.#timer = this.#clock.every(checkMs, () => {
       const alarms = this.alarmsOf(this.#id);

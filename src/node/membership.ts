@@ -27,8 +27,17 @@ export interface MembershipParts {
   /**
    * Called with the reason when the node must stop because its data directory no longer belongs to a member.
    */
-  readonly removed: (reason: string) => void;
+  readonly removed: (reason: string, removal: Removal) => void;
 }
+
+/**
+ * "confirmed" means that another member has reported a membership without this node's ID, so the cluster exists
+ * without this data directory. Otherwise the directory may be the last copy of the data.
+ */
+export type Removal = "confirmed" | "unconfirmed";
+
+/** Why a membership does not include a data directory: its ID is missing, or has another directory. */
+type Fate = "removed" | "replaced";
 
 const checkIntervalMs = 500;
 /**
@@ -226,34 +235,45 @@ export class MembershipManager {
     const { index, configuration } = member.placed;
     // A newly joined node also replays entries from before its join, whose memberships do not include it.
     const from = Math.max(index, joinedAt);
-    if (this.#isRemoved({ members: configuration.members, membersIndex: index }, joinedAt)) return;
+    const ownFate = this.#fateIn({ members: configuration.members, membersIndex: index }, joinedAt);
     for (const { id } of this.#members) {
       const address = parseAddress(network.addressOf(id) ?? "");
       if (id === nodeId || address === undefined) continue;
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
       if (answered === undefined) continue;
       const who = answered.answer as Who;
-      if (this.#isRemoved(who, from) || this.#isJoinLost(who, answered.from)) return;
+      // The membership in this node's own log counts as a confirmation if the other member reports it too.
+      const fate = this.#fateIn(who, ownFate === undefined ? from : from - 1);
+      if (fate !== undefined) return this.#stop(fate, fate === "removed" ? "confirmed" : "unconfirmed");
+      if (this.#isJoinLost(who, answered.from)) return;
     }
+    if (ownFate !== undefined) this.#stop(ownFate, "unconfirmed");
   }
 
   /**
-   * Returns whether the given membership is newer than log index `from` and no longer includes this node with
-   * its current data directory. If so, stops the node through `MembershipParts.removed`.
+   * Returns what has become of this node if the given membership is newer than log index `from` and no longer
+   * includes it with its current data directory.
    */
-  #isRemoved({ members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">, from: number): boolean {
+  #fateIn(
+    { members, membersIndex = 0 }: Pick<Who, "members" | "membersIndex">,
+    from: number,
+  ): Fate | undefined {
     const { nodeId, incarnation } = this.#parts.directory.identity;
-    if (members === undefined || membersIndex <= from) return false;
+    if (members === undefined || membersIndex <= from) return undefined;
     const own = members.find((one) => one.id === nodeId);
-    const about = decodeAbout(own?.about ?? "");
-    if (own !== undefined && (about === undefined || about.incarnation === "")) return false;
-    if (about?.incarnation === incarnation) return false;
+    if (own === undefined) return "removed";
+    const recorded = decodeAbout(own.about)?.incarnation ?? "";
+    return recorded === "" || recorded === incarnation ? undefined : "replaced";
+  }
+
+  #stop(fate: Fate, removal: Removal): void {
+    const { directory, removed } = this.#parts;
     const why =
-      own === undefined ? "was removed from its cluster" : "has rejoined with another data directory";
-    this.#parts.removed(
-      `${nodeId} ${why}: this directory is no longer a member; to come back, start with --join and an empty directory`,
+      fate === "removed" ? "was removed from its cluster" : "has rejoined with another data directory";
+    removed(
+      `${directory.identity.nodeId} ${why}: this directory is no longer a member; to come back, start with --join and an empty directory`,
+      removal,
     );
-    return true;
   }
 
   /**
@@ -267,6 +287,7 @@ export class MembershipManager {
     if (members.some((one) => one.id === nodeId)) return false;
     this.#parts.removed(
       `${id} has lost the entry that made ${nodeId} a member: to come back, start with --replica-of and an empty directory`,
+      "unconfirmed",
     );
     return true;
   }

@@ -2,6 +2,7 @@ import type { Address } from "../base/address.ts";
 import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { Engine } from "../engine/engine.ts";
+import { engineVersionMax } from "../engine/version.ts";
 import { EtcdServer } from "../etcd/server.ts";
 import { HttpServer } from "../http/http-server.ts";
 import { DataDirectory } from "../log/directory/data-directory.ts";
@@ -10,19 +11,23 @@ import { PeerBoots } from "../log/directory/peer-boots.ts";
 import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
 import type { PeerNetwork } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
+import type { Disk } from "../platform/disk/disk.ts";
 import { type Logger, nonThrowing } from "../platform/logger.ts";
 import { type Platform, systemPlatform } from "../platform/platform.ts";
 import type { Config as RaftConfig } from "../raft/config.ts";
 import type { MemberChanges, Replica } from "../replica/contract.ts";
 import { DurableMember } from "../replica/durable-member.ts";
+import { loading, unknownInTime } from "../replica/errors.ts";
 import { MemoryReplica } from "../replica/memory.ts";
 import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
+import { containerBytesOf } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { needsMemberTls } from "./config-checks.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
+import type { Removal } from "./membership.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { checkHeap, checkStack } from "./runtime-checks.ts";
@@ -49,6 +54,31 @@ export interface Node {
   stop(): Promise<void>;
 }
 
+/** A node with the additional controls that embedding needs. */
+export interface RunningNode extends Node {
+  /** The ports that the node opened at startup. */
+  readonly ports: Ports;
+  /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
+  awaitsEngineVersion(): boolean;
+  /** Stops without a leadership transfer or a snapshot, and without waiting for the accepted commands. */
+  abort(): Promise<void>;
+}
+
+/** The port numbers of a node; undefined for a disabled port. */
+export interface Ports {
+  readonly client: number;
+  readonly etcd: number | undefined;
+  readonly http: number | undefined;
+  readonly sentinel: number | undefined;
+  readonly peer: number | undefined;
+}
+
+/** Describes a node that shares its process with an application. */
+export interface Embedding {
+  /** The disk for the data directory. Backups always use the disk of the platform. */
+  readonly dataDisk: Disk;
+}
+
 /** The reason why a node stopped on its own. */
 export interface Ending {
   readonly reason: string;
@@ -57,6 +87,8 @@ export interface Ending {
    * the leader.
    */
   readonly startsAgain: boolean;
+  /** Set if the data directory no longer belongs to a member of its cluster, so that a restart cannot help. */
+  readonly removal?: Removal;
 }
 
 /**
@@ -67,20 +99,23 @@ export async function startNode(
   config: NodeConfig,
   givenLogger: Logger,
   platform: Platform = systemPlatform,
-): Promise<Node> {
+  embedding?: Embedding,
+): Promise<RunningNode> {
   const logger = nonThrowing(givenLogger);
   checkStack(logger);
   checkHeap(logger);
   const stopped = withResolvers<Ending | undefined>();
-  const emptyProcessBytes = platform.process.residentBytes();
+  // The memory of an embedding application does not count toward maxmemory.
+  const emptyProcessBytes = embedding === undefined ? platform.process.residentBytes() : 0;
   const tls = config.tls && new NodeTls(config.tls, config.server, platform, logger);
   // Keep the process alive while the storage opens: no socket is open yet, and the timer that retries a
   // failed disk operation would not prevent an exit.
   const opening = stayAwake();
   const health = new HealthMonitor(config.id, platform.clock);
+  const disk = embedding?.dataDisk ?? platform.disk;
   const opened = config.memory
     ? inMemory(platform, logger)
-    : durable(config, logger, platform, tls, health, (ending) => void stop(false, ending));
+    : durable(config, logger, { ...platform, disk }, tls, health, (ending) => void stop(false, ending));
   const storage = await Promise.resolve(opened)
     .catch((error: unknown) => {
       tls?.close();
@@ -118,7 +153,8 @@ export async function startNode(
     serverSettingsOf(config),
   );
   tls?.follow(server.settings, storage.network);
-  server.stats.emptyProcessBytes = emptyProcessBytes;
+  server.stats.emptyProcessBytes =
+    Math.ceil(emptyProcessBytes / limits.programStepBytes) * limits.programStepBytes;
   server.budget.isCache = config.isCache;
   const etcd =
     config.etcdListen &&
@@ -135,16 +171,20 @@ export async function startNode(
       electionTimeoutMs: config.electionTimeoutMs,
       isUp: storage.reaches,
     });
+  let ports: Ports;
   try {
     await server.listen(config.host, config.port);
-    await http?.listen(config.httpListen!, config.httpAnnounce);
-    if (etcd !== undefined) await etcd.listen(config.etcdListen!, config.etcdAnnounce);
-    if (sentinel !== undefined) await sentinel.listen(config.sentinelListen!, config.sentinelAnnounce);
-    await storage.listen(server.port, {
-      etcd: etcd?.address,
-      sentinel: sentinel?.address,
-      http: http?.address,
-    });
+    ports = {
+      client: server.port,
+      http: await http?.listen(config.httpListen!, config.httpAnnounce),
+      etcd: await etcd?.listen(config.etcdListen!, config.etcdAnnounce),
+      sentinel: await sentinel?.listen(config.sentinelListen!, config.sentinelAnnounce),
+      peer: await storage.listen(server.port, {
+        etcd: etcd?.address,
+        sentinel: sentinel?.address,
+        http: http?.address,
+      }),
+    };
   } catch (error) {
     await http?.close();
     await etcd?.close();
@@ -206,6 +246,12 @@ export async function startNode(
     ready,
     stopped: stopped.promise,
     stop: () => stop(true),
+    ports,
+    awaitsEngineVersion: storage.awaitsEngineVersion,
+    abort() {
+      storage.abort();
+      return stop(false, { reason: "the node was killed", startsAgain: false });
+    },
   };
 }
 
@@ -215,8 +261,8 @@ interface Storage {
   readonly network: PeerNetwork | undefined;
   /** Returns the cluster id, or "" if there is none or it is not known yet. */
   readonly clusterId: () => string;
-  /** Opens the peer port, and advertises this node's client addresses to the other members. */
-  listen(clientPort: number, others: OtherPorts): Promise<void>;
+  /** Opens the peer port and resolves with its number. Advertises the client addresses to the other members. */
+  listen(clientPort: number, others: OtherPorts): Promise<number | undefined>;
   /** Tells the other members that the client port has moved. */
   advertise(client: Address): void;
   /** Returns whether this node has a connection to the member with this ID. */
@@ -225,7 +271,10 @@ interface Storage {
    * Returns the interface for membership and leadership changes; undefined during startup and with --memory.
    */
   readonly changes: () => MemberChanges | undefined;
+  readonly awaitsEngineVersion: () => boolean;
   start(): Promise<void>;
+  /** Leaves consensus immediately, and fails the pending commands. */
+  abort(): void;
   /** Begins the shutdown. A leader transfers leadership, so that the others need not wait for an election. */
   handOver(): Promise<void>;
   close(saves: boolean): Promise<void>;
@@ -240,11 +289,13 @@ function inMemory({ random, clock }: Platform, logger: Logger): Storage {
   logScripts(engine, logger);
   const replica = new MemoryReplica(engine, clock);
   const ports = {
-    listen: async () => {},
+    listen: async () => undefined,
     advertise: () => {},
     reaches: () => true,
     changes: () => undefined,
+    awaitsEngineVersion: () => false,
     start: async () => {},
+    abort: () => {},
     handOver: async () => {},
   };
   return { replica, network: undefined, clusterId: () => "", ...ports, close: () => replica.close() };
@@ -274,14 +325,14 @@ async function durable(
     throw new KvorumError("ERR", outdatedCopyText(config.data));
   }
   const boots = await PeerBoots.open(directory.disk, config.data);
-  const removed = (reason: string): void => endedBy({ reason, startsAgain: false });
+  const removed = (reason: string, removal: Removal): void =>
+    endedBy({ reason, startsAgain: false, removal });
   const raft = raftConfigOf(config);
   // The liveness thread reports to the other members while a command blocks the main thread. It cannot use a
   // custom dialer of the embedding program and must not bypass one, so it is then disabled.
   const liveness =
     platform.dialer === systemPlatform.dialer
       ? new LivenessThread({
-          secret: config.place.secret,
           heartbeatMs: raft.heartbeatTicks * tickMs,
           tls: tls?.memberTls,
           clock,
@@ -310,6 +361,7 @@ async function durable(
     writeQuorum: config.writeQuorum,
     stateCheckIntervalMs: config.stateCheckIntervalMs ?? 0,
     writeTracer: traces,
+    containerBytes: containerBytesOf(config.server, platform.process),
     ...(config.server.redirect === "moved" && {
       leaderWaitMs: leaderWaitElections * config.electionTimeoutMs,
     }),
@@ -329,6 +381,12 @@ async function durable(
     advertise: (client) => link.moveClientAddress(client),
     reaches: (id) => link.network.isUp(id),
     changes: () => link.changes,
+    awaitsEngineVersion() {
+      const members = durable.replica.status?.configuration.members ?? [];
+      const versions = members.map(({ id }) => link.network.engineVersionOf(id) ?? engineVersionMax);
+      return engine.version < Math.min(engineVersionMax, ...versions);
+    },
+    abort: () => durable.replica.member?.fail(loading, unknownInTime),
     async start() {
       await durable.start();
       // Enable `redis.log` output only after recovery, so that replayed scripts do not log their lines again.
@@ -361,12 +419,13 @@ async function listen(
   config: NodeConfig,
   port: number,
   others: OtherPorts,
-): Promise<void> {
+): Promise<number> {
   const { host, peerListen, announce, peerAnnounce } = config;
   const ports = await openPeerPorts(place, config);
   const client = announce ?? { host, port };
   const peers = ports.map((peerPort) => ({ host: announce?.host ?? peerListen.host, port: peerPort }));
   place.setAddresses({ client, ...others, peers: peerAnnounce === undefined ? peers : [peerAnnounce] });
+  return ports[0]!;
 }
 
 /**

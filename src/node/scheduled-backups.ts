@@ -1,4 +1,5 @@
 import { limits } from "../base/limits.ts";
+import { backupName, parseBackupName } from "../log/snapshots/backup-name.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -137,7 +138,7 @@ export class ScheduledBackups implements BackupState {
     const last = (await this.#backups()).findLast(({ atMs }) => atMs - nowMs < everyMs);
     this.lastMs = last?.atMs ?? 0;
     if (last !== undefined && nowMs - last.atMs < everyMs) return;
-    const name = nameOf(nodeId, nowMs);
+    const name = backupName(nodeId, nowMs);
     const keys = await this.#write(name).catch((error: unknown) => {
       if (!isNotCurrent(error)) this.#retryMs = retryMsFor(replica.store.residentBytes);
       throw error;
@@ -211,24 +212,15 @@ function retryMsFor(storeBytes: number): number {
   return Math.min(delayMs, limits.backupRetryMsMax);
 }
 
-/** Returns a name such as "n1-2026-12-23T03-15-00.123Z.kvorum". Not every file system allows colons. */
-function nameOf(nodeId: string, ms: number): string {
-  return `${nodeId}-${new Date(ms).toISOString().replaceAll(":", "-")}${extension}`;
-}
-
+/** Returns the time in the name of a scheduled backup, or undefined if it is not one of this node's. */
 function timeIn(name: string, nodeId: string): number | undefined {
-  if (!name.startsWith(`${nodeId}-`) || !name.endsWith(extension)) return undefined;
-  const time = name.slice(nodeId.length + 1, -extension.length);
-  const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(time) ?? [];
-  const ms = Date.parse(`${day}T${hour}:${minute}:${second}`);
-  return Number.isNaN(ms) ? undefined : ms;
+  const parsed = parseBackupName(name);
+  return parsed?.nodeId === nodeId ? parsed.ms : undefined;
 }
 
 function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
-
-const extension = ".kvorum";
 /** The interval between checks for a due backup, and between log messages about a persistent failure. */
 const checkMs = 60_000;
 /** The interval at which a starting node polls whether it is ready for the first backup check. */

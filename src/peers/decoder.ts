@@ -22,7 +22,7 @@ export class PeerDecoder {
   readonly #onMessage: (message: PeerMessage) => void;
   /** Buffer for a partially received frame header. */
   readonly #head: Buffer;
-  readonly #entryBlocks = new EntryBlocks();
+  readonly #entryBlocks: EntryBlocks;
   #headLength = 0;
   /** The frame being decoded, once its header is complete. */
   #kind: FrameKind | undefined;
@@ -32,10 +32,21 @@ export class PeerDecoder {
   #bodyLength = 0;
 
   /** `take` is called for each message, in order, during `push`. */
-  constructor(ends: Ends, take: (message: PeerMessage) => void, format: number = frameFormatMax) {
+  constructor(
+    ends: Ends,
+    take: (message: PeerMessage) => void,
+    format: number = frameFormatMax,
+    entryBlockBytesMax?: number,
+  ) {
+    this.#entryBlocks = new EntryBlocks(entryBlockBytesMax);
     this.#ends = ends;
     this.#onMessage = take;
     this.#head = Buffer.alloc(headBytesOf(format));
+  }
+
+  /** Whether a part of a frame's body has been received. */
+  get hasPartialBody(): boolean {
+    return this.#body !== undefined;
   }
 
   /** Feeds received bytes to the decoder. Returns false if the stream is corrupt; `damage` has the reason. */

@@ -4,22 +4,36 @@ import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import type { ConnectHandler } from "../platform/net/net-connect.ts";
 import { type AuthorizationResult, Handshake } from "./handshake.ts";
 import type { Hello } from "./hello.ts";
+import type { ClusterSecrets } from "./secrets.ts";
 
 export interface HandshakeConnectionParts {
   readonly own: Hello;
-  readonly secret: string;
+  readonly secrets: ClusterSecrets;
   readonly clock: Clock;
   authorize(theirs: Hello): AuthorizationResult;
-  /** Called when the handshake is done. Returns the handler that takes over the connection. */
-  opened(stream: Stream, theirs: Hello): StreamHandler;
+  /**
+   * Called when the handshake is done, with the secret that both sides have proven. Returns the handler that
+   * takes over the connection.
+   */
+  opened(stream: Stream, theirs: Hello, secret: string): StreamHandler;
   /** Called once, instead of `opened`, if the handshake fails. */
   failed(failure: HandshakeFailure): void;
+}
+
+/** The end of the reason for rejecting a node that is still founding or joining a cluster. */
+export const noClusterYet = "belongs to no cluster yet";
+
+/** Returns the log level for a failed handshake. Failures are normal while a cluster is being founded. */
+export function logLevelOf(reason: string): "debug" | "info" {
+  return reason.endsWith(noClusterYet) ? "debug" : "info";
 }
 
 export interface HandshakeFailure {
   readonly reason: string;
   /** Whether the connection was refused (ECONNREFUSED), which means that no process is listening. */
   readonly isRefusal: boolean;
+  /** Whether the peer has rejected this node. */
+  readonly isRejected: boolean;
   /** The peer's Hello message, if it was received. */
   readonly theirs: Hello | undefined;
 }
@@ -42,13 +56,13 @@ export class HandshakeConnection implements ConnectHandler {
 
   constructor(role: "dialer" | "acceptor", parts: HandshakeConnectionParts) {
     this.#parts = parts;
-    const { own, secret, clock } = parts;
+    const { own, secrets, clock } = parts;
     this.#timer = clock.after(limits.peerGreetingMsMax, () =>
       this.#fail(`it did not introduce itself within ${limits.peerGreetingMsMax} ms`),
     );
     this.#handshake = new Handshake(role, {
       own,
-      secret,
+      secrets,
       authorize: (theirs) => parts.authorize(theirs),
       sendLine: (line) => this.#sendLine(line),
     });
@@ -114,7 +128,9 @@ export class HandshakeConnection implements ConnectHandler {
     this.#isProcessing = false;
     if (this.#isFinished) return;
     if (handshake.refusal !== undefined)
-      this.#fail(handshake.isRefusedByThem ? `it refuses: ${handshake.refusal}` : handshake.refusal);
+      this.#fail(
+        handshake.isRefusedByThem ? `it rejected this node: ${handshake.refusal}` : handshake.refusal,
+      );
     else if (handshake.isDone) this.#handOver();
     else if (this.#pending.length > limits.peerLineBytesMax)
       this.#fail("it does not speak the protocol of members");
@@ -123,7 +139,7 @@ export class HandshakeConnection implements ConnectHandler {
   #handOver(): void {
     this.#isFinished = true;
     this.#timer.cancel();
-    this.#nextHandler = this.#parts.opened(this.#stream!, this.#handshake.theirs!);
+    this.#nextHandler = this.#parts.opened(this.#stream!, this.#handshake.theirs!, this.#handshake.secret!);
     const rest = this.#pending;
     this.#pending = Buffer.alloc(0);
     if (rest.length > 0 && !this.#nextHandler.received(rest, rest.length)) this.#stream!.pause();
@@ -140,6 +156,7 @@ export class HandshakeConnection implements ConnectHandler {
     this.#timer.cancel();
     // Use `end` rather than `destroy`, so that the rejection reason is still sent.
     this.#stream?.end();
-    this.#parts.failed({ reason, isRefusal, theirs: this.#handshake.theirs });
+    const { theirs, isRefusedByThem: isRejected } = this.#handshake;
+    this.#parts.failed({ reason, isRefusal, isRejected, theirs });
   }
 }

@@ -1,13 +1,15 @@
 import { hmac, isSameDigest } from "../platform/hmac.ts";
 import { type Hello, parseHello, protocolVersion } from "./hello.ts";
+import type { ClusterSecrets } from "./secrets.ts";
 
 /**
  * Line-based handshake in which both sides identify themselves and prove that they know the cluster secret:
  *
  *     dialer     KVORUM {hello}
  *     acceptor   KVORUM {hello}
- *     acceptor   PROOF digest          HMAC of both hellos and the sender's role, keyed with the secret
- *     dialer     PROOF digest
+ *     acceptor   PROOF digest          HMAC of both hellos and the sender's role, keyed with the secret.
+ *                                      During a rotation, one digest for each of the two secrets
+ *     dialer     PROOF digest          keyed with the first of its secrets that the acceptor has proven
  *     acceptor   WELCOME               followed by frames, or by JSON lines if the purpose is "ask"
  *
  * To reject the peer, a side sends REFUSED with a reason and closes the connection. A node without the secret
@@ -17,22 +19,25 @@ import { type Hello, parseHello, protocolVersion } from "./hello.ts";
 export class Handshake {
   /** The peer's Hello message. It is only authenticated once `isDone` is true. */
   theirs: Hello | undefined;
+  /** The secret that the peer has proven; undefined until then. */
+  secret: string | undefined;
   isDone = false;
   /** The reason why the handshake failed; undefined if it has not. */
   refusal: string | undefined;
   /** Whether the handshake failed because the peer rejected this node. */
   isRefusedByThem = false;
   readonly #isDialer: boolean;
-  readonly #secret: string;
+  readonly #secrets: ClusterSecrets;
   readonly #own: string;
   readonly #authorize: (theirs: Hello) => AuthorizationResult;
   readonly #sendLine: (line: string) => void;
   #theirs = "";
-  #isProven = false;
+  /** The secrets that the peer may prove, in order of preference. Set when its Hello message arrives. */
+  #candidates: readonly string[] = [];
 
   constructor(role: "dialer" | "acceptor", parts: HandshakeParts) {
     this.#isDialer = role === "dialer";
-    this.#secret = parts.secret;
+    this.#secrets = parts.secrets;
     this.#own = `KVORUM ${JSON.stringify(parts.own)}`;
     this.#authorize = parts.authorize;
     this.#sendLine = parts.sendLine;
@@ -46,10 +51,11 @@ export class Handshake {
   async take(line: string): Promise<void> {
     const space = line.indexOf(" ");
     const [word, rest] = space < 0 ? [line, ""] : [line.slice(0, space), line.slice(space + 1)];
+    const isProven = this.secret !== undefined;
     if (word === "REFUSED") this.#refusedByThem(rest);
     else if (word === "KVORUM" && this.theirs === undefined) this.#hello(line, rest);
-    else if (word === "PROOF" && this.theirs !== undefined && !this.#isProven) await this.#proof(rest);
-    else if (word === "WELCOME" && this.#isDialer && this.#isProven) this.isDone = true;
+    else if (word === "PROOF" && this.theirs !== undefined && !isProven) await this.#proof(rest);
+    else if (word === "WELCOME" && this.#isDialer && isProven) this.isDone = true;
     else this.#refuse("it does not speak the protocol of members", undefined);
   }
 
@@ -63,32 +69,37 @@ export class Handshake {
     } else {
       this.theirs = hello;
       this.#theirs = line;
+      this.#candidates = this.#isDialer ? this.#secrets.all : this.#secrets.offeredTo(hello);
       if (this.#isDialer) return;
       this.#sendLine(this.#own);
-      this.#sendLine(`PROOF ${this.#digest("acceptor")}`);
+      this.#sendLine(`PROOF ${this.#candidates.map((secret) => this.#digest("acceptor", secret)).join(" ")}`);
     }
   }
 
-  async #proof(digest: string): Promise<void> {
+  async #proof(text: string): Promise<void> {
     const part = this.#isDialer ? "acceptor" : "dialer";
-    if (!isSameDigest(digest, this.#digest(part))) {
-      this.#refuse("it has another cluster secret", "another cluster secret");
+    const digests = this.#isDialer ? text.split(" ", 2) : [text];
+    const secret = this.#candidates.find((candidate) =>
+      digests.some((digest) => isSameDigest(digest, this.#digest(part, candidate))),
+    );
+    if (secret === undefined) {
+      this.#refuse("it has another cluster secret", wrongSecret);
       return;
     }
-    this.#isProven = true;
+    this.secret = secret;
     const reason = await this.#authorize(this.theirs!);
     if (this.refusal !== undefined) return;
     if (reason !== undefined) this.#refuse(reason, reason);
-    else if (this.#isDialer) this.#sendLine(`PROOF ${this.#digest("dialer")}`);
+    else if (this.#isDialer) this.#sendLine(`PROOF ${this.#digest("dialer", secret)}`);
     else {
       this.#sendLine("WELCOME");
       this.isDone = true;
     }
   }
 
-  #digest(part: "dialer" | "acceptor"): string {
+  #digest(part: "dialer" | "acceptor", secret: string): string {
     const [first, second] = this.#isDialer ? [this.#own, this.#theirs] : [this.#theirs, this.#own];
-    return hmac(this.#secret, `${part}\n${first}\n${second}`);
+    return hmac(secret, `${part}\n${first}\n${second}`);
   }
 
   #refuse(reason: string, reasonForPeer: string | undefined): void {
@@ -99,12 +110,17 @@ export class Handshake {
   #refusedByThem(reason: string): void {
     this.refusal = printable(reason);
     this.isRefusedByThem = true;
+    if (!this.#isDialer && this.theirs !== undefined && reason === wrongSecret)
+      this.#secrets.rejectedBy(this.theirs, this.#candidates);
   }
 }
 
+/** The reason with which every release rejects a proof. */
+const wrongSecret = "another cluster secret";
+
 export interface HandshakeParts {
   readonly own: Hello;
-  readonly secret: string;
+  readonly secrets: ClusterSecrets;
   /**
    * Returns the reason to reject an authenticated peer, or undefined to accept it. May be asynchronous,
    * because it can access the disk.

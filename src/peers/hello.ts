@@ -66,6 +66,8 @@ export interface Hello {
    * blocks its main thread.
    */
   readonly liveness?: true;
+  /** Set if the node, as a dialer, accepts proofs of two cluster secrets and needs only one to match. */
+  readonly twoProofs?: true;
   /** A random value unique to this connection, so that an authentication proof cannot be replayed. */
   readonly nonce: string;
 }
@@ -99,7 +101,7 @@ export function parseHello(json: string): Hello | { readonly protocol: number } 
 
 function isHello(value: Record<string, unknown>): value is Record<string, unknown> & Hello {
   const { cluster, id, incarnation, boot, run, purpose, peer, client, nonce } = value;
-  const { etcd, sentinel, http, syncsLate, engineVersion, frameFormat, relay, liveness } = value;
+  const { etcd, sentinel, http, syncsLate, engineVersion, frameFormat, relay, liveness, twoProofs } = value;
   return (
     (cluster === "" || isHex(cluster, 32)) &&
     typeof id === "string" &&
@@ -118,6 +120,7 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     (frameFormat === undefined || (Number.isSafeInteger(frameFormat) && (frameFormat as number) > 0)) &&
     (relay === undefined || (Number.isSafeInteger(relay) && (relay as number) > 0)) &&
     (liveness === undefined || liveness === true) &&
+    (twoProofs === undefined || twoProofs === true) &&
     isHex(nonce, 32)
   );
 }

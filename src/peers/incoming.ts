@@ -1,12 +1,16 @@
 import { limits } from "../base/limits.ts";
 import { activity } from "../platform/activity.ts";
 import type { Stream, StreamHandler } from "../platform/net/net.ts";
+import { isHeartbeatOrReply } from "../raft/message.ts";
 import { aliveFrames } from "./codec.ts";
 import { PeerDecoder } from "./decoder.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
 import type { PeerMessage } from "./message.ts";
-import type { PeerTraffic } from "./traffic.ts";
+import { isProbe, type PeerTraffic } from "./traffic.ts";
+
+/** Input of up to this size is decoded quickly, unless it completes a larger frame. */
+const routineBytesMax = 256;
 
 /**
  * An inbound connection from another member. It only receives messages; this node sends nothing but periodic
@@ -28,21 +32,25 @@ export class Incoming implements StreamHandler {
     traffic: PeerTraffic,
     take: (message: PeerMessage) => void,
     onClosed: (incoming: Incoming, reason: string) => void,
+    entryBlockBytesMax: number | undefined,
   ) {
     this.hello = hello;
     this.#stream = stream;
     this.#traffic = traffic;
     this.#onClosed = onClosed;
     const receive = (message: PeerMessage): void => {
-      if (!this.#isClosed && message.type !== "alive") take(message);
+      if (this.#isClosed || message.type === "alive") return;
+      if (!isRoutine(message)) activity.announce();
+      take(message);
     };
-    this.#decoder = new PeerDecoder(ends, receive, frameFormatWith(hello));
+    this.#decoder = new PeerDecoder(ends, receive, frameFormatWith(hello), entryBlockBytesMax);
   }
 
   received(buffer: Buffer, length: number): boolean {
     this.#silentTicks = 0;
     this.#traffic.receivedBytes += length;
-    if (!this.#isClosed && !activity.during(() => this.#decoder.push(buffer.subarray(0, length))))
+    if (length > routineBytesMax || this.#decoder.hasPartialBody) activity.announce();
+    if (!this.#isClosed && !activity.duringRoutine(() => this.#decoder.push(buffer.subarray(0, length))))
       this.close(this.#decoder.damage!);
     return !this.#isClosed;
   }
@@ -73,4 +81,9 @@ export class Incoming implements StreamHandler {
     this.#stream.destroy();
     this.#onClosed(this, reason);
   }
+}
+
+/** Whether idle members exchange this message too. */
+function isRoutine(message: PeerMessage): boolean {
+  return message.type === "consensus" ? isHeartbeatOrReply(message.message) : isProbe(message);
 }

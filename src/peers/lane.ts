@@ -11,12 +11,13 @@ import { HandshakeConnection, type HandshakeFailure } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { frameFormatWith, type Hello } from "./hello.ts";
 import type { Ends } from "./layouts.ts";
+import type { ClusterSecrets } from "./secrets.ts";
 
 export interface LaneParts {
   readonly channel: Channel;
   /** The IDs of this node (`from`) and of the member that it connects to (`to`). */
   readonly ends: Ends;
-  readonly secret: string;
+  readonly secrets: ClusterSecrets;
   readonly dialer: Dialer;
   readonly clock: Clock;
   readonly random: Random;
@@ -24,7 +25,8 @@ export interface LaneParts {
   /** The member's addresses (HOST:PORT), most likely first. They are tried in round-robin order. */
   addresses(): readonly string[];
   authorize(theirs: Hello): AuthorizationResult;
-  opened(channel: Channel, address: string, theirs: Hello): void;
+  /** Called when the handshake is done, with the secret that both sides have proven. */
+  opened(channel: Channel, address: string, theirs: Hello, secret: string): void;
   /** Called when an established connection closes. The last messages sent may have been lost. */
   lost(channel: Channel, reason: string): void;
   /** Called when an attempt to connect to `address` fails. */
@@ -141,7 +143,7 @@ export class PeerLane {
 
   #dial(): void {
     this.#timer = undefined;
-    const { dialer, clock, secret } = this.#parts;
+    const { dialer, clock, secrets } = this.#parts;
     const addresses = this.#parts.addresses();
     const addressText = addresses[this.#attempts++ % Math.max(1, addresses.length)] ?? "";
     this.#address = addressText;
@@ -152,10 +154,10 @@ export class PeerLane {
     }
     const handshake: HandshakeConnection = new HandshakeConnection("dialer", {
       own: this.#parts.hello(),
-      secret,
+      secrets,
       clock,
       authorize: (theirs) => this.#parts.authorize(theirs),
-      opened: (stream, theirs) => this.#opened(stream, addressText, theirs),
+      opened: (stream, theirs, secret) => this.#opened(stream, addressText, theirs, secret),
       failed: (failure) => {
         this.#handshake = undefined;
         this.#parts.failed(this.#parts.channel, failure, addressText);
@@ -166,7 +168,7 @@ export class PeerLane {
     handshake.use(dialer.connect({ ...address, keepAliveMs: 0, handler: handshake }));
   }
 
-  #opened(stream: Stream, place: string, theirs: Hello): StreamHandler {
+  #opened(stream: Stream, place: string, theirs: Hello, secret: string): StreamHandler {
     const frameFormat = frameFormatWith(theirs);
     this.#handshake = undefined;
     this.#stream = stream;
@@ -174,7 +176,7 @@ export class PeerLane {
     this.#failures = 0;
     this.#attempts = 0;
     this.#silentTicks = 0;
-    this.#parts.opened(this.#parts.channel, place, theirs);
+    this.#parts.opened(this.#parts.channel, place, theirs, secret);
     // The member only sends keepalives on this connection.
     const decoder = new PeerDecoder(this.#parts.ends, () => {}, frameFormat);
     const isCurrent = (): boolean => this.#stream === stream;

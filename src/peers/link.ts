@@ -2,6 +2,7 @@ import type { Logger } from "../platform/logger.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type Channel, channelOf, channels } from "./channel.ts";
 import { encodeFrame } from "./codec.ts";
+import { logLevelOf } from "./greeting.ts";
 import type { AgedPayload } from "./held-messages.ts";
 import { type Hello, relayFormatOfHeld } from "./hello.ts";
 import { type LaneParts, PeerLane } from "./lane.ts";
@@ -10,7 +11,7 @@ import type { PeerMessage } from "./message.ts";
 import type { PeerTraffic } from "./traffic.ts";
 
 export interface LinkParts
-  extends Pick<LaneParts, "ends" | "secret" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
+  extends Pick<LaneParts, "ends" | "secrets" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
   readonly logger: Logger;
   readonly traffic: PeerTraffic;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
@@ -37,6 +38,8 @@ export class Link {
    * False if the member's last handshake came from a release that does not accept buffered Pub/Sub messages.
    */
   acceptsHeld = true;
+  /** Whether the member proved the current cluster secret when the urgent connection was last opened. */
+  hasCurrentSecret = false;
   /**
    * The failures (address and reason) logged since the last successful connection, to avoid duplicate log
    * lines.
@@ -157,7 +160,7 @@ export class Link {
       channel,
       addresses: () => this.#addresses(),
       hello: () => hello(channel),
-      opened: (_channel, address, theirs) => this.#opened(channel, address, theirs),
+      opened: (_channel, address, theirs, secret) => this.#opened(channel, address, theirs, secret),
       lost: (_channel, reason) => {
         if (channel === "urgent") this.#parts.liveness?.disconnect(this.#id);
         if (channel !== "relay") unreachable(this.#id);
@@ -185,18 +188,20 @@ export class Link {
     return [preferred, ...addresses.filter((address) => address !== preferred)];
   }
 
-  #opened(channel: Channel, address: string, theirs: Hello): void {
+  #opened(channel: Channel, address: string, theirs: Hello, secret: string): void {
     this.#activeAddress = address;
     this.acceptsHeld = (theirs.relay ?? 0) >= relayFormatOfHeld;
     if (channel === "relay") this.#parts.relays(this.#id);
     if (channel !== "urgent") return;
+    this.hasCurrentSecret = secret === this.#parts.secrets.current;
     // Check relay support on every connection, because the member may have been upgraded or downgraded.
     if (theirs.relay !== undefined) this.#relay ??= this.#lane("relay");
     else {
       this.#relay?.close();
       this.#relay = undefined;
     }
-    if (theirs.liveness) this.#parts.liveness?.connect(this.#id, address, this.#parts.hello("liveness"));
+    if (theirs.liveness)
+      this.#parts.liveness?.connect(this.#id, address, this.#parts.hello("liveness"), secret);
     this.#parts.logger.info(`connected to ${this.#id} (${address})`);
     this.#loggedFailures.clear();
   }
@@ -206,7 +211,7 @@ export class Link {
     if (channel !== "urgent" || this.#loggedFailures.has(failure)) return;
     if (this.#loggedFailures.size >= loggedFailuresMax) this.#loggedFailures.clear();
     this.#loggedFailures.add(failure);
-    this.#parts.logger.info(`no connection to ${this.#id} ${failure}`);
+    this.#parts.logger[logLevelOf(reason)](`no connection to ${this.#id} ${failure}`);
   }
 }
 

@@ -15,6 +15,7 @@ import { aliveFrames } from "./codec.ts";
 import type { Hello } from "./hello.ts";
 import type { Forward, PeerMessage } from "./message.ts";
 import { PeerNetwork } from "./network.ts";
+import { ClusterSecrets } from "./secrets.ts";
 
 const cluster = "0123456789abcdef0123456789abcdef";
 
@@ -157,7 +158,7 @@ for (const [what, options, reason] of [
     one.knows(two, { id: "n2", incarnation: incarnation });
     two.knows(one);
     await until(
-      () => one.says(reason) && two.says(/it refuses|it has another|belongs|is at that address|too old/),
+      () => one.says(reason) && two.says(/it rejected|it has another|belongs|is at that address|too old/),
     );
     assert.equal(one.network.isUp("n2"), false, [...one.log, "--", ...two.log].join("\n"));
     one.network.send(progress("n1", "n2", 1));
@@ -165,6 +166,23 @@ for (const [what, options, reason] of [
     assert.deepEqual(one.received, []);
   });
 }
+
+test("the previous secret is needed until every member is connected and has the current one", async () => {
+  await using one = await Peer.start("n1", { secret: "new", previousSecret: "old" });
+  const two = await Peer.start("n2", { secret: "old" });
+  assert.equal(one.network.needingPreviousSecret(), undefined);
+  one.knows(two);
+  two.knows(one);
+  await until(() => one.network.isUp("n2") && two.network.isUp("n1"));
+  assert.deepEqual(one.network.needingPreviousSecret(), ["n2"]);
+  assert.equal(two.network.needingPreviousSecret(), undefined);
+  await two.network.close();
+  const again = await Peer.start("n2", { port: two.port, boot: 2, secret: "new", previousSecret: "old" });
+  await until(() => one.network.needingPreviousSecret()!.length === 0);
+  await again.network.close();
+  await until(() => !one.network.isUp("n2"));
+  assert.deepEqual(one.network.needingPreviousSecret(), ["n2"]);
+});
 
 test("a member that advertises an unreachable address is dialed at the one in --cluster", async () => {
   // Simulate port mapping: the node advertises its internal address, which refuses connections from here.
@@ -271,7 +289,7 @@ test("a replayed greeting does not authenticate", async () => {
   socket.resume();
   for (const bytes of said) socket.write(bytes);
   await once(socket, "close");
-  assert.ok(one.says(/refused n2 .*another cluster secret/), one.log.join("\n"));
+  assert.ok(one.says(/n2 from .*another cluster secret/), one.log.join("\n"));
 });
 
 const incarnation = "0".repeat(16);
@@ -280,6 +298,7 @@ interface PeerOptions {
   readonly id?: string;
   readonly cluster?: string;
   readonly secret?: string;
+  readonly previousSecret?: string;
   readonly incarnation?: string;
   readonly boot?: number;
   readonly port?: number;
@@ -306,7 +325,7 @@ class Peer {
   };
 
   private constructor(id: string, options: PeerOptions) {
-    const { hints: _, advertised, ...self } = options;
+    const { hints: _, advertised, secret = "secret", previousSecret, ...self } = options;
     this.#self = {
       id,
       cluster,
@@ -322,8 +341,8 @@ class Peer {
       dialer: systemDialer,
       clock: systemClock,
       random: systemRandom,
-      logger: { ...silentLogger, info: note },
-      secret: options.secret ?? "secret",
+      logger: { ...silentLogger, info: note, debug: note },
+      secrets: new ClusterSecrets(secret, previousSecret),
       ...(options.hints && { hints: options.hints }),
       boots: { checkAndRecord: async ({ boot }: Hello) => (boot < 1 ? "too old" : undefined) },
     });

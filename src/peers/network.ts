@@ -10,7 +10,7 @@ import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type AdvertisedAddresses, decodeAbout, type MemberMetadata } from "./about.ts";
 import type { MemberStatus, PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
-import { HandshakeConnection } from "./greeting.ts";
+import { HandshakeConnection, logLevelOf, noClusterYet } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
@@ -20,6 +20,7 @@ import { Link } from "./link.ts";
 import type { LivenessThread } from "./liveness/liveness-thread.ts";
 import type { PeerMessage } from "./message.ts";
 import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
+import type { ClusterSecrets } from "./secrets.ts";
 import { PeerTraffic, probeOf } from "./traffic.ts";
 
 /**
@@ -40,8 +41,8 @@ export interface NetworkParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** The shared cluster secret. Any node that knows it may join. */
-  readonly secret: string;
+  /** The shared cluster secrets. Any node that knows one of them may join. */
+  readonly secrets: ClusterSecrets;
   /** Member addresses from --cluster. They may be the only ones that are reachable from this node. */
   readonly hints?: ReadonlyMap<NodeId, Address>;
   /**
@@ -54,6 +55,8 @@ export interface NetworkParts {
    * It is closed with the network.
    */
   readonly liveness?: LivenessThread | undefined;
+  /** Maximum size of a block of memory that received log entries share. Default: `limits.bulkBlockBytes`. */
+  readonly entryBlockBytesMax?: number;
   /** Called with the reason whenever an attempt to connect to a member fails. */
   readonly connectFailed?: (reason: string) => void;
 }
@@ -68,6 +71,9 @@ export interface Boots {
 
 /** Handles a request from node `from`. If it rejects, the error message is sent as the reply. */
 export type RequestHandler = (request: PeerRequest, from: Hello) => Promise<PeerReply>;
+
+/** Round-trip times are measured in every tenth keepalive interval, once there is a first result. */
+const ticksPerProbe = 10;
 
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
@@ -91,6 +97,7 @@ export class PeerNetwork implements Peers, Relay {
   /** The traffic with each node in `#links`. */
   readonly #traffic = new Map<NodeId, PeerTraffic>();
   #sendsProbes = false;
+  #tickCount = 0;
   readonly #ticks: Timer;
   readonly #self: () => Self;
   #listener: PeerListener | undefined;
@@ -202,6 +209,17 @@ export class PeerNetwork implements Peers, Relay {
     return this.#links.get(id)?.isUp ?? false;
   }
 
+  /**
+   * Returns the other members that may need the previous cluster secret: those that lack the current one, and
+   * those that are not connected. Returns undefined if this node has no previous secret, or does not know its members yet.
+   */
+  needingPreviousSecret(): NodeId[] | undefined {
+    if (!this.#parts.secrets.hasPrevious || !this.#knowsMembers) return undefined;
+    return [...this.#members.keys()].filter(
+      (id) => !(this.isUp(id) && this.#links.get(id)!.hasCurrentSecret),
+    );
+  }
+
   syncsLate(id: NodeId): boolean {
     return this.#lastHello.get(id)?.syncsLate === true;
   }
@@ -264,6 +282,7 @@ export class PeerNetwork implements Peers, Relay {
       engineVersion: engineVersionMax,
       relay: relayFormatMax,
       liveness: true,
+      twoProofs: true,
     } as const;
     return { ...versions, ...this.self, run: this.#run, purpose, nonce };
   }
@@ -316,10 +335,11 @@ export class PeerNetwork implements Peers, Relay {
           ? this.#serveRequest(stream, theirs)
           : this.#incomingOf(stream, theirs);
       },
-      failed: ({ reason, theirs }) => {
+      failed: ({ reason, isRejected, theirs }) => {
         this.#handshakes.delete(handshake);
-        const who = theirs?.id ?? "a connection";
-        this.#parts.logger.info(`refused ${who} from ${stream.remoteAddress}: ${reason}`);
+        const who = `${theirs?.id ?? "a connection"} from ${stream.remoteAddress}`;
+        const what = isRejected ? `the handshake with ${who} failed` : `refused ${who}`;
+        this.#parts.logger[logLevelOf(reason)](`${what}: ${reason}`);
       },
     });
     this.#handshakes.add(handshake);
@@ -329,8 +349,8 @@ export class PeerNetwork implements Peers, Relay {
   /** Returns the reason to reject an authenticated peer, or undefined to accept it. */
   #authorize(theirs: Hello, isRequest: boolean): AuthorizationResult {
     const { cluster, id } = this.self;
-    if (cluster === "" && !isRequest) return `${id} belongs to no cluster yet`;
-    if (theirs.cluster === "" && !isRequest) return `${theirs.id} belongs to no cluster yet`;
+    if (cluster === "" && !isRequest) return `${id} ${noClusterYet}`;
+    if (theirs.cluster === "" && !isRequest) return `${theirs.id} ${noClusterYet}`;
     if (theirs.cluster !== cluster && !(isRequest && (theirs.cluster === "" || cluster === "")))
       return `${theirs.id} belongs to another cluster than ${id}`;
     if (isRequest) return undefined;
@@ -372,6 +392,7 @@ export class PeerNetwork implements Peers, Relay {
         if (purpose === "relay") this.#relayListener?.silent(id);
         this.#parts.logger.debug(`the ${purpose} channel from ${id} was closed: ${reason}`);
       },
+      this.#parts.entryBlockBytesMax,
     );
     this.#incoming.add(incoming);
     this.#parts.logger.debug(`the ${purpose} channel from ${id} is open`);
@@ -411,10 +432,15 @@ export class PeerNetwork implements Peers, Relay {
   #tick(): void {
     this.#held.trim(this.#parts.clock.monotonicMs());
     for (const link of this.#links.values()) link.tick();
-    if (this.#sendsProbes)
-      for (const to of this.#members.keys())
-        this.send(probeOf({ from: this.self.id, to }, this.#parts.clock.monotonicMs()));
+    if (this.#sendsProbes) this.#probe();
     for (const incoming of [...this.#incoming]) incoming.tick();
+  }
+
+  #probe(): void {
+    const isDue = this.#tickCount++ % ticksPerProbe === 0;
+    for (const to of this.#members.keys())
+      if (isDue || this.#traffic.get(to)?.roundTrips.count === 0)
+        this.send(probeOf({ from: this.self.id, to }, this.#parts.clock.monotonicMs()));
   }
 }
 

@@ -7,6 +7,7 @@ import type { Stream, StreamHandler } from "../platform/net/net.ts";
 import type { Dialer } from "../platform/net/net-connect.ts";
 import { HandshakeConnection } from "./greeting.ts";
 import type { Hello } from "./hello.ts";
+import type { ClusterSecrets } from "./secrets.ts";
 
 /**
  * A low-priority request between nodes, such as a join request. Each uses its own connection and exchanges
@@ -17,7 +18,7 @@ export type PeerReply = { readonly [field: string]: unknown };
 
 export interface AskParts {
   readonly own: Hello;
-  readonly secret: string;
+  readonly secrets: ClusterSecrets;
   readonly dialer: Dialer;
   readonly clock: Clock;
 }

@@ -9,13 +9,17 @@ class Activity {
   readonly current: Int32Array = new Int32Array(new SharedArrayBuffer(4));
   #depth = 0;
   #count = 0;
+  /** Called once, before the next command. */
+  readonly #listeners: (() => void)[] = [];
+
+  get isExecuting(): boolean {
+    return this.#depth > 0;
+  }
 
   /** Marks the start of a command. Calls may be nested, and each needs a call of `end` in a `finally` block. */
   begin(): void {
-    this.#depth++;
-    this.#count = (this.#count & 0xfffffff) + 1;
-    // `Atomics.store` would cost more than some commands, and a reader may see the value slightly late.
-    this.current[0] = this.#count;
+    this.announce();
+    this.#enter();
   }
 
   end(): void {
@@ -30,6 +34,46 @@ class Activity {
     } finally {
       this.end();
     }
+  }
+
+  /**
+   * Like `during`, for short work that an idle node does too, such as handling a heartbeat. It notifies no
+   * listener, so `execute` must call `announce` before anything that can take long.
+   */
+  duringRoutine<T>(execute: () => T): T {
+    this.#enter();
+    try {
+      return execute();
+    } finally {
+      this.end();
+    }
+  }
+
+  /** Notifies the listeners that a command is about to begin. */
+  announce(): void {
+    if (this.#listeners.length > 0) this.#notify();
+  }
+
+  /** Calls `listener` once, before the next command begins. */
+  beforeNextCommand(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Removes a listener that has not been called yet. */
+  removeListener(listener: () => void): void {
+    const index = this.#listeners.indexOf(listener);
+    if (index >= 0) this.#listeners.splice(index, 1);
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners.splice(0)) listener();
+  }
+
+  #enter(): void {
+    this.#depth++;
+    this.#count = (this.#count & 0xfffffff) + 1;
+    // `Atomics.store` would cost more than some commands, and a reader may see the value slightly late.
+    this.current[0] = this.#count;
   }
 }
 

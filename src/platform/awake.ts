@@ -1,3 +1,5 @@
+// Imported, because the fake timers of a test suite replace the globals.
+import { clearInterval, setInterval } from "node:timers";
 import type { Timer } from "./clock.ts";
 
 /** The longest timer delay that Node.js supports. */

@@ -34,28 +34,33 @@ export interface Timer {
   cancel(): void;
 }
 
-const time = new SteadyTime({
-  wallMs: () => Date.now(),
-  runningMs: () => performance.now(),
-  upMs: machineUpMs,
-});
+/** The functions of Node.js that a clock uses, and that the fake timers of a test suite replace. */
+interface TimeFunctions extends Pick<typeof globalThis, "setTimeout" | "clearTimeout" | "setImmediate"> {
+  readonly Date: { now(): number };
+  readonly performance: { now(): number };
+}
 
-export const systemClock: Clock = {
-  wallMs: () => Date.now(),
-  monotonicMs: () => time.monotonicMs(),
-  get movedMs() {
-    return time.movedMs();
-  },
-  after(delayMs, task, keepsAlive = false) {
-    const timer = setTimeout(task, delayMs);
-    if (!keepsAlive) timer.unref();
-    return { cancel: () => clearTimeout(timer) };
-  },
-  every: repeat,
-  nextTurn(task) {
-    setImmediate(task);
-  },
-};
+/** Creates a clock that looks up the functions in `host` at each call. */
+export function clockOf(host: TimeFunctions): Clock {
+  const wallMs = (): number => host.Date.now();
+  const time = new SteadyTime({ wallMs, runningMs: () => host.performance.now(), upMs: machineUpMs });
+  return {
+    wallMs,
+    monotonicMs: () => time.monotonicMs(),
+    get movedMs() {
+      return time.movedMs();
+    },
+    after(delayMs, task, keepsAlive = false) {
+      const timer = host.setTimeout(task, delayMs);
+      if (!keepsAlive) timer.unref();
+      return { cancel: () => host.clearTimeout(timer) };
+    },
+    every: repeat,
+    nextTurn: (task) => void host.setImmediate(task),
+  };
+}
+
+export const systemClock: Clock = clockOf(globalThis);
 
 /** Returns the system uptime in ms, or NaN in a sandbox that hides it. */
 function machineUpMs(): number {

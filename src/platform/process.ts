@@ -1,5 +1,8 @@
 import { readFileSync } from "node:fs";
 import { machine, release, totalmem, type } from "node:os";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+import { containerLimit } from "./cgroup.ts";
 import { timerObservers } from "./system-timers.ts";
 
 /** Metrics (for INFO) and resource limits of the process in which a node runs. */
@@ -17,10 +20,19 @@ export interface HostProcess {
   readonly openFilesMax?: number;
   /** Resident set size (RSS) of the process. */
   residentBytes(): number;
+  /** The garbage-collected memory; absent if the embedding program does not let the node control it. */
+  readonly heap?: Heap | undefined;
   /** CPU time that the process has used. */
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** Starts measuring event loop delay. */
   watchLoop(): LoopWatch;
+}
+
+export interface Heap {
+  /** The bytes of JavaScript objects and buffers, including unreachable ones. */
+  allocatedBytes(): number;
+  /** Runs a full garbage collection. */
+  collect(): void;
 }
 
 export interface LoopWatch {
@@ -32,22 +44,45 @@ export interface LoopWatch {
   stop(): void;
 }
 
+let memoryBytes: number | undefined;
+
 export const systemProcess: HostProcess = {
   id: process.pid,
   system: `${type()} ${release()} ${machine()}`,
   systemBytes: totalmem(),
-  // Outside a container, constrainedMemory() returns 0 or more than the machine has.
-  memoryBytes: Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem()),
+  get memoryBytes() {
+    memoryBytes ??= Math.min(containerLimit(process.constrainedMemory()), totalmem());
+    return memoryBytes;
+  },
   get openFilesMax() {
     return readOpenFilesMax();
   },
   residentBytes: () => process.memoryUsage.rss(),
+  heap: {
+    allocatedBytes() {
+      const { used_heap_size, external_memory } = getHeapStatistics();
+      return used_heap_size + external_memory;
+    },
+    collect,
+  },
   cpuSeconds() {
     const { user, system } = process.cpuUsage();
     return { user: user / 1e6, system: system / 1e6 };
   },
   watchLoop,
 };
+
+let gc: (() => void) | undefined = globalThis.gc;
+
+function collect(): void {
+  if (gc === undefined) {
+    // The flag adds `gc` only to contexts that are created while it is set.
+    setFlagsFromString("--expose-gc");
+    gc = runInNewContext("gc") as () => void;
+    setFlagsFromString("--no-expose-gc");
+  }
+  gc();
+}
 
 /** Reads the open files limit. Node.js raises it to the hard limit at startup. */
 function readOpenFilesMax(): number {

@@ -121,3 +121,7 @@ export interface ReadIndexReply extends Envelope {
   readonly request: number;
   readonly index: LogIndex;
 }
+
+export function isHeartbeatOrReply({ type }: Message): boolean {
+  return type === "heartbeat" || type === "heartbeatReply";
+}

@@ -1,3 +1,4 @@
+import { limits } from "../base/limits.ts";
 import type { Binding } from "../log/directory/identity.ts";
 import type { Peers } from "../peers/contract.ts";
 import type { Config } from "../raft/config.ts";
@@ -28,6 +29,8 @@ export interface DurableOptions {
   readonly stateCheckIntervalMs?: number;
   /** Receives the timings of sampled writes. */
   readonly writeTracer?: WriteTracer | undefined;
+  /** The memory limit of the process, in proportion to which buffers are limited. Default: none. */
+  readonly containerBytes?: number;
   /** Cluster networking and membership options. Without them the node runs standalone. */
   readonly cluster?: ClusterOptions;
 }
@@ -59,12 +62,21 @@ export interface ClusterOptions {
   readonly busyScoreMin?: number;
 }
 
-/** Returns the quorum and timeout settings from `options`, with defaults filled in. */
+/** Returns the size limit of a buffer: `bytesMax`, or less in a small container. */
+export function bufferLimit(
+  { containerBytes = Number.POSITIVE_INFINITY }: Pick<DurableOptions, "containerBytes">,
+  bytesMax: number,
+): number {
+  return Math.min(bytesMax, Math.max(containerBytes * limits.containerBufferShare, 2 * limits.batchBytesMax));
+}
+
+/** Returns the quorum, timeout and size settings from `options`, with defaults filled in. */
 export function settingsOf(options: DurableOptions): MemberSettings {
   return {
     writeQuorum: options.writeQuorum ?? 0,
     writeTimeoutMs: options.writeTimeoutMs ?? 5000,
     leaderWaitMs: options.leaderWaitMs ?? Number.POSITIVE_INFINITY,
+    queueBytesMax: bufferLimit(options, limits.proposalBytesMax),
     nodeSessionMs: options.cluster?.nodeSessionMs ?? nodeSessionMs,
   };
 }

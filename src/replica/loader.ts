@@ -1,5 +1,6 @@
 import { assert } from "../base/assert.ts";
 import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { DataDirectory } from "../log/directory/data-directory.ts";
 import type { StoredHardState } from "../log/directory/hard-state.ts";
@@ -10,7 +11,7 @@ import { type Configuration, emptyConfiguration } from "../raft/configuration.ts
 import type { EntryId, LogIndex, PlacedConfiguration } from "../raft/types.ts";
 import { Applier } from "./apply/applier.ts";
 import type { AppliedState } from "./apply/progress.ts";
-import type { DurableOptions } from "./durable-options.ts";
+import { bufferLimit, type DurableOptions } from "./durable-options.ts";
 import {
   bootstrap,
   configurationAt,
@@ -126,6 +127,7 @@ export class Loader {
         ...events,
         fsync,
         base,
+        cacheBytesMax: bufferLimit(this.#options, limits.logCacheBytesMax),
         ...(segmentBytes !== undefined && { segmentBytes }),
         onProgress: (done, total) => onProgress(done / total),
       });

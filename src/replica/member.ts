@@ -68,7 +68,7 @@ export class Member implements Replica, Administration {
     this.#ticker = new Ticker({
       clock,
       tick: () => this.#tick(),
-      onSleep: (ms) => this.consensus.pauses.sleep(ms),
+      onSleep: (ms) => this.consensus.sleep(ms),
     });
     const pipeline = new Pipeline(parts.pipeline, () => this.#ticker.wake());
     pipeline.queue.tracer = parts.writeTracer;
@@ -217,6 +217,11 @@ export class Member implements Replica, Administration {
    */
   get engineVersion(): number {
     return Math.max(this.#engine.version, this.#pipeline.ownEntries.proposedVersion);
+  }
+
+  /** The engine version that results from the entries that were already in the log at startup. */
+  get recoveredVersion(): number {
+    return this.#pipeline.loop.recoveredVersion;
   }
 
   /** This node's estimate of cluster time (the clock that timestamps log entries), in ms since 1970. */

@@ -41,6 +41,8 @@ export interface MemberSettings {
    * clock that timestamps log entries).
    */
   readonly nodeSessionMs: number;
+  /** Maximum total size of the commands that were accepted but not yet applied. */
+  readonly queueBytesMax: number;
 }
 
 export interface PipelineParts {
@@ -123,7 +125,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const time = new ClusterTime(clock, engine, false);
     const progress = new ApplyProgress(parts.state);
     const consensus = new Consensus(parts.consensus, this, time);
-    const queue = new WriteQueue(clock, () => this.#proposer.runSoon());
+    const queue = new WriteQueue(clock, () => this.#proposer.runSoon(), settings.queueBytesMax);
     const quorums = new Quorums({ id, boot, writeQuorum, queue, consensus, progress });
     const kept = new KeptReplies(progress, quorums);
     const waiting = new WaitingClients({
@@ -298,6 +300,8 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
 
   readFailed(token: ReadToken): void {
     this.#quorums.failed(token);
+    // The next tick retries the read.
+    this.wake();
   }
 
   replicated(entries: readonly Entry[]): void {

@@ -12,7 +12,7 @@ import type { Condition } from "./condition.ts";
 import type { ConsensusParts } from "./consensus/consensus.ts";
 import type { FailureHandler, SnapshotInstaller } from "./consensus/host.ts";
 import type { Persistence } from "./contract.ts";
-import { type DurableOptions, settingsOf } from "./durable-options.ts";
+import { bufferLimit, type DurableOptions, settingsOf } from "./durable-options.ts";
 import type { Loader, Recovered } from "./loader.ts";
 import { Member } from "./member.ts";
 import { configurationsOf } from "./members/members.ts";
@@ -53,6 +53,8 @@ export class Supervisor implements SnapshotInstaller {
    * the node started.
    */
   #loggedVersion: number;
+  /** Whether the node started with a new data directory, whose log has at most the initial membership. */
+  readonly #isNew: boolean;
   #repairing: Promise<void> | undefined;
 
   constructor(parts: SupervisorParts, recovered: Recovered) {
@@ -61,6 +63,7 @@ export class Supervisor implements SnapshotInstaller {
     const { clusterId, hashKey } = directory.identity;
     this.#parts = parts;
     this.#loggedVersion = engine.version;
+    this.#isNew = log.lastIndex <= 1;
     const member = new Member({
       store,
       persistence,
@@ -84,6 +87,7 @@ export class Supervisor implements SnapshotInstaller {
       clusterId,
       hashKey,
       store: directory.snapshots,
+      pendingBytesMax: bufferLimit(options, limits.imagePendingBytesMax),
       awaitImage: () => this.guard.check.hurry(),
     });
     const { stateCheckIntervalMs: intervalMs = 0, snapshotLogBytes } = options;
@@ -216,11 +220,21 @@ export class Supervisor implements SnapshotInstaller {
     return isDue && clock.monotonicMs() >= this.snapshotter.failedMs + limits.snapshotRetryMs;
   }
 
+  /**
+   * Logs a new engine version. Only an upgrade of existing data concerns the operator. Every new log also
+   * begins at version 1, and a restarted member applies its earlier upgrades again.
+   */
   #logVersion(): void {
-    const { version } = this.#parts.engine;
+    const { engine, logger } = this.#parts;
+    const { version } = engine;
     if (version <= this.#loggedVersion) return;
+    const isInitial = this.#isNew && this.#loggedVersion === 1;
     this.#loggedVersion = version;
-    this.#parts.logger.info(
+    if (isInitial || version <= this.member.recoveredVersion) {
+      logger.debug(`the state in memory was upgraded to engine version ${version}`);
+      return;
+    }
+    logger.info(
       `the data was upgraded to engine version ${version}: releases of kvorum that do not know this version can no longer read it`,
     );
   }

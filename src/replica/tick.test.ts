@@ -71,6 +71,13 @@ test("an idle node wakes up rarely, does not take that for a pause, and has no t
   assert.equal(clock.run(1_000), 0);
 });
 
+test("an idle node ticks on one periodic timer, which can share its wakeups with other timers", (t) => {
+  const { clock } = startIdle();
+  const timers = [t.mock.method(clock, "after"), t.mock.method(clock, "every")];
+  clock.run(1_000);
+  for (const { mock } of timers) assert.equal(mock.callCount(), 0);
+});
+
 for (const ttlMs of [15, 5_037]) {
   test(`an idle node removes a key with a TTL of ${ttlMs} ms within a tick`, async () => {
     const { clock, engine, replica } = startIdle();

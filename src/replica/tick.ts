@@ -29,7 +29,10 @@ export interface TickerParts {
 /** Ticks every `tickMs`, and less often while no work depends on ticks, because each wakeup costs CPU time. */
 export class Ticker {
   readonly #parts: TickerParts;
-  #timer: Timer;
+  /** Undefined during a sleep of `sleepMsMax`, which `#sharedTimer` ends. */
+  #timer: Timer | undefined;
+  /** Fires in the same wakeup as the other periodic timers of the node. */
+  readonly #sharedTimer: Timer;
   #idleTicks = 0;
   #isAsleep = false;
   #isStopped = false;
@@ -37,6 +40,9 @@ export class Ticker {
   constructor(parts: TickerParts) {
     this.#parts = parts;
     this.#timer = parts.clock.every(tickMs, this.#tick);
+    this.#sharedTimer = parts.clock.every(sleepMsMax, () => {
+      if (this.#timer === undefined) this.#tick();
+    });
   }
 
   /** Returns to regular ticks, because something happened that may need them. */
@@ -48,13 +54,14 @@ export class Ticker {
   stop(): void {
     this.#isStopped = true;
     this.#isAsleep = false;
-    this.#timer.cancel();
+    this.#timer?.cancel();
+    this.#sharedTimer.cancel();
   }
 
   #endSleep(): void {
     this.#isAsleep = false;
     this.#parts.onSleep(0);
-    this.#timer.cancel();
+    this.#timer?.cancel();
     this.#timer = this.#parts.clock.every(tickMs, this.#tick);
   }
 
@@ -67,7 +74,7 @@ export class Ticker {
   #sleep(ms: number): void {
     this.#isAsleep = true;
     this.#parts.onSleep(ms);
-    this.#timer.cancel();
-    this.#timer = this.#parts.clock.after(ms, this.#tick);
+    this.#timer?.cancel();
+    this.#timer = ms < sleepMsMax ? this.#parts.clock.after(ms, this.#tick) : undefined;
   }
 }

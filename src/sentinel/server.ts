@@ -92,7 +92,7 @@ export class SentinelServer implements SentinelHost {
     return this.#connections.size;
   }
 
-  async listen({ host, port }: Address, announced: Address | undefined): Promise<void> {
+  async listen({ host, port }: Address, announced: Address | undefined): Promise<number> {
     const { parts, settings } = this.server;
     this.#listener = await parts.net.listen({
       host,
@@ -103,6 +103,7 @@ export class SentinelServer implements SentinelHost {
     });
     const own = { host, port: this.#listener.port };
     this.address = announced ?? (isWildcardHost(host) ? undefined : own);
+    return own.port;
   }
 
   async close(): Promise<void> {

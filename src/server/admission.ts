@@ -27,6 +27,7 @@ export type Decision = typeof ADMIT | typeof HOLD | string;
  * processCommand, so that clients get the same error. An x marks the protocols to which a rule applies:
  *
  *     rule                                 result    RESP, text, HTTP   etcd   Sentinel
+ *     configured users are loading         hold      x                  x
  *     eviction is lagging                  hold      x                  (2)
  *     not authenticated                    refuse    x                  (1)    x
  *     ACL                                  refuse    x                  (1)
@@ -55,7 +56,8 @@ export class Admission {
    * node's state apply.
    */
   decide(waiter: Waiter, command: Command, args: Arguments, client?: ClientContext): Decision {
-    const { evictor, etcdDatabase } = this.#server;
+    const { access, evictor, etcdDatabase } = this.#server;
+    if (access.configured.holds(waiter)) return HOLD;
     const transaction = client?.state.transaction;
     // As in Redis, a tracking client learns which keys a write has evicted before its next read is answered.
     const awaitsInvalidation =
@@ -122,12 +124,13 @@ export class Admission {
    * rule to `decide`, add its condition here.
    */
   allowsFastPath(state: ClientState): boolean {
-    const { pause, replica, settings } = this.#server;
+    const { access, pause, replica, settings } = this.#server;
     return (
       state.isAuthenticated &&
       state.transaction === undefined &&
       state.subscriptions === undefined &&
       !pause.isOn &&
+      !access.configured.isStarting &&
       replica.trouble === undefined &&
       (settings.redirect !== "moved" || replica.leads)
     );

@@ -31,12 +31,19 @@ export class ClientPort {
     this.#options = options;
   }
 
-  /** Starts listening. Port 0 selects any free port. */
-  async open(host: string, port: number): Promise<void> {
+  /**
+   * Starts listening. Port 0 selects any free port. If `bind` lists `host` and further addresses, also listens
+   * on those.
+   */
+  async open(host: string, port: number, bind: string = host): Promise<void> {
     const listener = await this.#net.listen({ ...this.#options, host, port });
     this.binding = { bind: host, port: listener.port };
     this.host = host;
     this.#listeners.set(formatAddress({ host, port: listener.port }), listener);
+    const addresses = bindAddressesOf(bind);
+    if (addresses.length === 1 || !addresses.some((address) => address.host === host)) return;
+    await this.move({ bind });
+    this.host = host;
   }
 
   /**

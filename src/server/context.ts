@@ -22,6 +22,7 @@ import type { ClientPort } from "./client-port.ts";
 import type { ClientState } from "./connection/client-state.ts";
 import type { DeferredReply } from "./connection/deferred-reply.ts";
 import type { HeldMemory } from "./connection/held-memory.ts";
+import type { LeaseHolders } from "./lease-holders.ts";
 import type { MemoryBudget } from "./memory/budget.ts";
 import type { ClientMemory } from "./memory/client-memory.ts";
 import type { Evictor } from "./memory/evictor.ts";
@@ -100,6 +101,7 @@ export interface ServerContext {
   readonly access: AccessControl;
   readonly admission: Admission;
   readonly monitors: Monitors;
+  readonly leaseHolders: LeaseHolders;
   readonly pause: Pause;
   readonly messages: PubSubHub;
   readonly tracking: Tracking;

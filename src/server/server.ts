@@ -28,8 +28,11 @@ import { Connection, type Port } from "./connection/connection.ts";
 import { dispatch } from "./connection/dispatch.ts";
 import type { LocalHandler, ServerContext, ServerParts } from "./context.ts";
 import { HistoryMaintenance } from "./history-maintenance.ts";
+import { LeaseHolders } from "./lease-holders.ts";
 import { MemoryBudget } from "./memory/budget.ts";
 import { ClientMemory } from "./memory/client-memory.ts";
+import { Collector } from "./memory/collector.ts";
+import { containerBytesOf, containerWarning } from "./memory/container.ts";
 import { Evictor } from "./memory/evictor.ts";
 import { MemoryLimit } from "./memory/limit.ts";
 import { Monitors } from "./monitors.ts";
@@ -72,6 +75,7 @@ export class Server implements ServerContext {
   readonly tracking: Tracking;
   readonly access: AccessControl;
   readonly monitors: Monitors = new Monitors();
+  readonly leaseHolders: LeaseHolders = new LeaseHolders(this);
   readonly pause: Pause;
   readonly throttle: Throttle;
   readonly admission: Admission;
@@ -86,6 +90,7 @@ export class Server implements ServerContext {
   readonly evictor: Evictor;
   readonly etcdDatabase: EtcdDatabase;
   readonly #memoryLimit = new MemoryLimit(() => this.budget.freeBytes());
+  readonly #collector: Collector;
   readonly #toFlush: Connection[] = [];
   /**
    * Subscribers with pending messages. A large fan-out is spread over several event loop iterations, so that
@@ -104,7 +109,11 @@ export class Server implements ServerContext {
     this.clock = parts.clock;
     this.logger = parts.logger;
     const { memoryBytes, openFilesMax } = parts.process;
-    this.settings = new Settings(settings, memoryBytes, openFilesMax);
+    const containerBytes = containerBytesOf(settings, parts.process);
+    this.settings = new Settings(settings, Math.min(memoryBytes, containerBytes), openFilesMax);
+    this.#collector = new Collector(parts.process, parts.clock, containerBytes);
+    const warning = containerWarning(containerBytes, settings.maxmemoryBytes);
+    if (warning !== undefined) this.logger.error(warning);
     this.replica.store.forms = this.settings;
     if (this.settings.maxclients < settings.maxclients) {
       this.logger.info(
@@ -154,6 +163,8 @@ export class Server implements ServerContext {
     this.replicatedSettings = new ReplicatedSettings({
       settings: this.settings,
       replica: this.replica,
+      budget: this.budget,
+      containerBytes,
       evictor: this.evictor,
       etcdDatabase: this.etcdDatabase,
       relay: this.messages.settingRelay,
@@ -193,7 +204,7 @@ export class Server implements ServerContext {
   }
 
   async listen(host: string, port: number): Promise<void> {
-    await this.clientPort.open(host, port);
+    await this.clientPort.open(host, port, this.settings.initial.bind);
     await this.#listenOnUnixSocket();
     // No client was waiting during startup, so its event loop delays do not count.
     this.loop.reset();
@@ -224,11 +235,13 @@ export class Server implements ServerContext {
     this.watches.close();
     this.pause.end();
     this.throttle.end();
+    this.access.configured.close();
     for (const connection of this.clients.values()) connection.closeWhenAnswered();
     await this.#untilNoClients();
     for (const connection of this.clients.values()) connection.stream.destroy();
     this.#ticks.cancel();
     this.evictor.close();
+    this.#collector.close();
     this.loop.stop();
     await this.backups.close();
     await this.replica.close();
@@ -400,6 +413,7 @@ export class Server implements ServerContext {
     this.evictor.tick();
     this.watches.tick();
     this.tracking.tick();
+    this.access.configured.tick();
     this.access.enforce();
     this.budget.recentRevisions.sample(this.replica.store.revision, this.coarseMs);
     this.#history.trim();

@@ -21,7 +21,10 @@ export interface Definition<T> {
   readonly default: string;
   readonly scope: Scope;
   readonly help: string;
-  /** The placeholder for the value in --help. Overrides the type's placeholder. */
+  /**
+   * The placeholder for the value in --help. Overrides the type's placeholder. If it is a unit of time, such as
+   * SECONDS, the setting also accepts durations such as 1h at startup.
+   */
   readonly placeholder?: string;
   /**
    * Whether the value is hidden in errors and `kvorum config`. CONFIG GET returns a secret only if CONFIG SET
@@ -52,6 +55,10 @@ export interface SettingType<T> {
    * keeps its leading zero.
    */
   readonly isText?: true;
+  /** For a list: the text that joins the items of a YAML sequence or an array. */
+  readonly separator?: string;
+  /** For a list that may be written as a YAML map: the text between each key and its value. */
+  readonly keySeparator?: string;
   /** Parses a value. `current` is the value being replaced, for types that allow partial updates. */
   parse(text: string, syntax: Syntax, current?: T): T | Invalid;
   /** Formats a value for output. If this method is absent, the value is output unchanged. */

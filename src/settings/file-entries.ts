@@ -1,3 +1,10 @@
+import type { Directive } from "./foreign/directive.ts";
+
+export interface ConfigFile {
+  readonly path: string;
+  readonly text: string;
+}
+
 /** One key of the file with its value. */
 export interface FileEntry {
   readonly name: string;
@@ -9,6 +16,8 @@ export interface FileEntry {
 /** The parsed configuration file. */
 export interface FileReading {
   readonly entries: readonly FileEntry[];
+  /** The lines of a redis.conf, or the keys of etcd's YAML. */
+  readonly directives?: readonly Directive[];
   readonly problems: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -25,13 +34,20 @@ export class Unquoted {
     this.value = value;
     this.text = text;
   }
+
+  toString(): string {
+    return this.text;
+  }
 }
 
-/** A list or a map, given where a single value is expected. */
-export class Nested {
-  readonly kind: string;
-
-  constructor(kind: string) {
-    this.kind = kind;
-  }
+/** Returns the lines of a text that are neither empty nor comments, trimmed. Lines end with LF, CRLF or CR. */
+export function significantLines({ path, text }: ConfigFile): { line: string; source: string }[] {
+  return text
+    .split(/\r\n?|\n/)
+    .map((line, i) => ({
+      // Files that were concatenated can have a byte order mark in any line.
+      line: line.replace(/^[\s\ufeff]+/, "").replace(/(?<![ \t])[ \t]+$/, ""),
+      source: `${path}:${i + 1}`,
+    }))
+    .filter(({ line }) => line !== "" && !line.startsWith("#"));
 }

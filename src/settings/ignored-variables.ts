@@ -2,14 +2,17 @@ import { suggestSetting } from "./suggestions.ts";
 
 const prefix = "KVORUM_";
 /**
- * Variables of the command-line client, which a node ignores without a warning. KVORUM_PASSWORD is not among
+ * Variables of the command line that are not settings, and cause no warning. KVORUM_PASSWORD is not among
  * them, because a user who passes it to a node probably means KVORUM_REQUIREPASS.
  */
-const clientVariables: readonly string[] = [
+const otherVariables: readonly string[] = [
   "KVORUM_CONNECT",
   "KVORUM_USER",
+  "KVORUM_REJOIN_MARKER",
+  "KVORUM_REMOVED_EXIT_CODE",
   "KVORUM_SOURCE_USER",
   "KVORUM_SOURCE_PASSWORD",
+  "KVORUM_SOURCE_PASSWORD_FILE",
 ];
 
 /**
@@ -23,13 +26,14 @@ export function ignoredVariables(
   const names = known.map((variable) => variable.slice(prefix.length).toLowerCase().replaceAll("_", "-"));
   const ignored = Object.entries(environment).flatMap(([variable, value = ""]) => {
     if (!variable.startsWith(prefix) || value === "" || isMadeByPlatform(variable, value)) return [];
-    if (known.includes(variable) || clientVariables.includes(variable)) return [];
-    const meant = suggestSetting(variable.slice(prefix.length), names);
+    if (known.includes(variable) || otherVariables.includes(variable)) return [];
+    const word = variable.slice(prefix.length);
+    const meant = word === "PASSWORD_FILE" ? "requirepass-file" : suggestSetting(word, names);
     if (meant === undefined) return [variable];
     const right = `${prefix}${meant.toUpperCase().replaceAll("-", "_")}`;
     // If the suggested variable is also set, this one is meant for another program (such as KVORUM_PASSWORD
     // for clients).
-    return environment[right] ? [] : [`${variable} (did you mean ${right}?)`];
+    return environment[right] || environment[`${right}_FILE`] ? [] : [`${variable} (did you mean ${right}?)`];
   });
   if (ignored.length === 0) return undefined;
   return `ignored environment variables that belong to no setting: ${ignored.join(", ")}; \`kvorum config\` lists the settings`;
@@ -40,7 +44,7 @@ export function ignoredVariables(
  * KVORUM_SERVICE_HOST, KVORUM_PORT=tcp://… and KVORUM_PORT_6379_TCP_ADDR; Docker links generate KVORUM_NAME
  * and KVORUM_ENV_….
  */
-function isMadeByPlatform(variable: string, value: string): boolean {
+export function isMadeByPlatform(variable: string, value: string): boolean {
   return (
     /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?$|^KVORUM_(?:\w+_)?ENV_/.test(
       variable,

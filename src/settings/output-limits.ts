@@ -20,8 +20,10 @@ const softTime = seconds(0, int32Max);
 export const outputLimits: SettingType<OutputLimits> = {
   expected: 'groups of CLASS HARD SOFT SECONDS, such as "pubsub 32mb 8mb 60"',
   placeholder: "LIMITS",
+  separator: " ",
+  keySeparator: " ",
   parse(text, syntax, current) {
-    const tokens = text.split(/\s+/).filter((word) => word !== "");
+    const tokens = text.split(syntax === "start" ? /[\s,]+/ : /\s+/).filter((word) => word !== "");
     if (tokens.length % 4 !== 0)
       return new Invalid("Wrong number of arguments in buffer limit configuration.");
     const result = { ...current };

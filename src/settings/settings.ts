@@ -1,6 +1,7 @@
 import { limits } from "../base/limits.ts";
 import { acceptedMax } from "../platform/net/accepted.ts";
 import type { ListenOptions } from "../platform/net/net.ts";
+import type { ConfiguredUser } from "./acl-file.ts";
 import { defaults, type SettingValues } from "./table.ts";
 
 /**
@@ -29,7 +30,12 @@ export type ServerSettings = Partial<SettingValues> &
     | "latencyThresholdMs"
     | "notifyClasses"
     | "debugCommand"
-  >;
+  > & {
+    /** Whether a `maxmemoryBytes` of 0 is the default, which a container's memory limit replaces. */
+    readonly allowsDefaultMaxmemory?: boolean;
+    /** The users of `aclfile` or of the `user` lines in a redis.conf. */
+    readonly users?: readonly ConfiguredUser[];
+  };
 
 /** New values for some settings. */
 export type SettingChanges = Readonly<Partial<SettingValues>>;
@@ -49,6 +55,8 @@ export class Settings extends Values {
   readonly initial: Readonly<ServerSettings>;
   /** The highest `maxclients` that the process' open file limit allows. */
   readonly maxclientsMax: number;
+  /** Whether `maxmemory` was neither configured nor changed with CONFIG SET. */
+  isMaxmemoryDefault: boolean;
   readonly #memoryBytes: number;
   readonly #listeners: ((changes: SettingChanges) => void)[] = [];
 
@@ -63,6 +71,7 @@ export class Settings extends Values {
     }
     this.initial = initial;
     this.#memoryBytes = memoryBytes;
+    this.isMaxmemoryDefault = this.startedWithDefaultMaxmemory;
     this.maxclientsMax = clientsMax(openFilesMax);
     this.maxclients = Math.min(this.maxclients, this.maxclientsMax);
   }
@@ -70,7 +79,24 @@ export class Settings extends Values {
   /** Applies validated values, then notifies the listeners. */
   update(changes: SettingChanges): void {
     Object.assign(this, changes);
+    if (changes.maxmemoryBytes !== undefined) this.isMaxmemoryDefault = false;
     for (const listener of this.#listeners) listener(changes);
+  }
+
+  /** Sets `maxmemory` to a default value, then notifies the listeners. */
+  useDefaultMaxmemory(maxmemoryBytes: number): void {
+    this.maxmemoryBytes = maxmemoryBytes;
+    this.isMaxmemoryDefault = true;
+    for (const listener of this.#listeners) listener({ maxmemoryBytes });
+  }
+
+  get startedWithDefaultMaxmemory(): boolean {
+    return this.initial.allowsDefaultMaxmemory === true && this.initial.maxmemoryBytes === 0;
+  }
+
+  /** Whether `maxmemory` is derived from the memory limit of a container. */
+  get hasDefaultLimit(): boolean {
+    return this.isMaxmemoryDefault && this.maxmemoryBytes > 0;
   }
 
   /** Registers a listener for components that copy a setting or must react to a change. It must not throw. */

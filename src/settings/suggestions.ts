@@ -16,3 +16,9 @@ export function settingForForeignName(word: string): string | undefined {
 export function suggestSetting(word: string, names: readonly string[]): string | undefined {
   return settingForForeignName(word) ?? nearestName(word.replaceAll("_", "-"), names);
 }
+
+/** Returns the advice for an unknown name in a configuration file. */
+export function unknownSettingHint(word: string, names: readonly string[]): string {
+  const meant = suggestSetting(word, names);
+  return meant === undefined ? "`kvorum config` lists all" : `did you mean ${meant}?`;
+}

@@ -173,11 +173,13 @@ export const directoryOrBucket: SettingType<string> = textual(
 );
 
 /** A list of members, such as "n1=HOST:PORT,n2=HOST:PORT". `parseNodeList` returns its entries. */
-export const nodeList: SettingType<string> = textual(
-  "ID=HOST:PORT,ID=HOST:PORT,… with each id once, or nothing",
-  "ID=HOST:PEERPORT,…",
-  (value) => (parseNodeList(value) === undefined ? undefined : value),
-);
+export const nodeList: SettingType<string> = {
+  ...textual("ID=HOST:PORT,ID=HOST:PORT,… with each id once, or nothing", "ID=HOST:PEERPORT,…", (value) =>
+    parseNodeList(value) === undefined ? undefined : value,
+  ),
+  separator: ",",
+  keySeparator: "=",
+};
 
 /** Returns the address of each member by id, or undefined if the list is invalid or repeats an id. */
 export function parseNodeList(list: string): ReadonlyMap<string, Address> | undefined {

@@ -8,16 +8,22 @@ const root = join(import.meta.dirname, "../../..");
 
 test("the examples in docs/guides/adapters.md type-check", () => {
   const page = readFileSync(join(root, "docs/guides/adapters.md"), "utf8");
-  const snippets = [...page.matchAll(/^```ts\n(.*?)^```/gms)].map((match) => match[1]!);
+  const snippets = [...page.matchAll(/^```js\n(.*?)^```/gms)].map((match) => match[1]!);
   assert.equal(snippets.length, 3);
   // The directory is inside the package, next to node_modules, so that `kvorum` resolves to this package.
   const folder = mkdtempSync(join(root, "dist/docs-"));
   try {
-    for (const [i, snippet] of snippets.entries()) writeFileSync(join(folder, `${i}.ts`), snippet);
+    for (const [i, snippet] of snippets.entries()) writeFileSync(join(folder, `${i}.js`), snippet);
     const tsconfig = {
       extends: join(root, "tsconfig.json"),
-      compilerOptions: { noEmit: true },
-      include: ["*.ts"],
+      compilerOptions: {
+        noEmit: true,
+        allowJs: true,
+        checkJs: true,
+        isolatedDeclarations: false,
+        declaration: false,
+      },
+      include: ["*.js"],
       exclude: [],
     };
     writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(tsconfig));

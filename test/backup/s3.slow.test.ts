@@ -42,7 +42,15 @@ test(
       runKvorum(["restore", `s3://backups/a folder/${name}`, "--data", data], { environment });
     const gone = await restore("n1-gone.kvorum");
     assert.match(gone.stderr, /^kvorum: http:\S+ refuses s3:\/\/backups: NoSuchKey/);
-    const { code, stderr } = await restore(newest!);
+    for (const url of ["a folder", "a folder/", `a folder/${newest}`]) {
+      const { stdout, stderr } = await runKvorum(["check", `s3://backups/${url}`], { environment });
+      assert.ok(stdout.startsWith(`s3://backups/a folder/${newest}: whole; a backup with 1 keys`), stderr);
+    }
+    assert.match(
+      (await runKvorum(["check", "s3://backups"], { environment })).stderr,
+      /there is no backup in/,
+    );
+    const { code, stderr } = await restore("");
     assert.equal(code, 0, stderr);
     await using node = await SpawnedNode.startIn(data);
     await using client = await RawClient.connect(node.port);

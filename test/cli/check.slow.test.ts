@@ -145,8 +145,8 @@ test("a path that is not a data directory is rejected in one line", async () => 
   writeFileSync(file, "");
   mkdirSync(join(folder.path, "empty"));
   const cases: readonly (readonly [string, string])[] = [
-    ["none", "there is no directory DIR"],
-    ["file", "there is no directory DIR"],
+    ["none", "there is no file or directory DIR"],
+    ["file", "snapshot DIR is damaged at byte 0: it is truncated"],
     ["empty", "DIR is not a data directory: no node was ever started with it"],
   ];
   for (const [name, reason] of cases) {

@@ -83,8 +83,8 @@ test("wrong usage exits with 2 and says what is wrong", async () => {
     [["mget", "a", "b"], /unknown command 'mget' \(kvorum call mget … sends it to a server\)/],
     [["-p", "7000", "get", "a"], /unknown option '-p' before the command .* kvorum get KEY -p PORT\)/],
     [["start", "-p", "7000"], /unknown option '-p' \(Did you mean --listen HOST:PORT\?\)/],
-    [["start", "--port", "7000"], /unknown option '--port' \(Did you mean --listen HOST:PORT\?\)/],
-    [["start", "--data-dir", "d"], /unknown option '--data-dir' \(Did you mean --data\?\)/],
+    [["start", "--datadir", "d"], /unknown option '--datadir' \(Did you mean --data\?\)/],
+    [["start", "--nonsense"], /unknown option '--nonsense' \(kvorum start --help shows the usage\)/],
     [["get", "a", "-n", "x"], /--db: expected the number of a database, got "x"/],
     [["get", "a", "-t", "soon"], /--timeout: expected seconds, got "soon"/],
     [["start", "--memory", "--data", "d"], /data \(--data\): memory \(--memory\) keeps nothing on a disk/],
@@ -225,11 +225,7 @@ test("an error reply goes to standard error and exits with 1", redis, async () =
     1,
     /has no database 99: ERR DB index is out of range/,
   );
-  failedWith(
-    await runKvorum(["call", "subscribe", "a", ...at]),
-    1,
-    /SUBSCRIBE is not supported in this shell/,
-  );
+  failedWith(await runKvorum(["call", "sync", ...at]), 1, /SYNC is not supported in this shell/);
   failedWith(
     await runKvorum(["call", "blpop", "a", "0", "-t", "0.2", ...at]),
     1,

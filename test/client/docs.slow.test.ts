@@ -1,51 +1,77 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { promisify } from "node:util";
+import { KvClient } from "../../src/client/api/client.ts";
 import { ownNames } from "../../src/client/options/options.ts";
 import { sameAs } from "../../src/client/options/other-clients.ts";
+import { Running } from "../support/command-line.ts";
+import { freePort } from "../support/redis-server.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { expectedOutput, snippetsOf } from "./snippets.ts";
 
 const root = join(import.meta.dirname, "../../..");
-const entryPoint = join(import.meta.dirname, "../../src/client/index.js");
-const page = readFileSync(join(root, "docs/guides/client.md"), "utf8");
-const examples = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map((match) => match[1]!);
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
+const page = read("docs/guides/client.md");
 
-test("every example of docs/guides/client.md runs, and prints what it says", async () => {
-  assert.equal(examples.length, 8);
-  await using node = await SpawnedNode.start();
-  for (const example of examples) {
-    const address = `127.0.0.1:${node.port}`;
-    const program = withoutTypes(example)
-      .replace('"kvorum"', JSON.stringify(entryPoint))
-      .replace("new KvClient()", `new KvClient("${address}")`)
-      .replace("new KvClient({", `new KvClient({ addresses: ["${address}"],`)
-      .replace(/127\.0\.0\.1:63(79|80)/g, address);
-    const arguments_ = ["--input-type=module", "-e", program];
-    const { stdout } = await promisify(execFile)(process.execPath, arguments_, { timeout: 60_000 });
-    assert.deepEqual(stdout.trim().split("\n").sort(), expected(example).sort());
+const manual = readdirSync(join(root, "docs"), { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".md"))
+  .map((name) => `docs/${name}`)
+  .concat("README.md");
+
+/** Returns the test that a page names for its snippets, if they need more than a node, such as a test runner. */
+function ownTestOf(path: string): string | undefined {
+  return /<!-- The snippets of this page are executed by (\S+) -->/.exec(read(path))?.[1];
+}
+
+test("every snippet of the manual runs unchanged, exits by itself, and prints what it says", async (t) => {
+  const sentinelPort = await freePort();
+  await using node = await SpawnedNode.start("--sentinel-listen", `127.0.0.1:${sentinelPort}`);
+  await using client = new KvClient(`127.0.0.1:${node.port}`);
+  const redirection = new URL(import.meta.resolve("./redirect-ports.js"));
+  redirection.search = `client=${node.port}&sentinel=${sentinelPort}`;
+  let count = 0;
+  for (const path of manual.filter((one) => ownTestOf(one) === undefined))
+    for (const { line, code } of snippetsOf(read(path)))
+      await t.test(`${path}:${line}`, async () => {
+        count++;
+        await client.call("FLUSHALL");
+        // In the package's own directory, "kvorum" resolves through the exports of package.json.
+        const args = ["--import", redirection.href, "--input-type=module", "--eval", code];
+        const ending = await new Running(process.execPath, args, { directory: root, runMsMax: 60_000 }).ended;
+        assert.deepEqual([ending.code, ending.stderr], [0, ""]);
+        const [printed, expected] = [ending.stdout.trim().split("\n"), expectedOutput(code)];
+        if (code.includes(": in any order")) for (const lines of [printed, expected]) lines.sort();
+        if (expected.length > 0) assert.deepEqual(printed, expected);
+      });
+  assert.ok(count > 20, `${count} snippets were found`);
+});
+
+test("a page that has its own test for its snippets is read by that test", () => {
+  for (const path of manual) {
+    const own = ownTestOf(path);
+    if (own !== undefined) assert.ok(own.endsWith(".test.ts") && read(own).includes(path), `${own}: ${path}`);
   }
 });
 
-/**
- * Node.js 20 cannot run TypeScript, so this strips interfaces, type arguments such as `hash<User>(…)`, and
- * `!` after a name.
- */
-function withoutTypes(example: string): string {
-  return example
-    .replace(/^interface [\s\S]*?^}\n/gm, "")
-    .replace(/(\.\w+)<[\w<>, ]+>\(/g, "$1(")
-    .replace(/(\w)! /g, "$1 ");
-}
-
-/** The expected output, from the comments after console.log. */
-function expected(example: string): string[] {
-  return [...example.matchAll(/console\.log\(.*\/\/ (.*)/g)].flatMap((match) =>
-    match[1]!.replace(/: in any order$/, "").split(", "),
-  );
-}
+test("snippets are found in every kind of code block", () => {
+  const blocks = [
+    "```TypeScript title=a.ts\nlet a: number;\n```",
+    "- item\n  ~~~mjs\n  b();\n  ~~~",
+    "```\nawait c();\n```",
+    "```sh\nimport d from 'd'\n```",
+    "```\n> GET e\n```",
+    "    const f = 1;\n    f;",
+    "text",
+    "    > GET g",
+  ];
+  assert.deepEqual(snippetsOf(`${blocks.join("\n\n")}\n`.replaceAll("\n", "\r\n")), [
+    { line: 1, code: "let a: number;\n" },
+    { line: 6, code: "  b();\n" },
+    { line: 10, code: "await c();\n" },
+    { line: 22, code: "    const f = 1;\n    f;\n" },
+  ]);
+});
 
 test("docs/guides/client.md lists every option, and no others", () => {
   assert.deepEqual(wordsIn("Options").sort(), [...ownNames].sort());

@@ -48,6 +48,11 @@ async function begin(policy: string): Promise<void> {
     await until(async () => (await setting(client, "maxmemory-policy")) === policy);
 }
 
+test("all members count the same baseline toward maxmemory", async () => {
+  const baselines = await Promise.all(clients.map((client) => info(client, "used_memory_startup")));
+  assert.equal(new Set(baselines).size, 1, baselines.join());
+});
+
 test("without eviction, each member keeps its own maxmemory", patient, async () => {
   const [leader, follower] = clients;
   await follower.call("CONFIG", "SET", "maxmemory", "1");

@@ -104,7 +104,7 @@ test("a node without the secret cannot join, and both sides report why", async (
   assert.equal(await cluster.call("n1", "SET", "a", "1"), "OK");
   cluster.start("n2", "--join", cluster.peersOf("n1"), "--cluster-secret", "wrong");
   await cluster.logs("n2", /not a member yet: .*it has another cluster secret/);
-  await cluster.logs("n1", /refused n2 from .*another cluster secret/);
+  await cluster.logs("n1", /n2 from .*another cluster secret/);
 });
 
 test("a second node with an id that is in use is refused", async () => {

@@ -2,13 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import {
-  type Ending,
-  type Running,
-  type RunOptions,
-  runKvorum,
-  startKvorum,
-} from "../support/command-line.ts";
+import { type Ending, Running, type RunOptions, runKvorum, startKvorum } from "../support/command-line.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -153,6 +147,34 @@ test("a node that dies is reported in one line, and the others keep running", as
   assert.equal(await local.call(1, "SET", "a", "1"), "OK");
   assert.equal(await local.call(3, "GET", "a"), "1");
   assert.equal((await local.stop()).code, 0);
+});
+
+test("the printed restart command restores all ports and the cluster secret", async () => {
+  await using local = await Local.make(8);
+  const environment = { KVORUM_REQUIREPASS: "s3cret" };
+  const ports = ["base", "etcd", "sentinel", "http"].map((name, i) => [name, local.base + 2 * i] as const);
+  const args = ["--nodes", "2", "--dir", join(local.folder.path, "Ann's $data")];
+  const running = local.startWith(
+    { environment },
+    ...args,
+    ...ports.flatMap(([name, port]) => [`--${name}-port`, `${port}`]),
+  );
+  await running.sees(serving);
+  process.kill(local.pidOf("n1"), "SIGKILL");
+  const printed = /set KVORUM_REQUIREPASS .* start it again with: (.*)\n/;
+  const [, command] = printed.exec(await running.sees(printed, "stderr"))!;
+  assert.doesNotMatch(command!, /s3cret|[0-9a-f]{64}/);
+  const restarted = new Running("sh", ["-c", `exec ${command}`], { environment });
+  try {
+    await restarted.sees(/serves on/);
+    for (const [, port] of ports) (await RawClient.connect(port)).socket.destroy();
+    // A write needs both members.
+    const { stdout } = await runKvorum(["set", "a", "1", "-c", `redis://:s3cret@127.0.0.1:${local.base}`]);
+    assert.equal(stdout, "OK\n");
+  } finally {
+    restarted.process.kill("SIGKILL");
+    await restarted.ended;
+  }
 });
 
 test("nodes do not outlive the process that runs them", async () => {

@@ -83,6 +83,20 @@ test("long commands on one member or on all cause no election, timeout, disconne
   assert.deepEqual(lost, []);
 });
 
+test("a long command that is the first after an idle period causes no election", async () => {
+  await using cluster = await start(...patient);
+  const leader = await cluster.leader("n1");
+  const follower = ids.find((id) => id !== leader)!;
+  const term = await termOf(cluster);
+  // The leader learns of the first command from a client, and of the second from another member.
+  for (const id of [leader, follower]) {
+    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    assert.equal(await cluster.call(id, "SET", `block:3000:${leader}`, "1"), "OK");
+    assert.equal(await cluster.call(leader, "GET", "key"), null);
+    assert.equal(await termOf(cluster), term);
+  }
+});
+
 test("a leader keeps its term while its only follower is busy, also with a new address and new certificates", async () => {
   using folder = new TemporaryFolder();
   const first = await certificatesIn(join(folder.path, "first"));

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { limits } from "../../src/base/limits.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { RawClient } from "../support/server/raw-client.ts";
+import { until } from "../support/until.ts";
 
 const ids = ["n1", "n2", "n3"];
 /** Returns a value of the maximum size that differs for each number. */
@@ -27,7 +28,8 @@ test("a largest value survives the death of the leader, a snapshot and a restart
   const value = largeValue(1);
   const tooLong = await client.call("SET", "k", "x".repeat(limits.valueBytesMax + 1));
   assert.match(String(tooLong), /TOO_LARGE an argument may have 67108864 bytes, this one has 67108865/);
-  assert.equal(await client.call("SET", "k", value), "OK");
+  const written = String(await client.call("SET", "k", value));
+  assert.ok(written === "OK", written);
   const half = client.call("SET", "k", largeValue(2));
   await cluster.logs(leader, /./);
   await cluster.kill(leader);
@@ -37,9 +39,15 @@ test("a largest value survives the death of the leader, a snapshot and a restart
   const isOld = await holds(client, "k", value);
   const held = isOld ? value : largeValue(2);
   assert.ok(isOld || (mayBeNew && (await holds(client, "k", held))), reply);
-  assert.equal(String(await client.call("SAVE")), "OK");
+  // A value of this size also starts a snapshot by itself, which may still be running.
+  let saved = "";
+  await until(async () => {
+    saved = String(await client.call("SAVE"));
+    return !saved.includes("already in progress");
+  }, 100);
+  assert.ok(saved === "OK", saved);
   client.socket.destroy();
-  assert.equal(await cluster.stop(follower), 0);
+  assert.equal(await cluster.stop(follower), 0, "the exit code of the follower");
   for (const id of [leader, follower]) {
     cluster.start(id);
     await cluster.serving(id);

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster } from "../support/cluster.ts";
 import { type Ending, runKvorum } from "../support/command-line.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -186,11 +189,74 @@ test("a member that was removed while it was down reports that and exits when re
   await cluster.call("n1", "SET", "a", "1");
   await cluster.stop("n3");
   await done(kvorum(cluster, "n1", "member", "remove", "n3"));
-  cluster.start("n3");
+  const unit = readFileSync("deploy/kvorum.service", "utf8");
+  const [, configured] = /^Environment=KVORUM_REMOVED_EXIT_CODE=(.*)$/m.exec(unit)!;
+  cluster.start("n3", "--cluster", cluster.list, "--removed-exit-code", configured!);
   const { code, stderr } = await cluster.ended("n3");
-  assert.equal(code, 1);
+  const [, final = ""] = /^RestartPreventExitStatus=(.*)$/m.exec(unit)!;
+  assert.ok(final.split(" ").includes(String(code)), `systemd would restart it after exit code ${code}`);
   assert.match(stderr, /^kvorum: n3 was removed from its cluster/m);
   assert.equal(await cluster.call("n1", "SET", "a", "2"), "OK");
+});
+
+test("with --rejoin-marker, a removed member stays removed until the marker is deleted", async () => {
+  await using cluster = await Cluster.start("n1");
+  await cluster.call("n1", "SET", "a", "1");
+  const marker = `${cluster.directoryOf("n2")}-marker`;
+  const start = (): unknown =>
+    cluster.start("n2", "--join", cluster.clientsOf("n1"), "--rejoin-marker", marker);
+  const joined = async (): Promise<void> => {
+    await until(cluster, "n1", ({ members }) =>
+      members.some(({ id, kind }) => id === "n2" && kind === "voter"),
+    );
+    while (!existsSync(marker)) await sleep(20);
+    assert.equal(await cluster.call("n2", "GET", "a"), "1");
+  };
+  const remove = (): Promise<string> => done(kvorum(cluster, "n1", "member", "remove", "n2"));
+  start();
+  await joined();
+  await remove();
+  assert.equal((await cluster.ended("n2")).code, 1);
+  start();
+  assert.equal((await cluster.ended("n2")).code, 1);
+
+  rmSync(marker);
+  start();
+  await cluster.logs("n2", /erasing it to join the cluster again/);
+  await joined();
+
+  // A crash during the erasure has left a directory from which no node could start.
+  await remove();
+  await cluster.ended("n2");
+  rmSync(marker);
+  writeFileSync(join(cluster.directoryOf("n2"), "erasing"), "");
+  rmSync(join(cluster.directoryOf("n2"), "hard-state"));
+  start();
+  await joined();
+});
+
+test("--rejoin-marker erases nothing unless another member confirms the removal", async () => {
+  await using cluster = await Cluster.start("n1", "n2");
+  await cluster.call("n1", "SET", "a", "1");
+  const [other, removed] = ["n1", "n2"];
+  await done(kvorum(cluster, other, "member", "remove", removed));
+  await cluster.ended(removed);
+  cluster.copyDisk(removed, "n9");
+  const identityOf = (id: string): string =>
+    JSON.parse(readFileSync(join(cluster.directoryOf(id), "identity.json"), "utf8")).incarnation;
+
+  // The ID joins again with a new directory, and then the old one is put back.
+  cluster.loseDisk(removed);
+  cluster.start(removed, "--join", cluster.clientsOf(other));
+  await until(cluster, other, ({ members }) => members.filter(({ kind }) => kind === "voter").length === 2);
+  await cluster.kill(removed);
+  cluster.loseDisk(removed);
+  cluster.copyDisk("n9", removed);
+  cluster.start(removed, "--cluster", cluster.list, "--rejoin-marker", `${cluster.directoryOf("n9")}-marker`);
+  const { code, stderr } = await cluster.ended(removed);
+  assert.equal(code, 1);
+  assert.doesNotMatch(stderr, /erasing/);
+  assert.equal(identityOf(removed), identityOf("n9"));
 });
 
 test("a learner that cannot be reached is not promoted, and the line says how far it lags", async () => {

@@ -382,7 +382,7 @@ export const differencesElsewhere: readonly DifferenceElsewhere[] = [
     test: "MGET returns up to the maximum value size in total, and rejects more before it writes any reply",
   },
   {
-    title: "A database of more than 31 GiB, or of more than 31,000 values over 256 KiB",
+    title: "A database of more than 31 GiB, or of more than 31,000 values over 336 KiB",
     file: "src/engine/storage/memory/demand.test.ts",
     test: "when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory",
   },

@@ -74,7 +74,10 @@ class Side {
 
   /** Resolves when every client without a reply is blocked on a key. */
   async #rest(): Promise<void> {
+    const countWaiting = (): number => this.#clients.filter((_, i) => this.#isWaiting(i)).length;
     for (;;) {
+      // A write that is acknowledged during this round may unblock a client that was already counted.
+      const waiting = countWaiting();
       let blocked = 0;
       for (const observer of this.#observers) {
         // A server replies to this only after it has applied everything that the other servers have
@@ -83,7 +86,7 @@ class Side {
         const info = String(await observer.call("INFO", "clients"));
         blocked += Number(/blocked_clients:(\d+)/.exec(info)![1]);
       }
-      if (this.#clients.filter((_, i) => this.#isWaiting(i)).length === blocked) return;
+      if (waiting === blocked && countWaiting() === blocked) return;
     }
   }
 

@@ -5,6 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { SimDisk } from "../../sim/disk/disk.ts";
+import { systemClock } from "../../src/platform/clock.ts";
+import { MemoryDisk } from "../../src/platform/disk/disk-memory.ts";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
 import { diskSuite } from "../support/disk/suite.ts";
 
@@ -14,6 +16,12 @@ after(() => rmSync(folder, { recursive: true }));
 function emptyDirectory(): string {
   return mkdtempSync(join(folder, "root-"));
 }
+
+diskSuite("the disk in memory", async () => {
+  const disk = new MemoryDisk(systemClock);
+  await disk.makeDirectory("/data");
+  return { disk, root: "/data" };
+});
 
 diskSuite("system", async () => ({ disk: systemDisk, root: emptyDirectory() }));
 

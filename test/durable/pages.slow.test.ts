@@ -28,7 +28,7 @@ const clients = 6;
 /** A random write. Most of them change the size of a value. */
 function write(chance: Chance): (string | Buffer)[] {
   const key = `k${chance.below(80)}`;
-  const value = Buffer.alloc(chance.pick([5, 3_000, 60_000, 200_000, 263_000, 263_000]), "v");
+  const value = Buffer.alloc(chance.pick([5, 3_000, 60_000, 263_000, 350_000, 350_000]), "v");
   return chance.pick([
     ["SET", key, value],
     ["APPEND", key, value],

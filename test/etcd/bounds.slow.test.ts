@@ -1,4 +1,4 @@
-import { equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import { limits } from "../../src/base/limits.ts";
@@ -7,8 +7,11 @@ import { Span } from "../../src/engine/storage/trees/item.ts";
 import { decode, encode } from "../../src/etcd/messages/codec.ts";
 import type { Draft, Message } from "../../src/etcd/messages/schema.ts";
 import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { MemoryReplica } from "../../src/replica/memory.ts";
 import { type EngineClient, newestClient } from "../support/engine/harness.ts";
 import { slowness } from "../support/engine/work.ts";
+import { Front } from "../support/etcd/front.ts";
+import { GrpcClient } from "../support/etcd/grpc.ts";
 import { longestTurnMs } from "../support/longest-turn.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { RawClient } from "../support/server/raw-client.ts";
@@ -20,6 +23,8 @@ const pauseMsMax = 10;
 const keys = 1_000_000;
 const leases = 100_000;
 const pageKeys = 1_000;
+/** The value of DELETE in etcd's enum EventType. */
+const deleteEvent = 1;
 
 const all = { key: Buffer.from("app/"), range_end: Buffer.from("app0") };
 const keyOf = (index: number): string => `app/${String(index).padStart(7, "0")}`;
@@ -70,7 +75,43 @@ function listAll(client: EngineClient, revision: number): number {
   return longestMs;
 }
 
-test("a million keys under one prefix are listed in pages, none of which stalls the node", () => {
+/** Serves the client's store, and deletes all its keys by prefix while one client watches and another pings. */
+async function deleteAll({ engine }: EngineClient): Promise<void> {
+  const count = engine.etcdKeyspace.records;
+  await using front = await Front.start({}, "", (_, clock) => new MemoryReplica(engine, clock));
+  await using client = await GrpcClient.connect(front.port, "127.0.0.1", 1 << 20);
+  using redis = await RawClient.connect(front.redis.port);
+  const watch = client.open("Watch/Watch", "WatchRequest", "WatchResponse");
+  watch.send({ create_request: { ...all, fragment: true } });
+  await watch.next();
+  const revision = BigInt(engine.revision + 1);
+  let isDone = false;
+  const deleting = client
+    .call("KV/DeleteRange", ["DeleteRangeRequest", all], "DeleteRangeResponse")
+    .finally(() => {
+      isDone = true;
+    });
+  let repliesMeanwhile = 0;
+  while (!isDone) {
+    equal(await redis.call("PING"), "PONG");
+    if (engine.partlyWritten !== 0) repliesMeanwhile++;
+  }
+  const { deleted, header } = await deleting;
+  deepEqual([deleted, header!.revision], [BigInt(count), revision]);
+  ok(repliesMeanwhile > 10, `${repliesMeanwhile} replies`);
+  equal(await redis.call("DBSIZE"), 0);
+
+  let received = 0;
+  for (let hasMore = true; hasMore; ) {
+    const { events, fragment } = (await watch.next()).value!;
+    ok(events.every(({ type, kv }) => type === deleteEvent && kv!.mod_revision === revision));
+    received += events.length;
+    hasMore = fragment;
+  }
+  equal(received, count);
+}
+
+test("a million keys under one prefix are listed in pages and deleted, which never stalls the node", async () => {
   const client = newestClient();
   for (let from = 0; from < keys; from += pageKeys) {
     const pairs = Array.from({ length: pageKeys }, (_, i) => [keyOf(from + i), "value"]).flat();
@@ -92,6 +133,8 @@ test("a million keys under one prefix are listed in pages, none of which stalls 
   equal(range(client, { ...next, limit: 1n, revision: BigInt(revision) }).count, BigInt(keys - pageKeys));
   const thenMs = listAll(client, revision);
   ok(thenMs < pauseMsMax, `${thenMs} ms`);
+
+  await deleteAll(client);
 });
 
 test("leases that expire in the same second do so in batches, none of which stalls the node", () => {

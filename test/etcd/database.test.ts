@@ -34,6 +34,23 @@ function problemsOf({ redis }: Front): string[] {
   return new LocalAlarms(redis.server).current().map(({ summary }) => summary);
 }
 
+test("the default maxmemory of a container also limits the reserved database", async () => {
+  await using front = await Front.start({
+    etcdDatabase: 15,
+    containerBytes: 2 ** 28,
+    allowsDefaultMaxmemory: true,
+  });
+  front.redis.server.stats.emptyProcessBytes = 2 ** 30;
+  await using etcd = await GrpcClient.connect(front.port);
+  const value = Buffer.alloc(1_000_000);
+  let count = 0;
+  await assert.rejects(async () => {
+    for (; count < 100; count++) await put(etcd, `key${count}`, { value });
+  }, noSpace);
+  assert.ok(count > 20, `${count} keys fit`);
+  assert.ok(problemsOf(front).includes("the etcd database is full"));
+});
+
 test("CONFIG SET changes the database while etcd clients have no keys", async () => {
   await using front = await Front.start({ etcdDatabase: 15 });
   await using etcd = await GrpcClient.connect(front.port);

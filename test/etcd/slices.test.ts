@@ -311,3 +311,28 @@ test("keys that did not exist at the revision of a range count toward the work o
   );
   assert.ok(slices > 15, `${slices} slices`);
 });
+
+/** Returns a store and a transaction that counts its keys as of the revision before `rounds` rounds of changes. */
+function changedSince(rounds: number): [EngineClient, Draft<"TxnRequest">] {
+  const c = filled();
+  const request_range = { ...prefix, revision: BigInt(c.engine.revision), count_only: true };
+  for (let i = 0; i < rounds * count; i++) {
+    if (i % 3 === 0) c.run("DEL", keyOf(i % count));
+    else c.run("SET", keyOf(i % (count + 50)), "new");
+  }
+  return [c, { success: [{ request_range }] }];
+}
+
+for (const [source, rounds] of [
+  ["the later changes", 5],
+  ["the keys", 20],
+] as const) {
+  test(`a transaction counts a range at a past revision in slices, from ${source}`, () => {
+    const [c, request] = changedSince(rounds);
+    const expected = etcdTxn(c, request);
+    assert.deepEqual([expected.responses[0]!.response_range!.count, c.turns], [BigInt(count), 1]);
+    using _ = lowerLimits({ etcdElementsPerSlice: 10 });
+    assert.deepEqual(etcdTxn(c, request), expected);
+    assert.ok(c.turns > 10, `${c.turns} turns`);
+  });
+}

@@ -82,6 +82,34 @@ test("deleting the root role does not affect the default user or users with limi
   deepEqual(rulesOfOthers(), before);
 });
 
+test("a token is valid on the members that share a cluster secret with its issuer", async () => {
+  const start = (secret: string, previousClusterSecret = ""): Promise<Front> =>
+    Front.start({ requirepass: "secret", previousClusterSecret }, secret);
+  await using before = await start("old");
+  await using during = await start("new", "old");
+  await using after = await start("new");
+  const accepts = async (issuer: Front, member: Front): Promise<boolean> => {
+    await using one = await GrpcClient.connect(issuer.port);
+    await using other = await GrpcClient.connect(member.port);
+    const request = ["AuthenticateRequest", { name: "default", password: "secret" }] as const;
+    const { token } = await one.call("Auth/Authenticate", request, "AuthenticateResponse");
+    return await other
+      .call("KV/Range", ["RangeRequest", { key: bytes("a") }], "RangeResponse", { token })
+      .then(
+        () => true,
+        () => false,
+      );
+  };
+  const members = [before, during, after];
+  const results: boolean[][] = [];
+  for (const issuer of members) results.push(await Promise.all(members.map((one) => accepts(issuer, one))));
+  deepEqual(results, [
+    [true, true, false],
+    [true, true, true],
+    [false, true, true],
+  ]);
+});
+
 test("a copy of the store is not enough to forge a token", async () => {
   const rules = "on >secret ~* &* +@all";
   const start = async (secret: string): Promise<Front> => {

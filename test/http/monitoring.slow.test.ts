@@ -100,6 +100,8 @@ test("a node with a data directory reports its disk latency", async () => {
 test("with a password, unauthenticated clients learn only whether the node is healthy", async () => {
   await using monitored = await Monitored.start("--requirepass", "secret");
   assert.deepEqual(await monitored.page("/healthz"), [200, "ok\n"]);
+  assert.deepEqual(await monitored.page("/livez"), [200, "ok\n"]);
+  assert.deepEqual(await monitored.page("/health"), [200, '{"health":"true","reason":""}']);
   assert.deepEqual(await monitored.page("/readyz"), [200, "ok\n"]);
   for (const login of [undefined, "default:wrong", ":", "nobody:secret"]) {
     const [status, text] = await monitored.page("/metrics", login);

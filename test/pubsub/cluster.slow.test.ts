@@ -174,6 +174,8 @@ test("a follower invalidates a key that is evicted for a write before the next r
   await using cluster = await Cluster.start(...ids);
   const leader = await cluster.leader("n1");
   const follower = ids.find((id) => id !== leader)!;
+  // Until a new cluster has reached this version, a setting takes effect with the next tick, not with the reply.
+  await cluster.logs(follower, /engine version/);
   const used = /^used_memory:(\d+)/m.exec(String(await cluster.call(follower, "info", "memory")))![1];
   const limit = String(Number(used) + 2 ** 24);
   await cluster.call(follower, "config", "set", "maxmemory", limit, "maxmemory-policy", "volatile-random");

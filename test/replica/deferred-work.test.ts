@@ -1,7 +1,10 @@
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { engineVersionMax } from "../../src/engine/version.ts";
 import type { PeerMessage } from "../../src/peers/message.ts";
+import { activity } from "../../src/platform/activity.ts";
+import { tickMs } from "../../src/replica/tick.ts";
 import { ClusterRun, patientRaft } from "../support/replica/cluster-run.ts";
 import { until } from "../support/until.ts";
 
@@ -58,4 +61,40 @@ test("a write wakes a sleeping member only if it leaves a deadline", async (t) =
   let plain = 1;
   for (let attempts = 0; plain > 0 && attempts < 10; attempts++) plain = await wakeupsBy("EX", "3600");
   deepEqual([plain, await wakeupsBy("PX", "50")], [0, 1]);
+});
+
+test("a follower that sleeps between its ticks starts an election as early as one that does not", async (t) => {
+  const { cluster, follower } = await start(t);
+  const { consensus } = follower.durable.member;
+  const { electionTicksMin, electionTicksMax } = patientRaft;
+  const sleepMs = 200;
+  let hasAsked = false;
+  cluster.loses = (message) => {
+    hasAsked ||= message.type === "consensus" && message.message.type === "preVote";
+    return true;
+  };
+  // The loop is synchronous, so that no message and no other tick comes in between.
+  const startMs = consensus.pauses.awakeMs();
+  let sleptMs = 0;
+  t.mock.method(consensus.pauses, "awakeMs", () => startMs + sleptMs);
+  while (!hasAsked && sleptMs < 60_000) {
+    consensus.sleep(sleepMs);
+    sleptMs += sleepMs;
+    consensus.tick();
+  }
+  ok(
+    sleptMs > (electionTicksMin * tickMs) / 2 && sleptMs <= electionTicksMax * tickMs + sleepMs,
+    `${sleptMs}`,
+  );
+});
+
+test("members without clients announce no command, so that their liveness threads can sleep", async (t) => {
+  await start(t);
+  await until(async () => {
+    const listener = t.mock.fn();
+    activity.beforeNextCommand(listener);
+    await setTimeout(1_000);
+    activity.removeListener(listener);
+    return listener.mock.callCount() === 0;
+  });
 });

@@ -63,8 +63,12 @@ test("ranges and leases of others are refused alone, in transactions and in scri
   const lease = String(await admin.call("LEASE", "GRANT", "600000"));
   for (const key of ["app/a", "app/b"]) await joe.call("LEASE", "SET", lease, key, "1");
   assert.deepEqual(await joe.call("LEASE", "KEYS", lease), ["app/a", "app/b"]);
+  assert.equal(await joe.call("LEASE", "ID", "app/a"), Number(lease));
   await admin.call("LEASE", "SET", lease, "app0", "1");
   for (const words of [
+    ["LEASE", "ID", "app0"],
+    ["LEASE", "LIST"],
+    ["LOCK", "LIST"],
     ["RANGE", "PREFIX", ""],
     ["SORT", "app/list", "GET", "*"],
     ["LEASE", "SET", lease, "app/c", "1"],

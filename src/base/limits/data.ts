@@ -134,7 +134,8 @@ export const dataLimits = {
   etcdPartOfResponseBytes: 1_048_576, // 1 MiB
   /**
    * Work budget for one time slice of an etcd request, expressed as a number of short collection elements. It
-   * covers 5,000 keys or 4 MB, so that a page of a Kubernetes list needs only one slice.
+   * covers 5,000 keys or 4 MB, so that a page of a Kubernetes list needs only one slice. The work that a
+   * transaction is charged depends on it, so a different value needs a new engine version.
    */
   etcdElementsPerSlice: 10_000,
   /**

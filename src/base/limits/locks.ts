@@ -16,4 +16,16 @@ export const lockLimits = {
    * 1,000 held locks cost 1,000 reads per second.
    */
   lockCheckMsMax: 1_000,
+  /**
+   * The page sizes of LEASE LIST (leases, and keys shown for each) and LOCK LIST (leased keys examined). A page
+   * takes a few milliseconds. Scripts can call both commands, so a change needs a new engine version.
+   */
+  listedLeasesMax: 100,
+  listedLeaseKeysMax: 3,
+  listedLockKeysMax: 2_000,
+  /**
+   * The number of recently used leases for which a node is certain to remember the client. It keeps up to twice
+   * as many, in about 3 MB.
+   */
+  leaseHoldersKept: 10_000,
 } as const;

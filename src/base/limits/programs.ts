@@ -124,8 +124,12 @@ export const programLimits = {
    * fewer.
    */
   logKindsMax: 200,
-  /** Maximum size of a configuration file. All settings together need far less. */
+  /** Maximum size of a configuration file. Redis' stock file has 110 KB. */
   configBytesMax: 1_048_576, // 1 MiB
+  /** Maximum size of an ACL file, which allows 1.6 KB of rules for each of `usersMax` users. */
+  aclFileBytesMax: 16_777_216, // 16 MiB
+  /** Maximum number of files that a redis.conf includes. It ends a cycle of includes through symbolic links. */
+  configIncludesMax: 1_000,
   /** Maximum value of slowlog-max-len. That many maximum-size entries use about 400 MiB. */
   slowlogEntriesMax: 100_000,
   /** Maximum value of maxclients. One process cannot have many more open files. */

@@ -34,6 +34,32 @@ export const storageLimits = {
    */
   dumpGroupRowsMax: 2_000_000,
 
+  /**
+   * The default `maxmemory`, as a fraction of the container's memory limit. The rest is for buffers, and for
+   * the old data that a running snapshot retains, which can be all of it.
+   */
+  containerDataShare: 0.5,
+  /**
+   * The most that the process itself counts toward `maxmemory`: about the resident size of an empty node. At
+   * startup, garbage adds a varying amount to that, which would give each member a different capacity.
+   */
+  programBytesMax: 83_886_080, // 80 MiB
+  /** A node rounds its startup size up to a multiple of this, so that members below `programBytesMax` agree too. */
+  programStepBytes: 8_388_608, // 8 MiB
+  /** The lowest default `maxmemory`, which leaves the smallest containers some memory for data. */
+  defaultMaxmemoryBytesMin: 92_274_688, // 88 MiB
+  /**
+   * The fraction of a container's memory limit for each of these: cached log entries, a block of received ones, writes in flight, records
+   * that wait to be written to a snapshot, and garbage near the limit.
+   */
+  containerBufferShare: 0.015625, // 1/64
+  /** The lowest value of `container-memory`. No node starts with less, so a lower value is a mistake. */
+  containerBytesMin: 67_108_864, // 64 MiB
+  /** The smallest container that a member stays within under heavy load. A smaller one causes a warning. */
+  containerBytesSafe: 268_435_456, // 256 MiB
+  /** Garbage is collected early while the process uses more than this fraction of its container's memory limit. */
+  containerCollectShare: 0.8,
+
   /** Target size of one snapshot chunk. A larger record gets a chunk of its own. */
   chunkBytes: 131_072, // 128 KiB
   /**

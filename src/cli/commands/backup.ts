@@ -1,9 +1,8 @@
 import type { Command } from "commander";
 import { refuseExisting, writeNewFile } from "../../log/new-file.ts";
-import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
-import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
 import type { DiskFile } from "../../platform/disk/disk.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { contentsOf, verifyWithProgress } from "../backups/verify.ts";
 import { download } from "../download.ts";
 import { write } from "../print/output.ts";
 import { progressBar, progressNote } from "../print/progress.ts";
@@ -43,31 +42,14 @@ async function backup(file: string, options: Readonly<Record<string, unknown>>):
       file,
       isForced,
       fill,
-      check: (path) => check(path, interruption),
+      check: (path) => verifyWithProgress(systemDisk, path, () => interruption.check()),
     });
     await write(
       process.stdout,
-      options.json === true ? `${JSON.stringify({ file, ...meta })}\n` : textOf(file, meta),
+      options.json === true ? `${JSON.stringify({ file, ...meta })}\n` : `${file}: ${contentsOf(meta)}\n`,
     );
   } finally {
     interruption.stop();
     await line.close();
   }
-}
-
-async function check(path: string, interruption: Interruption): Promise<SnapshotMeta> {
-  const bar = await progressBar("checking");
-  try {
-    return await verifySnapshot(systemDisk, path, (part) => {
-      interruption.check();
-      bar.update(part, 1);
-    });
-  } finally {
-    bar.stop();
-  }
-}
-
-function textOf(file: string, { keys, index, revision }: SnapshotMeta): string {
-  const count = keys.reduce((sum, number) => sum + number, 0);
-  return `${file}: ${count} keys, up to entry ${index}, revision ${revision}\n`;
 }

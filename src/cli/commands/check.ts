@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { KvorumError } from "../../base/errors.ts";
 import {
   checkDirectory,
   type DirectoryReport,
@@ -6,20 +7,27 @@ import {
   type FileState,
   isStateMismatchMark,
 } from "../../log/check/check.ts";
+import { isNewer } from "../../log/fault.ts";
+import { isCode } from "../../log/file-helpers.ts";
 import { zeroTornTail } from "../../log/wal/recover.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { isS3 } from "../../platform/s3/location.ts";
+import { refuseOtherFormat } from "../backups/format.ts";
+import { type BackupLocation, locateBackups } from "../backups/locate.ts";
+import { chooseBackup, containsBackup } from "../backups/newest.ts";
+import { contentsOf, verifyWithProgress } from "../backups/verify.ts";
 import { withDirectory } from "../data-directory.ts";
-import { ReportedError } from "../failure.ts";
+import { ReportedError, UsageError } from "../failure.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { progressBar } from "../print/progress.ts";
 
 export function addCheckCommand(program: Command): void {
   program
-    .command("check <directory>")
-    .description("Check a data directory for torn writes and corruption, without changing it")
+    .command("check <path>")
+    .description("Check a data directory or a backup for corruption, without changing it")
     .option("--repair", "only truncate a torn write at the end of the log, as startup does")
     .option("--json", "print as JSON")
-    .addHelpText("after", "\nExample:\n  kvorum check ./kvorum-data/n1")
+    .addHelpText("after", "\nExamples:\n  kvorum check ./kvorum-data/n1\n  kvorum check monday.kvorum")
     .action(check);
 }
 
@@ -28,11 +36,48 @@ interface CheckCommandOptions {
   readonly json?: true;
 }
 
+async function check(path: string, options: CheckCommandOptions): Promise<void> {
+  const location = await locateBackups(path).catch((error: unknown) => {
+    throw isCode(error, "ENOENT") ? new KvorumError("ERR", `there is no file or directory ${path}`) : error;
+  });
+  return (await isBackupLocation(location))
+    ? checkBackup(location, options)
+    : checkDataDirectory(path, options);
+}
+
+/** Whether a location is a file, is in a bucket, or is a directory with backups and no files of a node. */
+async function isBackupLocation({ path, source, files }: BackupLocation): Promise<boolean> {
+  if (files === undefined || isS3(path)) return true;
+  const isDataDirectory = files.some((file) => /(?:^|[\\/])(?:identity\.json|hard-state|wal)$/.test(file));
+  return !isDataDirectory && containsBackup(source, files);
+}
+
+/** Verifies a backup, or the newest one of a directory, as `kvorum restore` does before it writes anything. */
+async function checkBackup(location: BackupLocation, { repair, json }: CheckCommandOptions): Promise<void> {
+  if (repair) throw new UsageError("--repair applies only to a data directory: a backup cannot be repaired");
+  const file = await chooseBackup(location);
+  await refuseOtherFormat(location.source, file);
+  const meta = await verifyWithProgress(location.source, file).catch(async (error: unknown) => {
+    if (!json || !(error instanceof KvorumError)) throw error;
+    const state = isNewer(error.message)
+      ? "newer"
+      : error.message.includes(" is damaged")
+        ? "corrupt"
+        : undefined;
+    if (state !== undefined)
+      await write(process.stdout, `${JSON.stringify({ file, state, text: error.message })}\n`);
+    throw error;
+  });
+  const taken = new Date(meta.createdWallMs).toISOString();
+  const text = `${file}: whole; a backup with ${contentsOf(meta)}, taken ${taken}`;
+  await write(process.stdout, `${json ? JSON.stringify({ file, state: "whole", ...meta }) : text}\n`);
+}
+
 /**
  * Checks a data directory. Rejects one that a running node uses, because files that are being written cannot
  * be checked reliably.
  */
-async function check(directory: string, options: CheckCommandOptions): Promise<void> {
+async function checkDataDirectory(directory: string, options: CheckCommandOptions): Promise<void> {
   const isRepair = options.repair === true;
   const report = await withDirectory(directory, isRepair, async () => {
     const before = await scan(directory);

@@ -3,11 +3,14 @@ import { type Command, Option } from "commander";
 import type { Colors } from "picocolors/types.js";
 import { type Address, formatAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
 import { systemNet } from "../../platform/net/net-system.ts";
+import { systemProcess } from "../../platform/process.ts";
 import { systemRandom } from "../../platform/random.ts";
+import { readVariable } from "../../settings/variables.ts";
 import { ChildNode } from "../cluster/child-node.ts";
 import { clusterBanner, type ServicePorts } from "../cluster/cluster-banner.ts";
 import {
@@ -23,6 +26,7 @@ import { lossText } from "../logger.ts";
 import { wholeNumberOf } from "../option-values.ts";
 import { ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
+import { shellQuote } from "../print/shell-quote.ts";
 import type { Target } from "../target.ts";
 
 export function addClusterCommand(program: Command): void {
@@ -181,9 +185,11 @@ class RunningCluster {
   readonly #ports: ServicePorts;
   /** Additional flags for every node. */
   readonly #flags: readonly string[];
-  readonly #directory: string;
+  readonly #secretFile: string;
+  /** The cluster secret, if it comes from `#secretFile`. */
+  readonly #storedSecret: string | undefined;
   readonly #children: readonly ChildNode[];
-  readonly #password: string | undefined = process.env.KVORUM_REQUIREPASS || undefined;
+  readonly #password: string | undefined = readVariable(process.env, "KVORUM_REQUIREPASS")?.value;
   readonly #err: Colors = colorsFor(process.stderr);
   readonly #output: LossyOutput = new LossyOutput(process.stderr, (lines, code) =>
     this.#print(lossText(lines, code)),
@@ -193,9 +199,10 @@ class RunningCluster {
 
   constructor(directory: string, plan: ClusterPlan, ports: ServicePorts, flags: readonly string[]) {
     this.#flags = flags;
-    this.#directory = directory;
+    this.#secretFile = join(directory, "cluster-secret");
     this.#ports = ports;
     this.#plan = plan;
+    this.#storedSecret = readVariable(process.env, "KVORUM_CLUSTER_SECRET") ? undefined : this.#secret();
     const environment = this.#environment();
     let ready = 0;
     this.#children = plan.nodes.map((node, i) => {
@@ -220,24 +227,31 @@ class RunningCluster {
   }
 
   #start(node: PlannedNode, at: number, env: NodeJS.ProcessEnv, onReady: () => void): ChildNode {
-    const { id, client, peer, data } = node;
+    const { id } = node;
     const paint = [this.#err.cyan, this.#err.yellow, this.#err.magenta, this.#err.green, this.#err.blue];
     const prefix = paint[at % paint.length]!(id.padEnd(2));
     return new ChildNode({
       id,
-      args: [
-        ...["start", "--supervised", "--id", id, "--data", data],
-        ...["--listen", formatAddress(client), "--peer-listen", formatAddress(peer)],
-        ...["--cluster", listOf(this.#plan), ...this.#flags],
-        ...(["etcd", "sentinel", "http"] as const).flatMap((service) => {
-          const port = this.#ports[service][at];
-          return port === undefined ? [] : [services[service].setting, `127.0.0.1:${port}`];
-        }),
-      ],
+      args: [...this.#argumentsOf(node), "--supervised"],
       environment: env,
       onOutput: (line) => this.#output.write(`${prefix} ${line}\n`),
       onReady,
     });
+  }
+
+  /** Returns the arguments with which `kvorum` runs a node. */
+  #argumentsOf(node: PlannedNode): string[] {
+    const { id, client, peer, data } = node;
+    const at = this.#plan.nodes.indexOf(node);
+    return [
+      ...["start", "--id", id, "--data", data],
+      ...["--listen", formatAddress(client), "--peer-listen", formatAddress(peer)],
+      ...(["etcd", "sentinel", "http"] as const).flatMap((service) => {
+        const port = this.#ports[service][at];
+        return port === undefined ? [] : [services[service].setting, `127.0.0.1:${port}`];
+      }),
+      ...["--cluster", listOf(this.#plan), ...this.#flags],
+    ];
   }
 
   /**
@@ -258,9 +272,16 @@ class RunningCluster {
       "KVORUM_PEER_ANNOUNCE",
     ];
     const environment = Object.fromEntries(
-      Object.entries(process.env).filter(([name]) => !own.includes(name)),
+      Object.entries(process.env).filter(([name]) => !own.includes(name) && !name.startsWith("ETCD_")),
     );
-    const secret = environment.KVORUM_CLUSTER_SECRET || this.#secret();
+    // The nodes share this process' container.
+    const { memoryBytes, systemBytes } = systemProcess;
+    const bytesPerNode = Math.max(
+      Math.floor(memoryBytes / this.#plan.nodes.length),
+      limits.containerBytesMin,
+    );
+    if (memoryBytes < systemBytes) environment.KVORUM_CONTAINER_MEMORY ||= String(bytesPerNode);
+    const secret = this.#storedSecret;
     return secret === undefined ? environment : { ...environment, KVORUM_CLUSTER_SECRET: secret };
   }
 
@@ -269,7 +290,7 @@ class RunningCluster {
    * client password.
    */
   #secret(): string | undefined {
-    const path = join(this.#directory, "cluster-secret");
+    const path = this.#secretFile;
     try {
       return systemFiles.readText(path, 1024).trim();
     } catch (error) {
@@ -306,27 +327,31 @@ class RunningCluster {
     new LossyOutput(process.stdout).write(clusterBanner(greeting, colorsFor(process.stdout)));
   }
 
-  #ended({ id, client, data }: PlannedNode, problem: string | undefined): void {
+  #ended(node: PlannedNode, problem: string | undefined): void {
+    const { id } = node;
     if (this.#isStopping) {
       if (problem === undefined) return;
       this.#hasFailed = true;
       this.#print(`${id} did not stop cleanly (${problem})`);
       return;
     }
-    const flags = this.#flags.filter((flag) => flag !== "--reset-default-user");
-    const command = [
-      ownCommand(),
-      "start --id",
-      id,
-      "--listen",
-      formatAddress(client),
-      "--data",
-      data,
-      ...flags,
-    ].join(" ");
-    this.#print(
-      `${id} exited (${problem ?? "exit code 0"}): the others keep running; start it again with: ${command}`,
+    const names = Object.keys(this.#environment()).filter(
+      (name) => name.startsWith("KVORUM_") && process.env[name],
     );
+    const variables = names.length === 0 ? "" : `set ${names.join(", ")} as for this cluster, and `;
+    this.#print(
+      `${id} exited (${problem ?? "exit code 0"}): the others keep running; ${variables}start it again with: ${this.#restartCommand(node)}`,
+    );
+  }
+
+  /** Returns a shell command that starts a node with all of its ports. It names no secret, only the secret's file. */
+  #restartCommand(node: PlannedNode): string {
+    const args = this.#argumentsOf(node).filter((flag) => flag !== "--reset-default-user");
+    const share = this.#environment().KVORUM_CONTAINER_MEMORY;
+    if (share && !process.env.KVORUM_CONTAINER_MEMORY) args.splice(1, 0, "--container-memory", share);
+    const command = [ownCommand(), ...args.map(shellQuote)].join(" ");
+    if (this.#storedSecret === undefined) return command;
+    return `env KVORUM_CLUSTER_SECRET="$(cat ${shellQuote(this.#secretFile)})" ${command}`;
   }
 
   /**

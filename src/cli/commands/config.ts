@@ -17,7 +17,10 @@ export function addConfigCommand(program: Command, addOptions: (command: Command
     .action((options: { json?: true }, command: Command) => print(command, options.json === true));
   addOptions(config.command("check"))
     .description("Validate a configuration and list all problems, without starting a node")
-    .addHelpText("after", "\nExample:\n  kvorum config check --memory --config kvorum.yaml")
+    .addHelpText(
+      "after",
+      "\nExamples:\n  kvorum config check --memory --config kvorum.yaml\n  kvorum config check --config /etc/redis/redis.conf",
+    )
     .action((_options: unknown, command: Command) => check(command));
 }
 
@@ -37,9 +40,9 @@ async function read(command: Command): Promise<ConfigReading> {
 }
 
 async function print(command: Command, asJson: boolean): Promise<void> {
-  const { settings, refusals, warnings } = await read(command);
+  const { settings, refusals, warnings, notes } = await read(command);
   const { stdout, stderr } = process;
-  await warn(warnings);
+  await report(notes, warnings);
   if (asJson) {
     const values = settings.map(({ name, value, source }) => [name, { value, source }]);
     await write(stdout, `${JSON.stringify(Object.fromEntries(values), undefined, 2)}\n`);
@@ -49,7 +52,8 @@ async function print(command: Command, asJson: boolean): Promise<void> {
   for (const refusal of refusals) await write(stderr, `kvorum start would refuse this: ${refusal}\n`);
 }
 
-async function warn(warnings: readonly string[]): Promise<void> {
+async function report(notes: readonly string[], warnings: readonly string[]): Promise<void> {
+  for (const note of notes) await write(process.stderr, `note: ${note}\n`);
   for (const warning of warnings) await write(process.stderr, `kvorum: ${warning}\n`);
 }
 
@@ -73,8 +77,8 @@ const noLines = Object.fromEntries(
 );
 
 async function check(command: Command): Promise<void> {
-  const { config, refusals, warnings } = await read(command);
-  await warn(warnings);
+  const { config, refusals, warnings, notes } = await read(command);
+  await report(notes, warnings);
   if (refusals.length > 0) throw new ConfigError(refusals);
   const address = formatAddress(config);
   await write(process.stdout, `the configuration is valid: node ${config.id} would listen on ${address}\n`);

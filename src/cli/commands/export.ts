@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { addServerOptions, targetOf } from "../target.ts";
+import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addExportCommand(program: Command): void {
   addServerOptions(program.command("export <file>"))
@@ -15,7 +15,7 @@ export function addExportCommand(program: Command): void {
     .action(async (file: string, options: Readonly<Record<string, unknown>>) => {
       const { runExport } = await import("../migrate/run-export.ts");
       await runExport(file, {
-        target: targetOf(options),
+        target: wholeTargetOf(options),
         server: options.for as "redis" | "valkey",
         isForced: options.force === true,
         asJson: options.json === true,

@@ -1,8 +1,9 @@
 import { type Command, Option } from "commander";
 import { limits } from "../../base/limits.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
+import { readVariable } from "../../settings/variables.ts";
 import { UsageError } from "../failure.ts";
-import { addServerOptions, targetOf } from "../target.ts";
+import { addServerOptions, wholeTargetOf } from "../target.ts";
 
 export function addImportCommand(program: Command): void {
   addServerOptions(program.command("import <source>"))
@@ -54,7 +55,8 @@ interface ImportCommandOptions extends Readonly<Record<string, unknown>> {
 async function importKeys(source: string, options: ImportCommandOptions): Promise<void> {
   if (options.verify && options.delete) throw new UsageError("--verify changes nothing: omit --delete");
   const { runImport } = await import("../migrate/run.ts");
-  const { sourceUser: username, sourcePassword: password, cacert, cert, key } = options;
+  const { sourceUser: username, sourcePassword, cacert, cert, key } = options;
+  const password = sourcePassword ?? readVariable(process.env, "KVORUM_SOURCE_PASSWORD")?.value;
   const files = Object.entries({ ca: cacert, cert, key }).filter(([, path]) => path !== undefined);
   const tls = Object.fromEntries(
     files.map(([name, path]) => [name, systemFiles.readText(path!, limits.certificateBytesMax)]),
@@ -63,7 +65,7 @@ async function importKeys(source: string, options: ImportCommandOptions): Promis
     username,
     password,
     tls: files.length === 0 ? undefined : tls,
-    target: targetOf(options),
+    target: wholeTargetOf(options),
     isVerifying: options.verify === true,
     isMirror: options.delete === true,
     skipsUsers: !options.users,

@@ -4,10 +4,11 @@ import { commandNamed } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import { ReportedError, UsageError } from "../failure.ts";
-import { printer, write } from "../print/output.ts";
+import { type Printer, printAll, printer, write } from "../print/output.ts";
 import { visible } from "../print/print-pretty.ts";
 import { dial } from "../shell/server-connection.ts";
-import { refuseStreams } from "../streams.ts";
+import { isStreamCommand, refuseUnsupported } from "../shell/stream-commands.ts";
+import { Streams } from "../shell/streams.ts";
 import { addTargetOptions, type Target, targetOf } from "../target.ts";
 
 interface OneShot {
@@ -49,7 +50,7 @@ export function addOneShotCommands(program: Command): void {
   }
   addOneShotOptions(program.command("call <command> [args...]"))
     .description("Send any command to a server and print its reply")
-    .addHelpText("after", "\nExample:\n  kvorum call CONFIG GET maxmemory")
+    .addHelpText("after", "\nExamples:\n  kvorum call CONFIG GET maxmemory\n  kvorum call SUBSCRIBE news")
     .action((name: string, args: string[], options: Record<string, unknown>) =>
       callOnce([name, ...args], options),
     );
@@ -69,17 +70,21 @@ export function addOneShotOptions(command: Command): Command {
 /**
  * Sends one command and prints its reply; an error reply goes to standard error. A non-blocking key command
  * may be routed to any cluster member. Every other command goes to the first reachable server.
+ * SUBSCRIBE and MONITOR print messages until the process is interrupted.
  */
 export async function callOnce(
   words: readonly string[],
   options: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  refuseStreams(words.map((word) => Buffer.from(word)));
+  const bytes = words.map((word) => Buffer.from(word));
+  refuseUnsupported(bytes);
   const target = targetOf(options);
   const timeoutMs = timeoutMsOf(options.timeout);
   const ask = isAboutKeys(words) && !blocks(words) ? askCluster : askServer;
-  const reply = await ask(target, words, timeoutMs);
-  if (!(reply instanceof ReplyError)) return printer(options.json === true)(reply);
+  const print = printer(options.json === true);
+  const reply = await (isStreamCommand(bytes) ? stream(target, bytes, print) : ask(target, words, timeoutMs));
+  if (reply === undefined) return;
+  if (!(reply instanceof ReplyError)) return print(reply);
   await write(process.stderr, `kvorum: ${visible(reply.message)}\n`);
   throw new ReportedError(reply.message);
 }
@@ -102,6 +107,20 @@ async function askServer(target: Target, words: readonly string[], timeoutMs: nu
   } finally {
     await line.close();
   }
+}
+
+/** Prints the messages of a stream command for as long as any are expected. Resolves with an error reply, if any. */
+async function stream(
+  target: Target,
+  words: readonly Buffer[],
+  print: Printer,
+): Promise<ReplyError | undefined> {
+  const line = await dial(target, { callMs: 0 });
+  await line.close();
+  const streams = new Streams((messages) => printAll(print, messages));
+  const error = await streams.send(line.address, target, words);
+  await streams.ended();
+  return error;
 }
 
 function timeoutMsOf(text: unknown): number {

@@ -1,40 +1,44 @@
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ReportedError } from "../failure.ts";
-import { type Printer, write } from "../print/output.ts";
+import { type Printer, printAll, write } from "../print/output.ts";
+import { ConnectionState } from "../shell/connection-state.ts";
 import { linesOf } from "../shell/lines.ts";
 import { dial, type ServerConnection } from "../shell/server-connection.ts";
+import { isStreamCommand, refuseUnsupported } from "../shell/stream-commands.ts";
+import { Streams } from "../shell/streams.ts";
 import { splitLine, upper } from "../shell/words.ts";
-import { refuseStreams } from "../streams.ts";
 import type { Target } from "../target.ts";
 
 /**
  * Sends the commands on standard input, one per line, and prints their replies in order. Commands are
  * pipelined, and each reply is printed as soon as it arrives. Error replies are printed like any other reply
- * and set the exit code to 1.
+ * and set the exit code to 1. Subscriptions and MONITOR continue after the end of the input.
  */
 export async function runScript(target: Target, print: Printer): Promise<void> {
   // The loop below rethrows stdin errors. This listener prevents an unhandled "error" event before the loop
   // starts.
   process.stdin.on("error", () => {});
-  const line = await dial(target, {
-    callMs: 0,
-    // End the loop below, which may be waiting for the next line.
-    onLost: (error) => void process.stdin.destroy(error),
-  });
-  const run = new ScriptRun(line, print);
+  // Ends the loop below, which may be waiting for the next line.
+  const onLost = (error: Error): void => void process.stdin.destroy(error);
+  const line = await dial(target, { callMs: 0, onLost });
+  const streams = new Streams((messages) => printAll(print, messages), onLost);
+  const run = new ScriptRun(line, streams, new ConnectionState(target), print);
   try {
     for await (const text of linesOf(process.stdin, limits.commandBytesMax)) {
       if (!(await run.line(text))) break;
     }
     await run.finish();
   } finally {
+    streams.close();
     await line.close();
   }
 }
 
 class ScriptRun {
   readonly #server: ServerConnection;
+  readonly #streams: Streams;
+  readonly #state: ConnectionState;
   readonly #print: Printer;
   #lineNumber = 0;
   #errors = 0;
@@ -42,7 +46,9 @@ class ScriptRun {
   /** Settles when the replies to all commands sent so far have been printed. */
   #printed: Promise<void> = Promise.resolve();
 
-  constructor(server: ServerConnection, print: Printer) {
+  constructor(server: ServerConnection, streams: Streams, state: ConnectionState, print: Printer) {
+    this.#streams = streams;
+    this.#state = state;
     this.#server = server;
     this.#print = print;
   }
@@ -57,25 +63,46 @@ class ScriptRun {
       return true;
     }
     if (words.length === 0) return true;
-    if (/^(?:QUIT|EXIT)$/.test(upper(words[0]))) return false;
-    refuseStreams(words);
-    this.#waiting++;
-    const reply = this.#server.call(words);
-    this.#printed = this.#printed.then(async () => this.#printNext(await reply));
-    // Avoid unhandled rejections. The error is thrown when #printed is awaited, which may be later.
-    this.#printed.catch(() => {});
-    reply.catch(() => {});
-    if (this.#waiting >= limits.scriptCallsMax) await this.#printed;
+    const name = upper(words[0]);
+    const isLast = name === "QUIT" || name === "EXIT";
+    if (isLast || name === "RESET") this.#streams.close();
+    if (isLast) return false;
+    await (isStreamCommand(words) ? this.#stream(words) : this.#send(words));
     return true;
   }
 
   async finish(): Promise<void> {
     await this.#printed;
+    await this.#streams.ended();
     if (this.#errors > 0) throw new ReportedError(`${this.#errors} commands failed`);
   }
 
-  async #printNext(reply: Reply): Promise<void> {
+  async #stream(words: readonly Buffer[]): Promise<void> {
+    // The earlier commands may change the user or begin a transaction, and their replies are printed first.
+    await this.#printed;
+    refuseUnsupported(words, this.#state.isInTransaction);
+    const error = await this.#streams.send(this.#server.address, this.#state.target, words);
+    if (error !== undefined) await this.#printReply(error);
+  }
+
+  async #send(words: readonly Buffer[]): Promise<void> {
+    refuseUnsupported(words);
+    this.#waiting++;
+    const reply = this.#server.call(words);
+    this.#printed = this.#printed.then(async () => this.#complete(words, await reply));
+    // Avoid unhandled rejections. The error is thrown when #printed is awaited, which may be later.
+    this.#printed.catch(() => {});
+    reply.catch(() => {});
+    if (this.#waiting >= limits.scriptCallsMax) await this.#printed;
+  }
+
+  #complete(words: readonly Buffer[], reply: Reply): Promise<void> {
     this.#waiting--;
+    this.#state.track(words, reply);
+    return this.#printReply(reply);
+  }
+
+  async #printReply(reply: Reply): Promise<void> {
     if (reply instanceof ReplyError) this.#errors++;
     await this.#print(reply);
   }

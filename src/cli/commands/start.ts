@@ -6,7 +6,8 @@ import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
 import { ConfigError } from "../../settings/config-error.ts";
-import { exitCodeOf, exitCodes } from "../failure.ts";
+import type { Rejoin } from "../cluster/rejoin.ts";
+import { exitCodeOf, exitCodes, RemovedError, UsageError } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
 
@@ -22,6 +23,18 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
     .option(
       "--reset-default-user",
       "reset the default user on all members to all permissions and the requirepass password",
+    )
+    .addOption(
+      new Option(
+        "--rejoin-marker <FILE>",
+        "create FILE once the node is a member; while it is missing, a removed node erases its data directory and joins again",
+      ).env("KVORUM_REJOIN_MARKER"),
+    )
+    .addOption(
+      new Option(
+        "--removed-exit-code <CODE>",
+        "exit with this code instead of 1 if the node is no longer a member of its cluster",
+      ).env("KVORUM_REMOVED_EXIT_CODE"),
     )
     .description("Run one node")
     .addHelpText(
@@ -45,7 +58,7 @@ function exitSoon(error: unknown): never {
 
 async function start(command: Command): Promise<void> {
   const { readConfigOf } = await import("../setting-options.ts");
-  const { config, refusals, warnings } = await readConfigOf(command);
+  const { config, refusals, warnings, notes } = await readConfigOf(command);
   if (refusals.length > 0) throw new ConfigError(refusals);
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
@@ -54,9 +67,21 @@ async function start(command: Command): Promise<void> {
   const logger = createLogger(config.loglevel, config.id);
   // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);
+  for (const note of notes) logger.info(note);
+  if (config.loglevel === "error" && notes.length > 0)
+    logger.error("some options were not applied as written: `kvorum config check` lists them");
+  const removedExitCode = removedExitCodeOf(command.opts().removedExitCode);
   const isSupervised = command.opts().supervised === true && process.send !== undefined;
   const resetsDefaultUser = command.opts().resetDefaultUser === true;
-  const current = new Current(await startNode({ ...config, resetsDefaultUser }, logger));
+  const rejoin = await rejoinOf(command.opts().rejoinMarker, config);
+  const launch = async (given: NodeConfig): Promise<Node> => {
+    const node = await startNode(given, logger).catch(async (error: Error) => {
+      throw (await isOutdatedCopy(config)) ? new RemovedError(error.message, removedExitCode) : error;
+    });
+    rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
+    return node;
+  };
+  const current = new Current(await launch({ ...config, resetsDefaultUser }));
   stopOnSignals(current, logger);
   if (isSupervised) stopWithParent(current);
   if (await current.node.ready) {
@@ -66,13 +91,45 @@ async function start(command: Command): Promise<void> {
     else printBanner(current.node, config);
   }
   for (let ending = await current.node.stopped; ending !== undefined; ending = await current.node.stopped) {
-    if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
+    if (ending.removal === "confirmed" && rejoin?.isAllowed) {
+      logger.info(
+        `${config.data} belongs to a member that was removed: erasing it to join the cluster again`,
+      );
+      await rejoin.erase();
+    } else if (ending.removal !== undefined) throw new RemovedError(ending.reason, removedExitCode);
+    else if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
     if (current.isStopRequested) break;
-    current.node = await startNode(config, logger);
+    current.node = await launch(config);
     if (current.isStopRequested) await current.node.stop();
     await current.node.ready;
   }
   logger.info("stopped");
+}
+
+function removedExitCodeOf(text: string = String(exitCodes.failed)): number {
+  if (/^\d+$/.test(text) && Number(text) <= 255) return Number(text);
+  throw new UsageError(`--removed-exit-code: expected a number from 0 to 255, got ${JSON.stringify(text)}`);
+}
+
+async function rejoinOf(
+  marker: string | undefined,
+  { data, place }: NodeConfig,
+): Promise<Rejoin | undefined> {
+  if (!marker) return undefined;
+  // Without an address to join, the empty directory would become a cluster of its own.
+  if (place.listed.size <= 1 && place.join === undefined) return undefined;
+  const rejoin = new (await import("../cluster/rejoin.ts")).Rejoin(marker, data);
+  await rejoin.prepare();
+  return rejoin;
+}
+
+/** Whether the data directory is marked as an outdated copy of a member's directory. */
+async function isOutdatedCopy({ memory, data }: NodeConfig): Promise<boolean> {
+  if (memory) return false;
+  const { readIdentity } = await import("../../log/directory/identity.ts");
+  const { systemDisk } = await import("../../platform/disk/disk-system.ts");
+  const identity = await readIdentity(systemDisk, data).catch(() => undefined);
+  return identity?.isOutdatedCopy === true;
 }
 
 /** Holds the node that this process runs, which is replaced when it has to restart (`Ending.startsAgain`). */

@@ -3,6 +3,7 @@ import type { Colors } from "picocolors/types.js";
 import { parseAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
+import { shellQuote } from "./shell-quote.ts";
 
 export interface BannerInfo {
   readonly config: NodeConfig;
@@ -56,5 +57,5 @@ export function ownCommand(
   const isForProject = /^node_modules\//.test(path) || /[\\/]_npx[\\/]/.test(script);
   if (isForProject || environment.npm_command === "exec") return "npx kvorum";
   const isInstalled = basename(script) === "kvorum" || /\/node_modules\/kvorum\/bin\/kvorum\.js$/.test(path);
-  return isInstalled ? "kvorum" : `node ${path}`;
+  return isInstalled ? "kvorum" : `node ${shellQuote(path)}`;
 }

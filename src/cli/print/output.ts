@@ -37,6 +37,14 @@ export function printer(asJson: boolean): Printer {
   return (reply) => write(stdout, Buffer.concat([raw(reply), newline]));
 }
 
+/** Writes all replies immediately, and resolves when standard output can accept more. */
+export async function printAll(print: Printer, replies: readonly Reply[]): Promise<void> {
+  process.stdout.cork();
+  const printed = replies.map(print);
+  process.stdout.uncork();
+  await Promise.all(printed);
+}
+
 const newline = Buffer.from("\n");
 
 /** Returns colour functions, which are enabled only if the stream is a terminal and NO_COLOR is not set. */

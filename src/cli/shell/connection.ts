@@ -2,47 +2,60 @@ import { type Address, parseAddressOrPath } from "../../base/address.ts";
 import { isRead } from "../../client/api/call.ts";
 import { KvClientError } from "../../client/errors.ts";
 import { nameOf } from "../../client/options/options.ts";
-import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { refuseStreams } from "../streams.ts";
+import type { Reply } from "../../protocol/reply.ts";
 import type { Target } from "../target.ts";
+import { ConnectionState, type Credentials, credentialsOf } from "./connection-state.ts";
 import { dial, type ServerConnection } from "./server-connection.ts";
+import { isStreamCommand, refuseUnsupported } from "./stream-commands.ts";
+import type { MessagePrinter } from "./stream-connection.ts";
+import { Streams } from "./streams.ts";
 import { upper } from "./words.ts";
 
-/** Receives notices that are not command replies, such as a lost connection. */
+/** Receives the output that is not a command's reply. */
 export interface ShellEvents {
+  /** Reports an event such as a lost connection. */
   notice(text: string): void;
+  /** Prints the output of subscriptions and MONITOR. */
+  readonly messages?: MessagePrinter;
 }
 
 /**
- * The shell's connection. All commands share it, because some depend on connection state (MULTI, WAIT,
+ * The shell's connection. All commands except stream commands share it, because some depend on connection state (MULTI, WAIT,
  * CLIENT). If it is lost, the next command reconnects to any cluster member with the same database and user.
  */
 export class ShellConnection {
-  #target: Target;
+  readonly #state: ConnectionState;
+  readonly #streams: Streams;
   readonly #events: ShellEvents;
   #line: ServerConnection | undefined;
   #connecting = new AbortController();
-  /** Whether MULTI has begun a transaction on this connection. */
-  #inTransaction = false;
   #isWaiting = false;
   #isInterrupted = false;
   /** The "HOST:PORT" addresses of the cluster's members, as known when the last connection closed. */
   #members: readonly string[] = [];
 
   constructor(target: Target, events: ShellEvents) {
-    this.#target = target;
+    this.#state = new ConnectionState(target);
+    this.#streams = new Streams(events.messages ?? (async () => {}), (error) => this.#streamLost(error));
     this.#events = events;
   }
 
   /** The prompt, such as "127.0.0.1:6379[3](TX)> " in database 3 within a transaction. */
   get prompt(): string {
     if (this.#line === undefined) return "not connected> ";
-    const db = this.#target.db === 0 ? "" : `[${this.#target.db}]`;
-    return `${this.#line.address}${db}${this.#inTransaction ? "(TX)" : ""}> `;
+    const { target, isInTransaction } = this.#state;
+    const db = target.db === 0 ? "" : `[${target.db}]`;
+    const mode = isInTransaction ? "TX" : this.#streams.mode;
+    return `${this.#line.address}${db}${mode === undefined ? "" : `(${mode})`}> `;
+  }
+
+  /** Whether there are subscriptions or MONITOR is active. */
+  get isStreaming(): boolean {
+    return this.#streams.mode !== undefined;
   }
 
   usePassword(password: string): void {
-    this.#target = { ...this.#target, password };
+    this.#state.target = { ...this.#state.target, password };
   }
 
   /**
@@ -57,7 +70,7 @@ export class ShellConnection {
   async #dial(credentials: Credentials | undefined): Promise<ServerConnection> {
     this.#connecting = new AbortController();
     const { signal } = this.#connecting;
-    const target = { ...this.#target, ...credentials, addresses: this.#addresses };
+    const target = { ...this.#state.target, ...credentials, addresses: this.#addresses };
     const line = await dial(target, { callMs: 0, onLost: (error) => this.#lost(error), signal });
     if (signal.aborted) {
       line.destroy("interrupted");
@@ -68,11 +81,16 @@ export class ShellConnection {
     return line;
   }
 
-  /** Sends a command and resolves with its reply. Reconnects first if the connection was lost. */
-  async run(words: readonly Buffer[]): Promise<Reply> {
-    refuseStreams(words);
+  /**
+   * Sends a command and resolves with its reply, or with undefined if the reply has gone to `messages`.
+   * Reconnects first if the connection was lost.
+   */
+  async run(words: readonly Buffer[]): Promise<Reply | undefined> {
+    const { isInTransaction } = this.#state;
+    refuseUnsupported(words, isInTransaction);
     this.#isInterrupted = false;
-    const isInTransaction = this.#inTransaction;
+    if (isStreamCommand(words)) return this.#streams.send(await this.#reconnect(), this.#state.target, words);
+    if (upper(words[0]) === "RESET") this.#streams.close();
     try {
       return await this.#send(words);
     } catch (error) {
@@ -81,8 +99,9 @@ export class ShellConnection {
     return this.#send(words);
   }
 
-  /** Abandons the command that is waiting for a reply, if any, by closing the connection. */
+  /** Ends subscriptions and MONITOR. Abandons the command that is waiting for a reply by closing the connection. */
   interrupt(): void {
+    this.#streams.close();
     this.#isInterrupted = true;
     this.#connecting.abort();
     if (this.#isWaiting) this.#leave("interrupted");
@@ -91,25 +110,32 @@ export class ShellConnection {
   async close(): Promise<void> {
     const line = this.#line;
     this.#line = undefined;
+    this.#streams.close();
     await line?.close();
   }
 
   /** Addresses to try: those that the user gave, in their order, then other known members. */
   get #addresses(): readonly Address[] {
-    const { addresses } = this.#target;
+    const { addresses } = this.#state.target;
     const named = new Set(addresses.map((address) => nameOf(address)));
     const others = this.#members.filter((name) => !named.has(name));
     return [...addresses, ...others.map((name) => parseAddressOrPath(name)!)];
   }
 
+  /** Connects if the connection was lost, and resolves with the server's address. */
+  async #reconnect(credentials?: Credentials): Promise<string> {
+    if (this.#line === undefined)
+      this.#events.notice(`connected to ${await this.connect(credentials)} again`);
+    return this.#line!.address;
+  }
+
   async #send(words: readonly Buffer[]): Promise<Reply> {
     // A login command reconnects with its own credentials, because the remembered ones may be rejected.
-    if (this.#line === undefined)
-      this.#events.notice(`connected to ${await this.connect(credentialsOf(words))} again`);
+    if (this.#line === undefined) await this.#reconnect(credentialsOf(words));
     this.#isWaiting = true;
     try {
       const reply = await this.#line!.call(words);
-      this.#follow(words, reply);
+      this.#state.track(words, reply);
       return reply;
     } finally {
       this.#isWaiting = false;
@@ -125,41 +151,13 @@ export class ShellConnection {
     this.#members = this.#line?.client.nodes ?? this.#members;
     this.#line?.destroy(reason);
     this.#line = undefined;
-    if (this.#inTransaction) this.#events.notice("the transaction is lost with the connection");
-    this.#inTransaction = false;
+    if (this.#state.isInTransaction) this.#events.notice("the transaction is lost with the connection");
+    this.#state.isInTransaction = false;
   }
 
-  /**
-   * Tracks the selected database, the user and the transaction state, for the prompt and for reconnecting.
-   */
-  #follow(words: readonly Buffer[], reply: Reply): void {
-    const name = upper(words[0]);
-    if (name === "EXEC" || name === "DISCARD") this.#inTransaction = false;
-    if (name === "RESET" && reply === "RESET") this.#reset();
-    if (reply instanceof ReplyError || reply === "QUEUED") return;
-    this.#target = { ...this.#target, ...credentialsOf(words) };
-    if (reply !== "OK") return;
-    if (name === "MULTI") this.#inTransaction = true;
-    if (name === "SELECT") this.#target = { ...this.#target, db: Number(words[1]) };
+  #streamLost({ message }: Error): void {
+    this.#events.notice(`${message}; no more messages will arrive`);
   }
-
-  #reset(): void {
-    this.#inTransaction = false;
-    this.#target = { ...this.#target, db: 0, username: undefined, password: undefined };
-  }
-}
-
-type Credentials = Pick<Target, "username" | "password">;
-
-/** Returns the credentials of AUTH or HELLO … AUTH, or undefined if the command has none. */
-function credentialsOf(words: readonly Buffer[]): Credentials | undefined {
-  const name = upper(words[0]);
-  if (name === "AUTH" && words.length === 2) return { username: undefined, password: String(words[1]) };
-  let at = name === "HELLO" ? 2 : 0;
-  // HELLO's only other option is SETNAME, which takes one argument.
-  while (name === "HELLO" && upper(words[at]) === "SETNAME") at += 2;
-  if (upper(words[at]) !== "AUTH" || at + 2 >= words.length) return undefined;
-  return { username: String(words[at + 1]), password: String(words[at + 2]) };
 }
 
 /**

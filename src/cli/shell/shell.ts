@@ -4,9 +4,10 @@ import type { Colors } from "picocolors/types.js";
 import { limits } from "../../base/limits.ts";
 import { version } from "../../base/version.ts";
 import { systemClock } from "../../platform/clock.ts";
+import type { Reply } from "../../protocol/reply.ts";
 import { requiresPassword } from "../connection-errors.ts";
 import { describe } from "../failure.ts";
-import { colorsFor, type Printer } from "../print/output.ts";
+import { colorsFor, type Printer, printAll } from "../print/output.ts";
 import type { Target } from "../target.ts";
 import { complete } from "./completion.ts";
 import { ShellConnection } from "./connection.ts";
@@ -44,7 +45,10 @@ class Shell {
 
   constructor(options: ShellOptions) {
     this.#options = options;
-    this.#connection = new ShellConnection(options.target, { notice: (text) => this.#notice(text) });
+    this.#connection = new ShellConnection(options.target, {
+      notice: (text) => this.#notice(text),
+      messages: (messages) => this.#printMessages(messages),
+    });
   }
 
   async connect(): Promise<void> {
@@ -144,20 +148,26 @@ class Shell {
 
   async #ask(words: readonly Buffer[]): Promise<void> {
     const beganMs = systemClock.monotonicMs();
+    const wasStreaming = this.#connection.isStreaming;
     const reply = await this.#connection.run(words);
-    await this.#options.print(reply);
+    if (reply !== undefined) await this.#options.print(reply);
+    if (this.#connection.isStreaming && !wasStreaming)
+      this.#notice("Reading messages... (press Ctrl-C to stop)");
     const tookMs = systemClock.monotonicMs() - beganMs;
     if (tookMs > slowMs) this.#notice(`(${(tookMs / 1000).toFixed(2)} s)`);
   }
 
   /**
-   * Handles Ctrl-C: abandons the running command if there is one, otherwise clears the input line, or exits
-   * if that is empty.
+   * Handles Ctrl-C: abandons the running command and ends subscriptions and MONITOR. If there are none, it clears
+   * the input line, or exits if that is empty.
    */
   #interrupt(): void {
     if (this.#isWorking) {
       this.#lines.length = 0;
       this.#connection.interrupt();
+    } else if (this.#connection.isStreaming) {
+      this.#connection.interrupt();
+      this.#notice("stopped reading messages");
     } else if (this.#readline.line === "") {
       this.#readline.close();
     } else {
@@ -172,13 +182,25 @@ class Shell {
     this.#readline.prompt();
   }
 
-  /** Prints a notice. If the prompt is showing, the notice replaces it and the prompt is redrawn below. */
   #notice(text: string): void {
-    const isAtPrompt = this.#readline !== undefined && !this.#isWorking && !this.#isLeaving;
-    this.#say(`${isAtPrompt ? "\r\x1b[K" : ""}${this.#colors.dim(text)}`);
-    if (!isAtPrompt) return;
+    this.#abovePrompt(() => this.#say(this.#colors.dim(text)));
+  }
+
+  #printMessages(messages: readonly Reply[]): Promise<void> {
+    return this.#abovePrompt(() => printAll(this.#options.print, messages));
+  }
+
+  /** Calls `print`. If the prompt is showing, the output replaces it and the prompt is redrawn below. */
+  #abovePrompt<T>(print: () => T): T {
+    if (this.#readline === undefined || this.#isWorking || this.#isLeaving) return print();
+    // Input that has wrapped occupies several rows, and readline moves up by as many before it redraws.
+    const { rows } = this.#readline.getCursorPos();
+    process.stdout.write(`${"\x1b[A".repeat(rows)}\r\x1b[J`);
+    const result = print();
+    process.stdout.write("\n".repeat(rows));
     this.#readline.setPrompt(this.#connection.prompt);
     this.#readline.prompt(true);
+    return result;
   }
 
   #printError(error: unknown): void {

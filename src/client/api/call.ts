@@ -28,6 +28,7 @@ export function anyCommand(words: readonly RequestArgument[], bulkForm: BulkForm
     words,
     bulkForm,
     convert: (reply) => reply,
+    runsScript: definitionOf(words)?.script !== undefined,
     ...(revisionIn && { revisionIn }),
   };
 }

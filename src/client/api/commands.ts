@@ -3,9 +3,10 @@ import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { answeredError, KvClientError } from "../errors.ts";
 import type { OperationKind } from "../operations/operation.ts";
-import { optionsOfDelete, optionsOfSet } from "../options/operation-options.ts";
+import { optionsOfDelete, optionsOfEval, optionsOfSet } from "../options/operation-options.ts";
 import type { OptionNames } from "../options/option-names.ts";
 import { appendOptions, deleteWords, type RedisSetOptions, setWords } from "../options/set-options.ts";
+import type { Script } from "./script.ts";
 
 /** A key: text, which is sent as UTF-8, or bytes. */
 export type Key = string | Uint8Array;
@@ -25,6 +26,13 @@ export interface Command<T> {
    * operation.
    */
   readonly takes?: OptionNames;
+  /** Whether the command executes a script, which can fail after it has written. */
+  readonly runsScript?: boolean;
+  /**
+   * The EVALSHA form of a script call, which is tried before `words`. A transaction does not use it, because
+   * its other commands would be executed even if the server lacked the script.
+   */
+  readonly cachedWords?: readonly RequestArgument[];
 }
 
 /** Preconditions on the key for a write. At most one can be given. */
@@ -55,10 +63,6 @@ export interface Revised<T> {
 }
 
 export type Bulk = string | Buffer;
-
-export function prefixed(prefix: string, key: Key): Key {
-  return typeof key === "string" ? prefix + key : Buffer.concat([Buffer.from(prefix), key]);
-}
 
 export function get<T extends Bulk>(key: Key, bulkForm: BulkForm): Command<T | null> {
   return { kind: "read", words: ["GET", key], bulkForm, convert: bulk<T> };
@@ -122,6 +126,20 @@ export function persist(key: Key): Command<boolean> {
 
 export function ttl(key: Key): Command<number | null> {
   return { kind: "read", words: ["PTTL", key], convert: remaining };
+}
+
+export function evaluate<T>(script: Script<T>, keys: readonly Key[], args: readonly Value[]): Command<T> {
+  const suffix = script.readOnly ? "_RO" : "";
+  const parameters = [keys.length, ...keys, ...args];
+  return {
+    kind: script.readOnly ? "read" : "write",
+    words: [`EVAL${suffix}`, script.source, ...parameters],
+    cachedWords: [`EVALSHA${suffix}`, script.sha1, ...parameters],
+    runsScript: true,
+    takes: optionsOfEval,
+    bulkForm: script.as,
+    convert: (reply) => script.resultOf(reply),
+  };
 }
 
 /** Converts the reply of EXEC: one result for each command. Throws if one of the commands failed. */

@@ -35,6 +35,7 @@ import { type Command, lastRevision, results } from "./commands.ts";
 import { Events } from "./events.ts";
 import type { OperationOptions } from "./keyspace.ts";
 import { type AcquireOptions, Lease } from "./lease.ts";
+import type { Prefix } from "./prefix.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
 const closeSessionMs = 500;
@@ -44,6 +45,7 @@ const discoveryMsMax = 1_000;
 
 /** The implementation behind `KvClient`. It owns the client's components and runs commands as operations. */
 export class ClientCore implements Coordinator, Listening {
+  readonly prefix: Prefix = "";
   readonly events: Events = new Events();
   readonly watches: SharedWatches = new SharedWatches(this);
   readonly #settings: Settings;
@@ -155,6 +157,12 @@ export class ClientCore implements Coordinator, Listening {
         options,
       );
     });
+  }
+
+  async ping(options: OperationOptions | undefined): Promise<string> {
+    this.#refuseIfClosed();
+    // PING is not a read: its reply does not show that the node has applied this client's writes.
+    return this.#run({ kind: "harmless", words: ["PING"], convert: String }, options);
   }
 
   async connect(): Promise<void> {

@@ -10,6 +10,8 @@ import { Hash } from "./hash.ts";
 import { List } from "./list.ts";
 import { MemberSet } from "./member-set.ts";
 import { scan } from "./pages.ts";
+import { nested, type Prefix, prefixed, unprefixed } from "./prefix.ts";
+import { Script, type ScriptArguments, type ScriptKeys, type ScriptParameters } from "./script.ts";
 import { SortedSet } from "./sorted-set.ts";
 import { type AnyFields, Stream } from "./stream.ts";
 import { Transaction } from "./transaction.ts";
@@ -71,16 +73,16 @@ export interface Runner {
  */
 export class Keyspace {
   readonly #runner: Runner;
-  readonly #prefix: string;
+  readonly #prefix: Prefix;
 
-  constructor(runner: Runner, prefix: string) {
+  constructor(runner: Runner, prefix: Prefix) {
     this.#runner = runner;
     this.#prefix = prefix;
   }
 
   /** Returns a view that prepends `prefix` to every key: `client.prefix("app:").get("a")` reads "app:a". */
-  prefix(prefix: string): Keyspace {
-    return new Keyspace(this.#runner, this.#prefix + prefix);
+  prefix(prefix: Prefix): Keyspace {
+    return new Keyspace(this.#runner, nested(this.#prefix, prefix));
   }
 
   /** Reads a value. Resolves with null if the key does not exist. */
@@ -204,11 +206,37 @@ export class Keyspace {
   }
 
   async *#scan(options: ScanOptions): AsyncGenerator<Bulk, void, undefined> {
-    const prefixBytes = Buffer.byteLength(this.#prefix);
     const convert = commands.list as (reply: Reply) => readonly Bulk[];
     for await (const keys of scan(this.#runner, ["SCAN"], options, convert, this.#prefix))
-      for (const key of keys)
-        yield typeof key === "string" ? key.slice(this.#prefix.length) : key.subarray(prefixBytes);
+      for (const key of keys) yield unprefixed(this.#prefix, key);
+  }
+
+  /**
+   * Executes a Lua script atomically and exactly once. `script` is a `Script`, which adds types, or its
+   * source. A prefixed view adds its prefix to `keys`, but not to `args`:
+   *
+   *     await client.eval("return redis.call('INCRBY', KEYS[1], ARGV[1])", ["visits"], [5]);
+   *
+   * The source is sent only if the server has not cached it. A script that fails keeps its earlier writes, so
+   * the error's `applied` is "maybe".
+   */
+  eval<Result = Reply, Keys extends ScriptKeys = ScriptKeys, Args extends ScriptArguments = ScriptArguments>(
+    script: Script<Result, Keys, Args> | string,
+    ...parameters: NoInfer<ScriptParameters<Keys, Args, OperationOptions>>
+  ): Promise<Result>;
+  eval(
+    script: Script<unknown> | string,
+    keys: ScriptKeys = [],
+    args: ScriptArguments = [],
+    options?: OperationOptions,
+  ): Promise<unknown> {
+    if (!Array.isArray(keys) || !Array.isArray(args))
+      throw new KvClientError(
+        "ERR",
+        'eval: expected keys and arguments as arrays: eval(script, ["key"], [1])',
+      );
+    const defined = script instanceof Script ? script : new Script(script);
+    return this.#runner.run(commands.evaluate(defined, this.#keys(keys), args), options);
   }
 
   /**
@@ -257,7 +285,7 @@ export class Keyspace {
   }
 
   #key(key: Key): Key {
-    return this.#prefix === "" ? key : commands.prefixed(this.#prefix, key);
+    return prefixed(this.#prefix, key);
   }
 
   #keys(keys: readonly Key[]): readonly Key[] {

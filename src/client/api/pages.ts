@@ -3,6 +3,7 @@ import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { optionsOfScan } from "../options/operation-options.ts";
 import { list } from "./commands.ts";
 import type { Runner, ScanOptions } from "./keyspace.ts";
+import { type Prefix, patternUnder } from "./prefix.ts";
 
 /** The default number of elements per page. */
 export const pageSize = 100;
@@ -36,10 +37,10 @@ export async function* scan<T>(
   words: readonly RequestArgument[],
   options: ScanOptions,
   convert: (elements: Reply) => readonly T[],
-  prefix = "",
+  prefix: Prefix = "",
 ): AsyncGenerator<readonly T[], void, undefined> {
   const { MATCH = "*", COUNT = pageSize, match = MATCH, count = COUNT, as = "text" } = options;
-  const pattern = prefix.replace(/[\\*?[\]]/g, "\\$&") + match;
+  const pattern = patternUnder(prefix, match);
   let cursor: Reply = "0";
   do {
     const page: readonly Reply[] = await runner.run(

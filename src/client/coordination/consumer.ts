@@ -1,5 +1,7 @@
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import { pairs } from "../api/collection.ts";
-import { list } from "../api/commands.ts";
+import { type Key, list } from "../api/commands.ts";
+import { prefixed } from "../api/prefix.ts";
 import { readEntries, type StreamEntry } from "../api/stream.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
 import { type Coordinator, either, pauseAfter } from "./keys.ts";
@@ -31,7 +33,7 @@ export interface Task<T> extends StreamEntry<T> {
 /** One consumer in a stream's consumer group. See `KvClient.consume`. */
 export class Consumer<T> {
   readonly #client: Coordinator;
-  readonly #stream: string;
+  readonly #stream: Key;
   readonly #group: string;
   readonly #name: string;
   readonly #count: number;
@@ -46,10 +48,10 @@ export class Consumer<T> {
   #cursor = "0-0";
 
   /** `name` must be unique among the group's consumers. */
-  constructor(client: Coordinator, stream: string, group: string, name: string, options: ConsumeOptions) {
+  constructor(client: Coordinator, stream: Key, group: string, name: string, options: ConsumeOptions) {
     const { count = 10, takeOver = 60_000, signal } = options;
     this.#client = client;
-    this.#stream = stream;
+    this.#stream = prefixed(client.prefix, stream);
     this.#group = group;
     this.#name = name;
     this.#count = count;
@@ -134,7 +136,7 @@ export class Consumer<T> {
     await this.#client.run({ kind: "harmless", words, convert: () => {} }, undefined);
   }
 
-  #write(...words: readonly string[]): Promise<void> {
+  #write(...words: readonly RequestArgument[]): Promise<void> {
     return this.#client.run({ kind: "write", words, convert: () => {} }, undefined);
   }
 }

@@ -1,3 +1,5 @@
+import type { Key } from "../api/commands.ts";
+import { prefixed } from "../api/prefix.ts";
 import { isTransientError } from "../errors.ts";
 import { type Coordinator, either, pauseAfter } from "./keys.ts";
 
@@ -6,12 +8,8 @@ import { type Coordinator, either, pauseAfter } from "./keys.ts";
  * before a read whose revision will be used to resume a watch. Resolves with a revision after which all
  * changes are recorded.
  */
-export async function beginHistory(
-  client: Coordinator,
-  prefix: string,
-  signal: AbortSignal,
-): Promise<number> {
-  using feed = await client.watches.open(prefix, undefined, signal);
+export async function beginHistory(client: Coordinator, prefix: Key, signal: AbortSignal): Promise<number> {
+  using feed = await client.watches.open(prefixed(client.prefix, prefix), undefined, signal);
   return feed.begunAt;
 }
 
@@ -19,7 +17,7 @@ export async function beginHistory(
  * Like `beginHistory`, but retries transient errors such as an election. Rejects if no member responds within
  * about nine seconds.
  */
-export async function awaitHistory(client: Coordinator, prefix: string, ended?: AbortSignal): Promise<void> {
+export async function awaitHistory(client: Coordinator, prefix: Key, ended?: AbortSignal): Promise<void> {
   const signal = either(client.signal, ended);
   for (let failures = 0; ; failures++) {
     try {
@@ -35,7 +33,7 @@ export async function awaitHistory(client: Coordinator, prefix: string, ended?: 
 /** Like `awaitHistory`, but resolves with false instead of rejecting if `ended` is aborted. */
 export async function awaitHistoryUnlessEnded(
   client: Coordinator,
-  prefix: string,
+  prefix: Key,
   ended?: AbortSignal,
 ): Promise<boolean> {
   await awaitHistory(client, prefix, ended).catch((error: unknown) => {

@@ -56,7 +56,8 @@ test("a lease outlives a renewal that times out", async () => {
 test("an instance registers again if its lease expired while the grant waited for the server", async () => {
   let nowMs = 0;
   let grants = 0;
-  const client: Pick<Coordinator, "run" | "signal" | "until" | "monotonicMs"> = {
+  const client: Pick<Coordinator, "prefix" | "run" | "signal" | "until" | "monotonicMs"> = {
+    prefix: "",
     signal: new AbortController().signal,
     monotonicMs: () => nowMs,
     until: () => new Promise(() => {}),

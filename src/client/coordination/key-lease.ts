@@ -1,5 +1,6 @@
 import { limits } from "../../base/limits.ts";
 import type { Key, Value } from "../api/commands.ts";
+import { prefixed } from "../api/prefix.ts";
 import { KvClientError } from "../errors.ts";
 import { type Abortable, aborts } from "../operations/aborts.ts";
 import type { Coordinator } from "./keys.ts";
@@ -54,7 +55,8 @@ export class KeyLease implements AsyncDisposable {
   async set(key: Key, value: Value): Promise<number>;
   async set(key: Key, value: Value, options: { readonly ifAbsent: true }): Promise<number | null>;
   async set(key: Key, value: Value, options?: { readonly ifAbsent: true }): Promise<number | null> {
-    const words = ["LEASE", "SET", this.id, key, value, ...(options?.ifAbsent === true ? ["NX"] : [])];
+    const fullKey = prefixed(this.#client.prefix, key);
+    const words = ["LEASE", "SET", this.id, fullKey, value, ...(options?.ifAbsent === true ? ["NX"] : [])];
     return this.#client.run({ kind: "write", words, convert: (reply) => reply as number | null }, undefined);
   }
 

@@ -1,13 +1,20 @@
 import { isUtf8 } from "node:buffer";
+import { prefixEnd } from "../../base/prefix-end.ts";
 import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import type { Bulk } from "../api/commands.ts";
+import type { Bulk, Key } from "../api/commands.ts";
 import type { ReadOptions, Runner } from "../api/keyspace.ts";
 import type { AcquireOptions, Lease } from "../api/lease.ts";
+import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
 import type { SharedWatches } from "./shared-watches.ts";
 
 /** The part of the client that locks, leases, watches and the other coordination classes depend on. */
 export interface Coordinator extends Runner {
+  /**
+   * The prefix of the view that the caller uses. The coordination classes work with keys that lack it, and
+   * add it only when they build a command.
+   */
+  readonly prefix: Prefix;
   acquire(options?: AcquireOptions): Promise<Lease>;
   readonly watches: SharedWatches;
   /** Aborted when the client is closed. */
@@ -17,6 +24,21 @@ export interface Coordinator extends Runner {
   /** Resolves when `monotonicMs()` reaches `timeMs` or the signal aborts. Does not keep the process alive. */
   until(timeMs: number, signal: AbortSignal): Promise<void>;
   monotonicMs(): number;
+}
+
+/** Returns a coordinator that shares the connections of `client`, but has a different prefix. */
+export function withPrefix(client: Coordinator, prefix: Prefix): Coordinator {
+  return {
+    prefix,
+    watches: client.watches,
+    signal: client.signal,
+    run: client.run.bind(client),
+    runAll: client.runAll.bind(client),
+    acquire: client.acquire.bind(client),
+    pause: client.pause.bind(client),
+    until: client.until.bind(client),
+    monotonicMs: client.monotonicMs.bind(client),
+  };
 }
 
 export interface NamedKey {
@@ -58,6 +80,11 @@ export interface Bounds {
   readonly to: Buffer | undefined;
 }
 
+/** Whether `keys` is a range rather than a prefix. */
+export function isBounds(keys: Key | Bounds): keys is Bounds {
+  return typeof keys === "object" && "from" in keys;
+}
+
 interface Page {
   readonly limit?: number;
   readonly reverse?: boolean;
@@ -67,30 +94,33 @@ interface Page {
 
 /** Reads the keys of a prefix or a range with one command: all of them, or one page. */
 export function readKeys<V extends Bulk>(
-  runner: Runner,
-  keys: string | Bounds,
+  client: Coordinator,
+  keys: Key | Bounds,
   { as = "text", ...options }: ReadOptions = {},
   page: Page = {},
 ): Promise<Reading<V>> {
-  const words: RequestArgument[] = ["RANGE", ...rangeWords(keys), "FULL"];
+  const words: RequestArgument[] = ["RANGE", ...rangeWords(client.prefix, keys), "FULL"];
   if (page.reverse === true) words.push("REV");
   if (page.at !== undefined) words.push("AT", page.at);
   if (page.limit !== undefined) words.push("LIMIT", page.limit);
   if (page.counts === true) words.push("TOTAL");
-  const convert = (reply: Reply): Reading<V> => readingOf<V>(reply, as);
-  return runner.run({ kind: "read", words, bulkForm: "bytes", convert }, options);
+  const convert = (reply: Reply): Reading<V> => readingOf<V>(client.prefix, reply, as);
+  return client.run({ kind: "read", words, bulkForm: "bytes", convert }, options);
 }
 
-function rangeWords(keys: string | Bounds): RequestArgument[] {
-  if (typeof keys === "string") return ["PREFIX", keys];
-  return keys.to === undefined ? ["FROM", keys.from] : ["FROM", keys.from, "TO", keys.to];
+function rangeWords(prefix: Prefix, keys: Key | Bounds): RequestArgument[] {
+  if (!isBounds(keys)) return ["PREFIX", prefixed(prefix, keys)];
+  const from = prefixed(prefix, keys.from);
+  const to = keys.to === undefined ? prefixEnd(Buffer.from(prefix)) : prefixed(prefix, keys.to);
+  return to === undefined ? ["FROM", from] : ["FROM", from, "TO", to];
 }
 
-function readingOf<V extends Bulk>(reply: Reply, as: "text" | "bytes"): Reading<V> {
+function readingOf<V extends Bulk>(prefix: Prefix, reply: Reply, as: "text" | "bytes"): Reading<V> {
   type Keys = readonly (readonly [Buffer, KeyRecord])[];
   const [revision, hasMore, keys, total] = reply as unknown as readonly [number, number, Keys, number?];
-  const entries = keys.map(([key, record]) => entryOf<V>(key, record, as));
-  return { revision, entries, hasMore: hasMore === 1, last: keys.at(-1)?.[0], total };
+  const entries = keys.map(([key, record]) => entryOf<V>(unprefixed(prefix, key), record, as));
+  const last = keys.at(-1)?.[0];
+  return { revision, entries, hasMore: hasMore === 1, last: last && unprefixed(prefix, last), total };
 }
 
 /** A key's state as sent by the server: type, value, create revision, mod revision, version and lease ID. */

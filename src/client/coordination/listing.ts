@@ -1,13 +1,13 @@
 import { prefixEnd } from "../../base/prefix-end.ts";
 import type { Bulk, Key } from "../api/commands.ts";
-import type { ReadOptions, Runner } from "../api/keyspace.ts";
+import type { ReadOptions } from "../api/keyspace.ts";
 import { Pages } from "../api/pages.ts";
 import { KvClientError } from "../errors.ts";
 import { awaitHistory } from "./history.ts";
-import { type Bounds, type Coordinator, type KeyEntry, type Reading, readKeys } from "./keys.ts";
+import { type Bounds, type Coordinator, isBounds, type KeyEntry, type Reading, readKeys } from "./keys.ts";
 
 export interface KeyRangeOptions extends ReadOptions {
-  /** The inclusive lower bound. It is a full key, including the prefix. */
+  /** The inclusive lower bound. It is a whole key, not the part after the prefix given to `range`. */
   readonly from?: Key;
   /** The exclusive upper bound. */
   readonly to?: Key;
@@ -32,10 +32,10 @@ export class KeyListing<V extends Bulk = string> extends Pages<KeyEntry<V>> {
   /** The revision of the most recent iteration or `count`. Undefined before the first one. */
   revision: number | undefined;
   readonly #client: Coordinator;
-  readonly #prefix: string;
+  readonly #prefix: Key;
   readonly #options: KeyRangeOptions;
 
-  constructor(client: Coordinator, prefix: string, options: KeyRangeOptions) {
+  constructor(client: Coordinator, prefix: Key, options: KeyRangeOptions) {
     super(() => this.#pages());
     this.#client = client;
     this.#prefix = prefix;
@@ -70,19 +70,19 @@ type PageOptions = Omit<KeyRangeOptions, "from" | "to" | "history">;
  * in between.
  */
 export async function readAllKeys<V extends Bulk>(
-  runner: Runner,
-  keys: string | Bounds,
+  client: Coordinator,
+  keys: Key | Bounds,
   options: PageOptions = {},
 ): Promise<Reading<V>> {
   const pages: Reading<V>[] = [];
-  for await (const page of pagesOfKeys<V>(runner, typeof keys === "string" ? boundsOf(keys) : keys, options))
-    pages.push(page);
+  const bounds = isBounds(keys) ? keys : boundsOf(keys);
+  for await (const page of pagesOfKeys<V>(client, bounds, options)) pages.push(page);
   return { ...pages.at(-1)!, entries: pages.flatMap(({ entries }) => entries) };
 }
 
 /** Fetches pages lazily. If `counts` is set, the first page always includes `total`. */
 async function* pagesOfKeys<V extends Bulk>(
-  runner: Runner,
+  client: Coordinator,
   bounds: Bounds,
   { reverse = false, limit = Number.POSITIVE_INFINITY, at, ...options }: PageOptions,
   counts = false,
@@ -94,13 +94,13 @@ async function* pagesOfKeys<V extends Bulk>(
   let first: { readonly revision: number; keysLeft: number } | undefined;
   const readPage = (size: number): Promise<Reading<V>> => {
     const page = { reverse, limit: size };
-    if (typeof at === "number") return pageAt(runner, rest, options, { ...page, at, counts });
+    if (typeof at === "number") return pageAt(client, rest, options, { ...page, at, counts });
     if (first === undefined)
-      return readKeys(runner, rest, options, {
+      return readKeys(client, rest, options, {
         ...page,
         counts: counts || (at === undefined && size < left),
       });
-    return laterPage(runner, rest, options, { ...page, at: first.revision }, first.keysLeft);
+    return laterPage(client, rest, options, { ...page, at: first.revision }, first.keysLeft);
   };
   while (left > 0) {
     const size = Math.min(left, pageSize);
@@ -135,17 +135,17 @@ interface PageAt {
  * reverse page the current keys determine where it starts.
  */
 async function pageAt<V extends Bulk>(
-  runner: Runner,
+  client: Coordinator,
   rest: Bounds,
   given: ReadOptions,
   page: PageAt,
 ): Promise<Reading<V>> {
   // Read linearizably, because with a stale read another member may not have reached the revision yet.
   const options = { ...given, consistency: "linearizable" } as const;
-  if (!page.reverse) return readKeys(runner, rest, options, page);
-  const { hasMore, last } = await readKeys(runner, rest, options, { reverse: true, limit: page.limit });
+  if (!page.reverse) return readKeys(client, rest, options, page);
+  const { hasMore, last } = await readKeys(client, rest, options, { reverse: true, limit: page.limit });
   const part = hasMore ? { ...rest, from: last! } : rest;
-  const { entries } = await readAllKeys<V>(runner, part, { ...options, at: page.at });
+  const { entries } = await readAllKeys<V>(client, part, { ...options, at: page.at });
   return { revision: page.at, entries: entries.toReversed(), hasMore, last };
 }
 
@@ -154,19 +154,19 @@ async function pageAt<V extends Bulk>(
  * to the current keys, provided that the remaining ones have not changed.
  */
 async function laterPage<V extends Bulk>(
-  runner: Runner,
+  client: Coordinator,
   rest: Bounds,
   options: ReadOptions,
   { at, ...page }: PageAt,
   keysLeft: number,
 ): Promise<Reading<V>> {
   try {
-    return await pageAt(runner, rest, options, { ...page, at });
+    return await pageAt(client, rest, options, { ...page, at });
   } catch (error) {
     if ((error as KvClientError).code !== "COMPACTED") throw error;
   }
   const now = await readKeys<V>(
-    runner,
+    client,
     rest,
     { ...options, consistency: "linearizable" },
     { ...page, counts: true },
@@ -180,7 +180,7 @@ async function laterPage<V extends Bulk>(
 }
 
 /** Returns the intersection of a prefix with the range from `from` to `to`. */
-function boundsOf(prefix: string, from: Key = prefix, to?: Key): Bounds {
+function boundsOf(prefix: Key, from: Key = prefix, to?: Key): Bounds {
   const first = Buffer.from(prefix);
   const ends = [prefixEnd(first), to === undefined ? undefined : Buffer.from(to)];
   return {

@@ -1,35 +1,18 @@
+import * as commands from "../api/commands.ts";
+import type { OperationOptions } from "../api/keyspace.ts";
+import { type Prefix, prefixed } from "../api/prefix.ts";
 import { KvClientError } from "../errors.ts";
-import { configValue, spelledNumber } from "./config-value.ts";
+import { optionsOfKind } from "../options/operation-options.ts";
+import { type ConfigField, type ConfigPath, validValue, writesFor } from "./config-changes.ts";
+import { type Setting, type StandardSchema, settingOf, validate } from "./config-schema.ts";
 import { awaitHistory } from "./history.ts";
-import { type Coordinator, identityOf, type KeyEntry, type Reading } from "./keys.ts";
+import { type Coordinator, either, identityOf, type KeyEntry, type Reading } from "./keys.ts";
 import { readAllKeys } from "./listing.ts";
 import { KeyWatch, type WatchOptions } from "./watch.ts";
 
-/**
- * A schema from Zod, Valibot, ArkType or any other library that implements Standard Schema
- * (standardschema.dev). `Output` is the type of the validated value.
- */
-export interface StandardSchema<Output> {
-  readonly "~standard": {
-    readonly version: 1;
-    readonly vendor: string;
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    readonly types?: { readonly input: unknown; readonly output: Output } | undefined;
-  };
-}
-
-type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string;
-        readonly path?: readonly unknown[] | undefined;
-      }[];
-    };
-
-export interface ConfigOptions<T> extends Pick<WatchOptions, "onInterrupted"> {
+export interface ConfigOptions<T, Input = unknown> extends Pick<WatchOptions, "onInterrupted"> {
   /** Validates and converts the configuration. Without a schema, values are used as parsed. */
-  readonly schema?: StandardSchema<T>;
+  readonly schema?: StandardSchema<T, Input>;
   /**
    * Called when a change results in a configuration that fails validation. The last valid configuration stays
    * in effect.
@@ -39,21 +22,35 @@ export interface ConfigOptions<T> extends Pick<WatchOptions, "onInterrupted"> {
 
 /**
  * A configuration object that tracks the keys under a prefix. See `KvClient.config`. With the prefix "app/",
- * the key "app/limits/burst" becomes the field `limits.burst`. Values are parsed as JSON; anything else stays
- * a string, as does a number that would lose digits.
+ * the key "app/limits/burst" becomes the field `limits.burst`. Values are parsed as JSON. A value stays a
+ * string if it is not JSON, if it is a number that would lose digits, or if the schema expects a string.
  */
-export class LiveConfig<T> implements AsyncDisposable {
+export class LiveConfig<T, Input = unknown> implements AsyncDisposable {
   /** The current configuration. Each write or transaction produces a new object. */
   current: T;
+  readonly #client: Coordinator;
+  readonly #prefix: string;
+  readonly #schema: StandardSchema<T, Input> | undefined;
   readonly #end = new AbortController();
   readonly #waiting = new Set<() => void>();
   readonly #done: Promise<void>;
+  /** The revision of the last change that the watch has delivered, whether it was valid or not. */
+  #revision: number;
+  /** The revision that `current` reflects. */
+  #currentRevision: number;
+  /** Resolves when the last call of `set` has written. Calls write one at a time, in order. */
+  #lastStore: Promise<unknown> = Promise.resolve();
   /** The error that stopped the watch, if any. */
   #failure: Error | undefined;
 
-  private constructor(client: Coordinator, prefix: string, first: Read<T>, options: ConfigOptions<T>) {
+  private constructor(client: Coordinator, prefix: string, first: Read<T>, options: ConfigOptions<T, Input>) {
     this.current = first.value;
-    this.#done = this.#follow(client, prefix, first.reading, options).then(
+    this.#client = client;
+    this.#prefix = prefix;
+    this.#schema = options.schema;
+    this.#revision = first.reading.revision;
+    this.#currentRevision = first.reading.revision;
+    this.#done = this.#follow(first.reading, options).then(
       // The watch also ends when the client is closed.
       () => this.#stop(),
       (error: Error) => {
@@ -63,13 +60,45 @@ export class LiveConfig<T> implements AsyncDisposable {
     );
   }
 
-  static async open<T>(client: Coordinator, name: string, options: ConfigOptions<T>): Promise<LiveConfig<T>> {
+  static async open<T, Input>(
+    client: Coordinator,
+    name: string,
+    options: ConfigOptions<T, Input>,
+  ): Promise<LiveConfig<T, Input>> {
     // Append "/" so that "app" does not also match "apple". A name like "app:" already ends in a separator.
-    const prefix = /[\p{L}\p{N}]$/u.test(name) ? `${name}/` : name;
+    const prefix = /[\p{L}\p{N}]$/u.test(String(prefixed(client.prefix, name))) ? `${name}/` : name;
     await awaitHistory(client, prefix);
     const reading = await readAllKeys<string>(client, prefix);
-    const value = await configOf(prefix, reading.entries, options.schema);
+    const value = validValue(prefix, await validate(options.schema, settingsOf(prefix, reading.entries)));
     return new LiveConfig(client, prefix, { reading, value }, options);
+  }
+
+  /**
+   * Stores the value of one field, or of several fields atomically, and resolves when `current` reflects it:
+   *
+   *     await config.set("limits/burst", 50);
+   *     await config.set({ "range/min": 1, "range/max": 9 });
+   *
+   * An object replaces the keys nested under its path. Rejects with ERR and stores nothing if the schema would
+   * reject the resulting configuration or has no such field.
+   */
+  set<O, I, Path extends ConfigPath<Accepted<O, I>>>(
+    // The types come from `this`, so that a LiveConfig stays assignable to one of a wider type.
+    this: LiveConfig<O, I>,
+    path: Path,
+    value: ConfigField<Accepted<O, I>, Path>,
+    options?: OperationOptions,
+  ): Promise<void>;
+  set<O, I>(
+    this: LiveConfig<O, I>,
+    values: NoInfer<{ readonly [Path in ConfigPath<Accepted<O, I>>]?: ConfigField<Accepted<O, I>, Path> }>,
+    options?: OperationOptions,
+  ): Promise<void>;
+  async set(first: unknown, second?: unknown, third?: OperationOptions): Promise<void> {
+    if (typeof first === "string") return this.#set(new Map([[first, second]]), third);
+    if (typeof first !== "object" || first === null || Symbol.iterator in first)
+      throw new KvClientError("ERR", "set: expected a path and a value, or an object of values by path");
+    return this.#set(new Map(Object.entries(first)), second as OperationOptions | undefined);
   }
 
   /** Yields each new configuration. A slow consumer skips to the latest one. */
@@ -80,7 +109,7 @@ export class LiveConfig<T> implements AsyncDisposable {
         reported = this.current;
         yield reported;
       } else if (this.#failure !== undefined) throw this.#failure;
-      else await new Promise<void>((resolve) => this.#waiting.add(resolve));
+      else await this.#nextEvent();
     }
   }
 
@@ -94,32 +123,98 @@ export class LiveConfig<T> implements AsyncDisposable {
     return this.close();
   }
 
-  async #follow(
-    client: Coordinator,
-    prefix: string,
-    begin: Reading<string>,
-    { schema, onRefused, onInterrupted }: ConfigOptions<T>,
-  ): Promise<void> {
-    const { signal } = this.#end;
-    const keys = new Map<string, Setting>(begin.entries.map((entry) => [identityOf(entry), entry]));
-    for await (const change of new KeyWatch(
-      client,
-      prefix,
-      { initial: true, signal, onInterrupted },
-      begin,
-    )) {
-      const { value } = change;
+  async #set(changes: ReadonlyMap<string, unknown>, options: OperationOptions = {}): Promise<void> {
+    optionsOfKind.write.check(options);
+    if (this.#isOver)
+      throw new KvClientError("CLOSED", "the configuration is closed", "no", { cause: this.#failure });
+    if (changes.size === 0) return;
+    const stored = this.#lastStore.then(() => this.#store(changes, options));
+    this.#lastStore = stored.catch(() => {});
+    await this.#catchUp(await stored, options);
+  }
+
+  /** Validates and writes the changes, and resolves with their revision. Starts again after a conflict. */
+  async #store(changes: ReadonlyMap<string, unknown>, options: OperationOptions): Promise<number> {
+    const [client, prefix] = [this.#client, this.#prefix];
+    const untilMs = client.monotonicMs() + waitMsOf(options);
+    const keyOf = (path: string): commands.Key => prefixed(client.prefix, prefix + path);
+    do {
+      const read = { ...options, consistency: "linearizable" } as const;
+      const { entries } = await readAllKeys<string>(client, prefix, read);
+      const { texts, deleted } = await writesFor(prefix, this.#schema, settingsOf(prefix, entries), changes);
+      // The schema has accepted the changes only in combination with the other keys.
+      const others = entries.filter(({ key }) => !texts.has(key.slice(prefix.length)));
+      const pairs = [...texts].map(([path, text]) => [keyOf(path), text] as const);
+      const results = await client.runAll(
+        [
+          ...(this.#schema === undefined || others.length === 0 ? [] : [ifUnchanged(client.prefix, others)]),
+          ...deleted.map((path) => commands.remove(keyOf(path), {})),
+          commands.setMany(pairs),
+          commands.getWithRevision(pairs[0]![0], "text"),
+        ],
+        options,
+      );
+      const written = results.at(-1) as commands.Revised<string> | null;
+      if (written !== null) return written.revision;
+    } while (client.monotonicMs() < untilMs);
+    throw new KvClientError(
+      "TIMEOUT",
+      `the change is not stored, because other keys below ${prefix} keep changing`,
+    );
+  }
+
+  /** Waits until `current` reflects the write at `revision`. */
+  async #catchUp(revision: number, options: OperationOptions): Promise<void> {
+    const { signal } = options;
+    const finished = new AbortController();
+    let isLate = false;
+    void this.#client.pause(waitMsOf(options), either(signal, finished.signal)).then(() => {
+      isLate = true;
+      this.#wake();
+    });
+    while (this.#revision < revision && !isLate && !this.#isOver) await this.#nextEvent();
+    finished.abort();
+    if (this.#currentRevision >= revision) return;
+    if (this.#revision >= revision)
+      throw new KvClientError(
+        "ERR",
+        "the change is stored, but a concurrent one made the configuration invalid",
+        "yes",
+      );
+    const code = this.#isOver ? "CLOSED" : signal?.aborted === true ? "ABORTED" : "TIMEOUT";
+    throw new KvClientError(code, "the change is stored, but the watch has not delivered it", "yes");
+  }
+
+  async #follow(begin: Reading<string>, { onRefused, onInterrupted }: ConfigOptions<T>): Promise<void> {
+    const prefix = this.#prefix;
+    const options = { initial: true, signal: this.#end.signal, onInterrupted };
+    const keys = new Map<string, StoredKey>(begin.entries.map((entry) => [identityOf(entry), entry]));
+    for await (const change of new KeyWatch(this.#client, prefix, options, begin)) {
+      const { value, bookmark } = change;
       if (value === null) keys.delete(identityOf(change));
       else keys.set(identityOf(change), { ...change, value });
-      if (change.bookmark === undefined) continue;
-      const entries = [...keys.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+      if (bookmark === undefined) continue;
       try {
-        this.current = await configOf(prefix, entries, schema);
-        this.#wake();
+        this.current = validValue(
+          prefix,
+          await validate(this.#schema, settingsOf(prefix, [...keys.values()])),
+        );
+        this.#currentRevision = bookmark;
       } catch (error) {
         onRefused?.(error as KvClientError);
       }
+      this.#revision = bookmark;
+      this.#wake();
     }
+  }
+
+  get #isOver(): boolean {
+    return this.#end.signal.aborted || this.#failure !== undefined;
+  }
+
+  /** Resolves at the next call of `#wake`. */
+  #nextEvent(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.add(resolve));
   }
 
   #stop(): void {
@@ -138,76 +233,29 @@ interface Read<T> {
   readonly value: T;
 }
 
-type Setting = Pick<KeyEntry, "key" | "value" | "collection">;
+/** The type that `set` accepts: the schema's input type if it is known, and otherwise the configuration's. */
+type Accepted<Output, Input> = unknown extends Input ? Output : Input;
 
-async function configOf<T>(
-  prefix: string,
-  entries: readonly Setting[],
-  schema: StandardSchema<T> | undefined,
-): Promise<T> {
-  if (schema === undefined) return fieldsOf(prefix, entries) as T;
-  let result = await schema["~standard"].validate(fieldsOf(prefix, entries));
-  // A value like "0.50" is first kept as a string, since it may be a version. If the schema rejects that,
-  // retry with the number.
-  const refused = new Set(result.issues?.map(({ path }) => pathOf(path)));
-  if (
-    entries.some(
-      ({ key, value }) => refused.has(key.slice(prefix.length)) && spelledNumber(value) !== undefined,
-    )
-  )
-    result = await schema["~standard"].validate(fieldsOf(prefix, entries, refused));
-  if (result.issues === undefined) return result.value;
-  const issues = result.issues.map(({ message, path }) => `${pathOf(path)}: ${message}`);
-  throw new KvClientError("ERR", `the configuration below ${prefix} is refused: ${issues.join("; ")}`);
+type StoredKey = Pick<KeyEntry, "key" | "value" | "collection">;
+
+function settingsOf(prefix: string, keys: readonly StoredKey[]): Setting[] {
+  return keys
+    .filter(({ key, collection }) => key !== prefix && collection === undefined)
+    .map(({ key, value }) => settingOf(key.slice(prefix.length), value));
 }
 
-/**
- * Builds the nested configuration object. Values at the paths in `numbers` are parsed as numbers regardless
- * of notation.
- */
-function fieldsOf(prefix: string, entries: readonly Setting[], numbers?: ReadonlySet<string>): Fields {
-  const root: Fields = Object.create(null);
-  for (const { key, value, collection } of entries) {
-    const path = key.slice(prefix.length);
-    const number = numbers?.has(path) ? spelledNumber(value) : undefined;
-    if (path !== "" && collection === undefined) put(root, path.split("/"), number ?? configValue(value));
-  }
-  return root;
+/** Builds the condition under which the rest of a transaction is executed: none of these keys has changed. */
+function ifUnchanged(prefix: Prefix, entries: readonly KeyEntry[]): commands.Command<boolean> {
+  const conditions = entries.flatMap(({ key, keyBytes = key, revision }) => {
+    return ["AND", prefixed(prefix, keyBytes), "REVISION", "=", revision];
+  });
+  return { kind: "read", words: ["IF", ...conditions.slice(1)], convert: commands.isSome };
 }
 
-interface Fields {
-  [name: string]: unknown;
+/** Returns how long `set` retries after conflicts, and how long it waits for its change to arrive. */
+function waitMsOf({ timeout }: OperationOptions): number {
+  return Math.min(timeout || waitMsMax, waitMsMax);
 }
 
-/** Stores a value at a nested path. If a key conflicts with keys nested under it, the nested keys win. */
-function put(root: Fields, path: readonly string[], value: unknown): void {
-  let fields = root;
-  for (const name of path.slice(0, -1)) {
-    if (!hasObject(fields, name)) define(fields, name, Object.create(null));
-    fields = fields[name] as Fields;
-  }
-  const last = path.at(-1)!;
-  if (!hasObject(fields, last)) define(fields, last, value);
-}
-
-/**
- * Whether an own property holds an object. Inherited properties are ignored, because following `__proto__`
- * would pollute `Object.prototype`.
- */
-function hasObject(fields: Fields, name: string): boolean {
-  return Object.hasOwn(fields, name) && typeof fields[name] === "object" && fields[name] !== null;
-}
-
-/** Defines a property with any name. A plain assignment to `__proto__` would replace the prototype. */
-function define(fields: Fields, name: string, value: unknown): void {
-  Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
-}
-
-function pathOf(parts: readonly unknown[] = []): string {
-  return parts.map(nameOf).join("/");
-}
-
-/** Returns the name of a path segment. In Standard Schema, a segment is a name or an object with a `key`. */
-function nameOf(part: unknown): string {
-  return typeof part === "object" && part !== null && "key" in part ? String(part.key) : String(part);
-}
+/** Equals the default timeout of an operation. */
+const waitMsMax = 10_000;

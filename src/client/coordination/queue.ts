@@ -1,5 +1,7 @@
 import { limits } from "../../base/limits.ts";
 import { isSome, type Value } from "../api/commands.ts";
+import type { ReadOptions } from "../api/keyspace.ts";
+import { prefixed } from "../api/prefix.ts";
 import { KvClientError } from "../errors.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
 import { type Coordinator, either, type Reading, readKeys } from "./keys.ts";
@@ -26,7 +28,7 @@ export class Turn implements AsyncDisposable {
   readonly token: number;
   /**
    * The holder's key. A transaction that starts with `.if(lock.key, "created", "=", lock.token)` has no
-   * effect once the lock is lost.
+   * effect once the lock is lost. The key is relative to the client or view that acquired the lock.
    */
   readonly key: string;
   readonly #client: Coordinator;
@@ -56,7 +58,8 @@ export class Turn implements AsyncDisposable {
    * leadership has been lost.
    */
   async announce(value: Value): Promise<void> {
-    const { key, token, signal } = this;
+    const { token, signal } = this;
+    const key = prefixed(this.#client.prefix, this.key);
     const { id } = this.#lease;
     signal.throwIfAborted();
     const [isHeld] = await this.#client.runAll(
@@ -75,6 +78,18 @@ export class Turn implements AsyncDisposable {
     throw signal.reason;
   }
 
+  /**
+   * Asks the cluster whether the lock or leadership is still held, and so has been held without interruption.
+   * Rejects with NOLEASE if it has been lost, or with another `KvClientError` if the cluster does not reply.
+   */
+  async verify(): Promise<void> {
+    const { signal } = this;
+    await this.#checkKey({ consistency: "linearizable" }).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+    signal.throwIfAborted();
+  }
+
   /** Releases the lock or leadership to the next waiter. */
   release(): Promise<void> {
     return this.#lease.release();
@@ -89,18 +104,24 @@ export class Turn implements AsyncDisposable {
    * even for uncontended locks.
    */
   async #guardKey(): Promise<void> {
-    const { key, token, signal } = this;
+    const { signal } = this;
     const client = this.#client;
     const everyMs = Math.min(this.#lease.ttl / 3, limits.lockCheckMsMax);
     for (;;) {
       await client.until(client.monotonicMs() + everyMs, signal);
       if (signal.aborted) return;
-      const reading = await readKeys(client, key, { signal }, { limit: 1 }).catch(() => undefined);
-      // Ignore a failed read, and a stale read from before the key was created.
-      if (reading === undefined || reading.revision < token) continue;
-      const [entry] = reading.entries;
-      if (entry?.created !== token || entry.lease !== this.#lease.id) this.#lose();
+      // After a failed read, try again at the next interval.
+      await this.#checkKey({}).catch(() => {});
     }
+  }
+
+  /** Reads the holder's key, and aborts `signal` if it has been deleted or replaced. */
+  async #checkKey(options: ReadOptions): Promise<void> {
+    const { key, token, signal } = this;
+    const { revision, entries } = await readKeys(this.#client, key, { ...options, signal }, { limit: 1 });
+    // Ignore a stale read from before the key was created.
+    if (revision < token && options.consistency !== "linearizable") return;
+    if (entries[0]?.created !== token || entries[0].lease !== this.#lease.id) this.#lose();
   }
 
   #lose(): void {

@@ -1,4 +1,5 @@
 import { exists } from "../api/commands.ts";
+import { prefixed } from "../api/prefix.ts";
 import { KvClientError } from "../errors.ts";
 import { awaitHistoryUnlessEnded } from "./history.ts";
 import { grantLease, type KeyLease, type LeaseOptions } from "./key-lease.ts";
@@ -127,7 +128,7 @@ export class Registration implements AsyncDisposable {
       await client.until(client.monotonicMs() + ttl / 3, signal);
       if (signal.aborted) return;
       try {
-        if (!(await client.run(exists(this.#key), { signal })))
+        if (!(await client.run(exists(prefixed(client.prefix, this.#key)), { signal })))
           await lease.set(this.#key, this.#value, { ifAbsent: true });
       } catch {
         // Retry at the next interval.

@@ -2,6 +2,7 @@ import { Fifo } from "../../base/fifo.ts";
 import { limits } from "../../base/limits.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { Prefix } from "../api/prefix.ts";
 import type { Connection } from "../connection/connection.ts";
 import { answeredError, ConnectionError, isTransientError, KvClientError } from "../errors.ts";
 import { aborts } from "../operations/aborts.ts";
@@ -38,7 +39,7 @@ export class SharedWatches {
    * resolves, the database is recording history. Rejects if the member rejects the watch or fails, or if the
    * signal aborts.
    */
-  async open(prefix: string, since: number | undefined, signal: AbortSignal): Promise<ChangeFeed> {
+  async open(prefix: Prefix, since: number | undefined, signal: AbortSignal): Promise<ChangeFeed> {
     if (this.#line === undefined || this.#line.isClosed) this.#line = new WatchLine(this.#client);
     const feed = new ChangeFeed(this.#line, signal);
     this.#line.add(feed, ["WATCHKEYS", "PREFIX", prefix, ...(since === undefined ? [] : ["SINCE", since])]);

@@ -1,6 +1,7 @@
 import { limits } from "../../base/limits.ts";
-import type { Bulk } from "../api/commands.ts";
+import type { Bulk, Key } from "../api/commands.ts";
 import type { As } from "../api/keyspace.ts";
+import { type Prefix, prefixed, unprefixed } from "../api/prefix.ts";
 import { isTransientError, type KvClientError } from "../errors.ts";
 import { beginHistory } from "./history.ts";
 import {
@@ -72,7 +73,7 @@ export class KeyWatch<V extends Bulk = string> implements AsyncIterableIterator<
   readonly #end = new AbortController();
   readonly #changes: AsyncGenerator<KeyChange<V>, void, undefined>;
 
-  constructor(client: Coordinator, prefix: string, options: WatchOptions, begin?: Reading<V>) {
+  constructor(client: Coordinator, prefix: Key, options: WatchOptions, begin?: Reading<V>) {
     const signal = either(client.signal, options.signal, this.#end.signal);
     const batches = batchesOf(client, prefix, options, signal, begin);
     const first = batches.next();
@@ -119,7 +120,7 @@ async function* oneByOne<V>(
  */
 async function* batchesOf<V extends Bulk>(
   client: Coordinator,
-  prefix: string,
+  prefix: Key,
   options: WatchOptions,
   signal: AbortSignal,
   begin: Reading<V> | undefined,
@@ -142,13 +143,13 @@ async function* batchesOf<V extends Bulk>(
         since = initial ? reading.revision : Math.max(reading.revision, keptSince);
         if (initial) yield endingAt(since, [...differences(known, reading)]);
       }
-      using feed = await client.watches.open(prefix, since, signal);
+      using feed = await client.watches.open(prefixed(client.prefix, prefix), since, signal);
       openedMs = client.monotonicMs();
       yield [];
       // Reading `signal.aborted` is slow, so check it only after the feed has ended. An abort always ends the
       // feed.
       for (let batch = await feed.next(); batch && !(feed.isOver && isOver()); batch = await feed.next()) {
-        const changes = batch.changes.map((change) => changeOf<V>(change, as));
+        const changes = batch.changes.map((change) => changeOf<V>(client.prefix, change, as));
         failures = 0;
         if (initial) remember(known, changes);
         yield withBookmarks(changes);
@@ -173,9 +174,11 @@ interface DecodedChange<V> {
 }
 
 function changeOf<V extends Bulk>(
-  [revision, key, state, before]: RawChange,
+  prefix: Prefix,
+  [revision, fullKey, state, before]: RawChange,
   as: "text" | "bytes",
 ): DecodedChange<V> {
+  const key = unprefixed(prefix, fullKey);
   const previous = before === null ? null : valueIn<V>(before, as);
   if (state === null) return { event: deletionOf(namedKey(key), previous, revision), entry: undefined };
   const entry = entryOf<V>(key, state, as);

@@ -13,6 +13,7 @@ import {
   isPermanentRefusal,
   KvClientError,
   refusedError,
+  scriptError,
 } from "../errors.ts";
 import { linearizable } from "../options/consistency.ts";
 import type { Settings } from "../options/options.ts";
@@ -262,8 +263,9 @@ export class Dispatcher implements Owner {
   }
 
   #refused(operation: Operation, reply: ReplyError): void {
-    const outcome = outcomeOf(reply);
-    operation.lastError = answeredError(reply, operation.isInDoubt);
+    const outcome = outcomeOf(reply, operation.runsWritingScript);
+    const mayBeFromScript = operation.runsWritingScript && ["final", "unknown"].includes(outcome.type);
+    operation.lastError = (mayBeFromScript ? scriptError : answeredError)(reply, operation.isInDoubt);
     if (operation.lastError.applied === "yes") this.#noteSeen(operation);
     switch (outcome.type) {
       case "elsewhere":
@@ -282,9 +284,25 @@ export class Dispatcher implements Owner {
       case "noSession":
         this.#newNumber(operation);
         break;
+      case "noScript":
+        if (operation.useSource()) this.#beginAgain(operation);
+        else operation.fail(operation.lastError);
+        break;
       case "final":
         operation.fail(operation.lastError);
     }
+  }
+
+  /**
+   * Starts over after a reply that proves that no attempt was applied. A write needs a new sequence number,
+   * because the server has stored that reply under the old one.
+   */
+  #beginAgain(operation: Operation): void {
+    operation.isInDoubt = false;
+    operation.lastError = undefined;
+    operation.node = undefined;
+    this.#giveNumberBack(operation);
+    this.#begin(operation);
   }
 
   #redirect(operation: Operation, node: ClientNode | undefined): void {

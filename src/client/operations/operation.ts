@@ -66,6 +66,8 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   /** The start time in monotonic milliseconds. Set only if telemetry is in use. */
   startMs = 0;
   signal: AbortSignal | undefined;
+  /** The command name and arguments. For a transaction, those of all its commands, concatenated. */
+  words: readonly RequestArgument[];
   readonly #owner: Owner;
   readonly #command: Command<unknown>;
   readonly #resolve: (value: unknown) => void;
@@ -81,6 +83,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     super();
     this.#owner = owner;
     this.#command = command;
+    this.words = command.cachedWords ?? command.words;
     this.consistency = consistency;
     this.sentUnder = consistency;
     this.#resolve = resolve;
@@ -96,9 +99,16 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     return this.#command.kind;
   }
 
-  /** The command name and arguments. For a transaction, those of all its commands, concatenated. */
-  get words(): readonly RequestArgument[] {
-    return this.#command.words;
+  /** Whether the operation executes a script that can write. */
+  get runsWritingScript(): boolean {
+    return this.#command.runsScript === true && !this.changesNothing;
+  }
+
+  /** Switches a script call from EVALSHA to EVAL. Returns false if there is no source left to send. */
+  useSource(): boolean {
+    if (this.words === this.#command.words) return false;
+    this.words = this.#command.words;
+    return true;
   }
 
   get bulkForm(): BulkForm {

@@ -13,6 +13,8 @@ export type Outcome =
   | { readonly type: "unknown" }
   /** The server does not know the session of the write. */
   | { readonly type: "noSession" }
+  /** The server has not cached the script that EVALSHA names. */
+  | { readonly type: "noScript" }
   /** The error is final and is returned to the caller. */
   | { readonly type: "final" };
 
@@ -36,11 +38,33 @@ const byCode: ReadonlyMap<string, Outcome> = new Map<string, Outcome>([
 const final: Outcome = { type: "final" };
 /** An IPv6 address without brackets, as Redis writes it in MOVED: ::1:6379. */
 const bareIpv6 = /^([^[\]]*:[^[\]]*):(\d+)$/;
+/** The location that the server appends to an error that was raised in a script or function. */
+const raisedByScript = / script: \S+, on \S+:\d+\.$/;
 
-export function outcomeOf({ code, message }: ReplyError): Outcome {
+/** The texts with which kvorum and Redis refuse a command before it is executed. */
+const refusedByServer = new RegExp(
+  [
+    "^CLUSTERDOWN (?:.*(?:was not applied|nothing was read)|no leader is known|the disk of this node|The cluster is down)",
+    "^NOREPLICAS (?:\\d+ voters |Not enough good)",
+    "^LOADING (?:kvorum|this member|the configured users|Redis|Valkey)",
+    "^MISCONF (?:the disk|this member|.*takes no more writes)",
+    "^NOSESSION (?:session \\d+ is|the session has)",
+    "^READONLY You can't",
+    "^MASTERDOWN Link",
+  ].join("|"),
+);
+
+/** Classifies an error reply. `runsScript` means that the command executes a script that can write. */
+export function outcomeOf({ code, message }: ReplyError, runsScript: boolean = false): Outcome {
+  // An error that a script has raised can have any code, and a retry would repeat the script's writes.
+  if (raisedByScript.test(message)) return final;
+  // A script can return any code as its own error. Its sequence number then keeps a retry from executing it again.
+  const isRetried = byCode.has(code) || code === "NOT_LEADER";
+  if (runsScript && isRetried && !refusedByServer.test(message)) return unknown;
   const leader = /^(?:MOVED \d+ |NOT_LEADER leader=)(\S+)$/.exec(message)?.[1];
   if (leader !== undefined)
     return { type: "elsewhere", leader: parseAddress(leader.replace(bareIpv6, "[$1]:$2")) };
   if (code === "NOT_LEADER") return elsewhere;
+  if (message.startsWith("NOSCRIPT No matching script")) return { type: "noScript" };
   return byCode.get(code) ?? final;
 }

@@ -78,6 +78,7 @@ export const optionsOfDelete: OptionNames = options({ ...common, ...conditions }
   ...["as", "ttl", "keepTtl"],
   ...deleteWords.keys(),
 ]);
+export const optionsOfEval: OptionNames = options(common);
 export const optionsOfScan: OptionNames = options({ ...ofRead, ...ofScan }, ["MATCH", "COUNT", ...setNames]);
 export const optionsOfElements: OptionNames = ofCollection({});
 export const optionsOfFields: OptionNames = ofCollection(ofFields);

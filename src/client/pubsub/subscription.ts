@@ -4,6 +4,7 @@ import type { Reply } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
 import type { Bulk } from "../api/commands.ts";
 import type { As } from "../api/keyspace.ts";
+import { type Prefix, patternUnder, prefixed, unprefixed } from "../api/prefix.ts";
 import { either } from "../coordination/keys.ts";
 import { KvClientError } from "../errors.ts";
 import { keepListening, type Listening, subscribe } from "./listening.ts";
@@ -40,6 +41,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
    */
   readonly ready: Promise<void>;
   readonly #client: Listening;
+  readonly #prefix: Prefix;
   readonly #words: readonly RequestArgument[];
   readonly #as: "text" | "bytes";
   readonly #end = new AbortController();
@@ -51,6 +53,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
 
   constructor(
     client: Listening & { readonly signal: AbortSignal },
+    prefix: Prefix,
     names: readonly string[],
     options: SubscribeOptions,
   ) {
@@ -58,7 +61,10 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
     const { as = "text", pattern = false, signal } = options;
     this.#client = client;
     this.#as = as;
-    this.#words = [pattern ? "PSUBSCRIBE" : "SUBSCRIBE", ...names];
+    this.#prefix = prefix;
+    this.#words = pattern
+      ? ["PSUBSCRIBE", ...names.map((name) => patternUnder(prefix, name))]
+      : ["SUBSCRIBE", ...names.map((name) => prefixed(prefix, name))];
     this.#signal = either(client.signal, signal, this.#end.signal);
     this.ready = new Promise((resolve, reject) => {
       this.#run(resolve).then(resolve, (error: Error) => {
@@ -108,7 +114,7 @@ export class Subscription<V extends Bulk = string> implements AsyncIterableItera
     const kind = String(items[0]);
     if (kind !== "message" && kind !== "pmessage") return;
     const [channel, message] = items.slice(-2) as [Bulk, V];
-    this.#waiting.push({ channel: String(channel), message });
+    this.#waiting.push({ channel: String(unprefixed(this.#prefix, channel)), message });
     this.#waitingBytes += message.length;
     if (
       this.#waitingBytes > limits.messageOutputBytesMax ||

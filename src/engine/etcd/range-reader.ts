@@ -1,10 +1,12 @@
 import { limits } from "../../base/limits.ts";
-import { type Spend, stepsPerShortElement } from "../costs.ts";
+import { type Spend, stepsPerScannedChange, stepsPerShortElement } from "../costs.ts";
 import { Budget, type Steps } from "../executor/long/budget.ts";
 import {
+  countRecords,
   countWithoutScan,
   forEachKey,
   forEachKeyAt,
+  isScanFaster,
   type KeyRange,
   type VisitKey,
 } from "../state/history/key-range.ts";
@@ -79,9 +81,12 @@ export class RangeReader {
     }
   }
 
-  /** Counts the keys of a range at the current revision. Throws like `forEach`. */
+  /** Counts the keys of a range. Throws like `forEach`. */
   *count(range: KeyRange): Steps<number> {
-    const known = countWithoutScan(this.#state.etcdKeyspace, range, this.spend);
+    const known =
+      this.#revision === 0
+        ? countWithoutScan(this.#state.etcdKeyspace, range, this.spend)
+        : yield* this.#countFromChanges(range);
     if (known !== undefined) return known;
     let count = 0;
     yield* this.forEach(range, false, () => ++count > 0);
@@ -95,6 +100,30 @@ export class RangeReader {
     if (revision === 0) into.readRecord(keyspace, keyspace.locate(key.bytes, key.from, key.to));
     else this.#state.history.readAt(keyspace, key, revision, into);
     this.#checkValue(into);
+  }
+
+  /**
+   * Counts the keys of a range at the past revision from their current number and the changes since then.
+   * Returns undefined if visiting the keys is faster.
+   */
+  *#countFromChanges(range: KeyRange): Steps<number | undefined> {
+    const { budget } = this;
+    const { history, etcdKeyspace } = this.#state;
+    const changes = history.of(etcdKeyspace.db);
+    let count = countRecords(etcdKeyspace, range);
+    let position = changes.journal.seek(this.#revision + 1);
+    // Changes that are appended between the slices are not in `count`, so they are not scanned.
+    const end = changes.journal.tail;
+    if (!isScanFaster(end - position, count)) return undefined;
+    this.spend((end - position) * stepsPerScannedChange);
+    while (position < end) {
+      const scanned = Math.min(end - position, budget.countUntilSpent(stepsPerScannedChange));
+      count -= changes.growth(position, scanned, range.from, range.to);
+      position += scanned;
+      if (budget.spend(scanned * stepsPerScannedChange)) yield;
+      if (!isInHistory(this.#state, this.#revision)) throw compacted();
+    }
+    return count;
   }
 
   /** A read of the current revision must not fail as compacted, so it starts again if the history lacks a value. */

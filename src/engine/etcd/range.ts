@@ -4,13 +4,7 @@ import { type Spend, stepsPerKeyValue, uncounted } from "../costs.ts";
 import type { Slice } from "../executor/execution.ts";
 import type { Budget, Steps } from "../executor/long/budget.ts";
 import { isLarge } from "../executor/long/runner.ts";
-import {
-  countKeysAt,
-  countPartAt,
-  countRecords,
-  forEachRecord,
-  type KeyRange,
-} from "../state/history/key-range.ts";
+import { countPartAt, countRecords, forEachRecord, type KeyRange } from "../state/history/key-range.ts";
 import { KeyVersion } from "../state/history/key-version.ts";
 import type { State } from "../state/state.ts";
 import { Span } from "../storage/trees/item.ts";
@@ -83,10 +77,9 @@ function* writeKeys(
       ? new RangeReader(state, isPast ? request.revision : 0, spend, budget)
       : pending.reader(spend, budget);
   reader.mayUseHistory = isCommitted && (isPast || keyspace.deadlines.forEachExpired(() => {}) === 0);
-  const count = isPast
-    ? ((isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined) ??
-      countKeysAt(keyspace, state.history, range, request.revision, spend))
-    : yield* reader.count(range);
+  const cached =
+    isPast && isCommitted ? state.listings.find(request.revision, range.from, range.to) : undefined;
+  const count = cached ?? (yield* reader.count(range));
   if (!request.countOnly && count > 0) {
     const isInOrder = sortTarget === 0 && (sortOrder !== descending || !isPast);
     writer.boolean(3, yield* isInOrder ? writeInOrder() : writeSorted(state, request, range, reader, writer));

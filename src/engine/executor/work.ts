@@ -3,7 +3,7 @@ import type { Command } from "../../protocol/commands/definition.ts";
 import { hasClaimOption, keysWithIds, parseKeyCount } from "../../protocol/commands/keys.ts";
 import { stepsPerArgument, stepsPerCommand, stepsPerKey } from "../costs.ts";
 import type { Allocation } from "../storage/memory/demand.ts";
-import { slabBytesMax } from "../storage/memory/size-classes.ts";
+import { mediumBytesMax } from "../storage/memory/size-classes.ts";
 import type { Execution } from "./execution.ts";
 
 /**
@@ -25,10 +25,10 @@ const heldStepsPerKey = 1_250;
 /**
  * Returns what a write that took `steps` counts towards `limits.transactionWriteWorkMax`. Real memory use
  * differs between members, so steps stand in for it: each accounts for at most about two bytes of pages. A
- * large string counts twice, because it may occupy a page of four times its size.
+ * large string counts twice, because it may occupy a page of up to four times its size.
  */
 export function heldWork(command: Command, args: Arguments, steps: number, allocates: Allocation): number {
-  const isLargeString = steps > slabBytesMax && (allocates === "request" || allocates === "value");
+  const isLargeString = steps > mediumBytesMax && (allocates === "request" || allocates === "value");
   return Math.max(isLargeString ? 2 * steps : steps, heldStepsPerKey * keysOf(command, args));
 }
 

@@ -123,7 +123,7 @@ test("chunks can be loaded in any order", () => {
 test("chunks respect the size limit, except those with a single larger record", () => {
   const client = new EngineClient();
   for (let i = 0; i < 200; i++) client.run("SET", `key:${i}`, "x".repeat(i * 40));
-  for (const size of [131_000, 131_030, 131_072, 262_144, 1_000_000])
+  for (const size of [131_000, 131_030, 131_072, 262_144, 344_000, 1_000_000])
     client.run("SET", `large:${size}`, "x".repeat(size));
   const chunks = chunksOf(client.engine);
   for (const chunk of chunks)

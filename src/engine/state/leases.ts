@@ -190,13 +190,26 @@ export class Leases {
     this.#tables.delete(tables.ends, row.clear().number(deadline).rest(id, 0, id.length));
   }
 
-  /** All leases in the order of their ids. */
-  all(): LeaseId[] {
+  /** The leases in the order of their IDs: all of them, or up to `limit` starting at `first`. */
+  all(first: LeaseId = Buffer.alloc(0), limit: number = Number.POSITIVE_INFINITY): LeaseId[] {
     const ids: LeaseId[] = [];
     const rows = this.#rows;
-    for (rows.seek(tables.leases, row.clear()); rows.isAt(tables.leases); rows.next())
+    for (
+      rows.seek(tables.leases, rowKeyOf(first));
+      rows.isAt(tables.leases) && ids.length < limit;
+      rows.next()
+    )
       ids.push(rows.readKey(found).copy());
     return ids;
+  }
+
+  /** The number of keys of a lease, in all databases. */
+  countKeysOf(id: LeaseId): number {
+    const rows = this.#rows;
+    rows.seek(tables.leased, rowKeyOf(id));
+    const first = rows.rank;
+    rows.seek(tables.leased, rowKeyOf(id).byte(limits.databases));
+    return rows.rank - first;
   }
 
   /** Up to `limit` keys of a lease, ordered by database and key. With `after`, only those that follow it. */

@@ -13,6 +13,16 @@ export interface StoredSetting {
 /** The name of the row that holds `StoredSettings.etcdDatabase`. */
 export const etcdDatabaseRow = "etcd-database";
 
+/** The names of the rows in which KVORUM LOADUSERS records what was loaded from a member's configuration. */
+export const aclFileRows = {
+  /** A hash of the users that were loaded last. */
+  fingerprint: "aclfile",
+  /** Their names, separated by spaces. */
+  names: "aclfile names",
+  /** A hash of the users that this member had when it last started, loaded or saved. */
+  ofMember: (id: string): string => `aclfile configured ${id}`,
+} as const;
+
 /**
  * The cluster-wide settings, stored in a system table. Only `etcdDatabase` affects how log entries are
  * applied; the engine does not interpret the others. A row's key is the setting's name; its value is `changedAtMs`, a space

@@ -60,7 +60,7 @@ export class Services implements Answering, WaitQueueHost {
     const services: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
       "etcdserverpb.KV": kvService,
       "etcdserverpb.Watch": this.#watch.methods,
-      "etcdserverpb.Lease": leaseService(this),
+      "etcdserverpb.Lease": leaseService(this, server.leaseHolders),
       "v3lockpb.Lock": lockService(this),
       "v3electionpb.Election": electionService(this),
       "etcdserverpb.Cluster": clusterService(this, server, parts.address),

@@ -27,25 +27,38 @@ export class Tokens {
     this.#ownSecret = random.bytes(32).toString("hex");
   }
 
-  /** Creates a token for a user who has authenticated under `name`. */
+  /**
+   * Creates a token for a user who has authenticated under `name`. While the cluster secret is rotated, it has
+   * a signature for each secret, so that all members accept it.
+   */
   make(name: string, user: User): string {
     const nonce = this.#random.bytes(16).toString("hex");
-    return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#signatureOf(user, nonce)}`;
+    return `${Buffer.from(name).toString("base64url")}.${nonce}.${this.#signaturesOf(user, nonce).join(".")}`;
   }
 
   /** Returns the user of a token, or undefined if the token is invalid or the password has changed. */
   ownerOf(token: string, userNamed: (name: string) => User | undefined): User | undefined {
-    const [encoded = "", nonce = "", signature = ""] = token.split(".");
+    const [encoded = "", nonce = "", ...given] = token.split(".", 4);
     const user = userNamed(Buffer.from(encoded, "base64url").toString());
-    return user?.rules.isOn && isSameDigest(signature, this.#signatureOf(user, nonce)) ? user : undefined;
+    if (!user?.rules.isOn) return undefined;
+    const isValid = this.#signaturesOf(user, nonce).some((own) =>
+      given.some((one) => isSameDigest(one, own)),
+    );
+    return isValid ? user : undefined;
   }
 
-  /** Returns a token's HMAC. It covers the user's passwords, so changing them invalidates the token. */
-  #signatureOf({ name, rules }: User, nonce: string): string {
+  /**
+   * Returns a token's HMACs. They cover the user's passwords, so changing them invalidates the token. The one
+   * for the previous cluster secret comes first, because earlier releases check only the first.
+   */
+  #signaturesOf({ name, rules }: User, nonce: string): string[] {
     const { access, settings } = this.#server;
     const passwords =
       name === defaultUser && !access.isDefaultChanged ? [settings.requirepass] : [...rules.passwords];
-    return hmac(this.#secret, JSON.stringify(["etcd token", name, passwords, nonce]));
+    const text = JSON.stringify(["etcd token", name, passwords, nonce]);
+    return [settings.previousClusterSecret, this.#secret]
+      .filter((key) => key !== "")
+      .map((key) => hmac(key, text));
   }
 
   /**

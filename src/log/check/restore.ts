@@ -69,7 +69,7 @@ export async function replaceWithBackup(
   const { disk, directory, clock, random, nodeId } = options;
   const identity = newIdentity(nodeId, random, backup.hashKey);
   await saveIdentity(disk, directory, { ...identity, ...mark });
-  await clear(disk, directory);
+  await clearClusterFiles(disk, directory);
   const revision = backup.revision + revisionBump(backup, clock.wallMs());
   // The new cluster starts with only this node, so drop the old cluster's membership.
   const { configuration: _, configurationIndex: __, ...state } = backup;
@@ -112,9 +112,10 @@ async function requireEmptyDirectory(disk: Disk, directory: string): Promise<voi
 }
 
 /**
- * Removes the files of the old cluster. identity.json must already have `isRestoring` or `isRecovering` set.
+ * Removes the files of the old cluster. The directory must already be marked, for example with `isRestoring`, so
+ * that no node starts from it after a crash.
  */
-async function clear(disk: Disk, directory: string): Promise<void> {
+export async function clearClusterFiles(disk: Disk, directory: string): Promise<void> {
   for (const name of ["hard-state", "peers.json", skippedFile])
     await removeIfExists(disk, join(directory, name));
   await clearState(disk, directory);

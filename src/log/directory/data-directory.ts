@@ -36,7 +36,7 @@ export interface DataDirectoryParts {
 /** The WAL options that the caller of `openLog` provides. DataDirectory fills in the rest. */
 export type LogOptions = Pick<
   WalOptions,
-  "fsync" | "base" | "segmentBytes" | "onStable" | "onFailed" | "onSpace" | "onProgress"
+  "fsync" | "base" | "segmentBytes" | "cacheBytesMax" | "onStable" | "onFailed" | "onSpace" | "onProgress"
 >;
 
 /** The data directory of a node, locked by this process. */

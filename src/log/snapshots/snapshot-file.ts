@@ -4,7 +4,7 @@ import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
-import type { Disk, DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
+import type { DiskFile, FileSource, ReadableFile } from "../../platform/disk/disk.ts";
 import type { Configuration } from "../../raft/configuration.ts";
 import { newerKvorumWrote } from "../fault.ts";
 import { syncFile, withFile, writeTo } from "../file-helpers.ts";
@@ -190,7 +190,7 @@ export function readSnapshotFile(
 }
 
 /** Reads only the header of a snapshot. */
-export function readSnapshotMeta(disk: Disk, path: string): Promise<SnapshotMeta> {
+export function readSnapshotMeta(disk: FileSource, path: string): Promise<SnapshotMeta> {
   return withFile(disk, path, { mode: "read" }, async (file) =>
     parseMeta(path, await new SnapshotFrames(file, await file.size()).next()),
   );

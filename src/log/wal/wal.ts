@@ -44,6 +44,8 @@ export interface WalOptions {
   readonly hardState?: StoredHardState | "none";
   /** Maximum segment size, unless a single record needs more. */
   readonly segmentBytes?: number;
+  /** Maximum bytes of written entries that are cached in memory. Default: `limits.logCacheBytesMax`. */
+  readonly cacheBytesMax?: number;
   /** Disk space to reserve for when the volume is full. Defaults to none. */
   readonly ballastBytes?: number;
   /**
@@ -210,7 +212,7 @@ export class Wal {
     this.#stableIndex = Math.min(this.#stableIndex, entry.index - 1);
     this.appendedBytes += entry.payload.length;
     this.#cache.push(entry);
-    this.#cache.shrink(this.#stableIndex);
+    this.#cache.shrink(this.#stableIndex, this.#options.cacheBytesMax);
     this.#writer.push(entry);
   }
 
@@ -340,7 +342,7 @@ export class Wal {
     const stable = this.#runs.indexAt(this.#writer.writtenSequence);
     if (stable > this.#stableIndex) {
       this.#stableIndex = stable;
-      this.#cache.shrink(stable);
+      this.#cache.shrink(stable, this.#options.cacheBytesMax);
     }
     this.#options.onStable(this.#stableIndex);
   }

@@ -20,7 +20,7 @@ test("a failed thread is restarted with a bounded backoff, and connects to the m
   });
   const errors: string[] = [];
   const logger = { ...silentLogger, error: (line: string) => void errors.push(line) };
-  const thread = new LivenessThread({ secret: "", heartbeatMs: 1_000, tls: undefined, clock, logger });
+  const thread = new LivenessThread({ heartbeatMs: 1_000, tls: undefined, clock, logger });
   const workers: Worker[] = [];
   const onWorker = (worker: Worker): void => void workers.push(worker);
   process.on("worker", onWorker);
@@ -44,7 +44,7 @@ test("a failed thread is restarted with a bounded backoff, and connects to the m
   const terminate = (worker: Worker): unknown => worker.terminate();
 
   const { port } = member.address() as net.AddressInfo;
-  thread.connect("n2", `127.0.0.1:${port}`, { id: "n1", cluster: "c" } as Hello);
+  thread.connect("n2", `127.0.0.1:${port}`, { id: "n1", cluster: "c" } as Hello, "");
   await once(member, "connection");
   // The thread throws on this invalid instruction.
   const delays = [await fail((worker) => worker.postMessage(null))];

@@ -8,6 +8,7 @@ import type { MemberTlsMode } from "../../platform/net/member-dialer.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { MemberStatus } from "../contract.ts";
 import type { Hello } from "../hello.ts";
+import { IdleDetector } from "./idle-detector.ts";
 import { SharedStatus } from "./shared-status.ts";
 
 /** How members use TLS among themselves. */
@@ -20,7 +21,6 @@ export interface MemberTls {
 }
 
 export interface LivenessParts {
-  readonly secret: string;
   readonly heartbeatMs: number;
   readonly tls: MemberTls | undefined;
   readonly clock: Clock;
@@ -29,7 +29,6 @@ export interface LivenessParts {
 
 /** The `workerData` of the liveness thread. */
 export interface WorkerSetup {
-  readonly secret: string;
   readonly heartbeatMs: number;
   readonly tls: (Pick<MemberTls, "memberNames"> & { readonly pem: Certificates["options"] }) | undefined;
   readonly status: SharedArrayBuffer;
@@ -43,9 +42,11 @@ export type Instruction =
       readonly id: NodeId;
       readonly address: string;
       readonly hello: Hello;
+      readonly secret: string;
       readonly tlsMode: MemberTlsMode;
     }
   | { readonly type: "disconnect"; readonly id: NodeId }
+  | { readonly type: "idle"; readonly isIdle: boolean }
   | { readonly type: "certificates"; readonly pem: Certificates["options"] };
 
 /** The delay before a failed thread is restarted. It doubles with each consecutive failure, up to the maximum. */
@@ -60,6 +61,7 @@ const restartMsMax = 30_000;
 export class LivenessThread {
   readonly #parts: LivenessParts;
   readonly #status = new SharedStatus();
+  readonly #idle = new IdleDetector(() => this.#sendIdle());
   readonly #stopFollowingCertificates: (() => void) | undefined;
   #worker: Worker | undefined;
   /**
@@ -79,10 +81,13 @@ export class LivenessThread {
     );
   }
 
-  /** Opens a connection to a member, replacing any earlier one. `hello` introduces this node. */
-  connect(id: NodeId, address: string, hello: Hello): void {
+  /**
+   * Opens a connection to a member, replacing any earlier one. `hello` introduces this node, and `secret` is
+   * a cluster secret that the member has.
+   */
+  connect(id: NodeId, address: string, hello: Hello, secret: string): void {
     const tlsMode = this.#parts.tls?.mode ?? "no";
-    const instruction: Instruction = { type: "connect", id, address, hello, tlsMode };
+    const instruction: Instruction = { type: "connect", id, address, hello, secret, tlsMode };
     this.#connections.set(id, instruction);
     if (this.#worker !== undefined) this.#send(instruction);
     else if (this.#restart === undefined && !this.#isClosed) this.#start();
@@ -96,12 +101,14 @@ export class LivenessThread {
   /** Publishes the member's status, which also shows that the main thread is responsive. */
   report(status: MemberStatus): void {
     this.#status.write(status);
+    if (this.#worker !== undefined && !this.#isClosed) this.#idle.check(this.#parts.clock.monotonicMs());
   }
 
   /** Resolves when the thread has exited and its connections are closed. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#restart?.cancel();
+    this.#idle.close();
     this.#stopFollowingCertificates?.();
     await this.#worker?.terminate();
   }
@@ -110,12 +117,15 @@ export class LivenessThread {
     this.#worker?.postMessage(instruction);
   }
 
+  #sendIdle(): void {
+    this.#send({ type: "idle", isIdle: this.#idle.isIdle });
+  }
+
   #start(): void {
-    const { secret, heartbeatMs, tls, clock } = this.#parts;
+    const { heartbeatMs, tls, clock } = this.#parts;
     const startMs = clock.monotonicMs();
     this.#restart = undefined;
     const workerData: WorkerSetup = {
-      secret,
       heartbeatMs,
       tls: tls && { pem: tls.certificates.options, memberNames: tls.memberNames },
       status: this.#status.buffer,
@@ -139,6 +149,7 @@ export class LivenessThread {
     this.#worker.on("exit", (code) => this.#restartLater(failure ?? `exit code ${code}`, startMs));
     this.#worker.unref();
     for (const instruction of this.#connections.values()) this.#send(instruction);
+    if (this.#idle.isIdle) this.#sendIdle();
   }
 
   /** Schedules a replacement for the thread that was started at `startMs` and has ended. */

@@ -1,6 +1,6 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { limits } from "../../base/limits.ts";
-import { systemClock } from "../../platform/clock.ts";
+import { systemClock, type Timer } from "../../platform/clock.ts";
 import { silentLogger } from "../../platform/logger.ts";
 import type { Certificates } from "../../platform/net/certificates.ts";
 import { MemberDialer, memberVerification } from "../../platform/net/member-dialer.ts";
@@ -11,6 +11,7 @@ import type { NodeId } from "../../raft/types.ts";
 import { encodeFrame } from "../codec.ts";
 import type { Hello } from "../hello.ts";
 import { PeerLane } from "../lane.ts";
+import { ClusterSecrets } from "../secrets.ts";
 import { BusyDetector } from "./busy-detector.ts";
 import type { Instruction, WorkerSetup } from "./liveness-thread.ts";
 import { SharedStatus } from "./shared-status.ts";
@@ -19,14 +20,20 @@ import { SharedStatus } from "./shared-status.ts";
  * The program of the liveness thread. It keeps a connection to each member that the main thread is connected
  * to, and sends `busy` once per heartbeat interval while a command blocks the main thread.
  */
-const { secret, heartbeatMs, tls, activity, status: statusBuffer } = workerData as WorkerSetup;
+const { heartbeatMs, tls, activity, status: statusBuffer } = workerData as WorkerSetup;
 const status = new SharedStatus(statusBuffer);
-const detector = new BusyDetector();
 const lanes = new Map<NodeId, { readonly lane: PeerLane; readonly from: NodeId }>();
 const certificates = tls && { options: withBuffers(tls.pem) };
 const tlsDialer = memberDialer();
+/** Undefined while the main thread is idle. */
+let sampling: Timer | undefined = startSampling();
 
 parentPort!.on("message", (instruction: Instruction) => {
+  if (instruction.type === "idle") {
+    sampling?.cancel();
+    sampling = instruction.isIdle ? undefined : startSampling();
+    return;
+  }
   if (instruction.type === "certificates") {
     certificates!.options = withBuffers(instruction.pem);
     return;
@@ -35,10 +42,16 @@ parentPort!.on("message", (instruction: Instruction) => {
   lanes.delete(instruction.id);
   if (instruction.type !== "connect") return;
   if (tlsDialer !== undefined) tlsDialer.mode = instruction.tlsMode;
-  connect(instruction.id, instruction.address, instruction.hello);
+  connect(instruction.id, instruction.address, instruction.hello, instruction.secret);
 });
 
-systemClock.every(heartbeatMs, () => {
+function startSampling(): Timer {
+  const detector = new BusyDetector();
+  takeSample(detector);
+  return systemClock.every(heartbeatMs, () => takeSample(detector));
+}
+
+function takeSample(detector: BusyDetector): void {
   const { term, isLeader, ticks, commandMsMax } = status.read();
   const sample = { ticks, commandMsMax, command: Atomics.load(activity, 0) };
   if (!detector.isBusy(sample, systemClock.monotonicMs())) return;
@@ -46,7 +59,7 @@ systemClock.every(heartbeatMs, () => {
     const frame = encodeFrame({ type: "busy", from, to, term, isLeader }, lane.frameFormat);
     lane.send(frame, frame[0]!.length);
   }
-});
+}
 
 systemClock.every(limits.peerAliveMs, () => {
   for (const { lane } of lanes.values()) {
@@ -56,11 +69,11 @@ systemClock.every(limits.peerAliveMs, () => {
   }
 });
 
-function connect(to: NodeId, address: string, hello: Hello): void {
+function connect(to: NodeId, address: string, hello: Hello, secret: string): void {
   const lane = new PeerLane({
     channel: "liveness",
     ends: { from: hello.id, to },
-    secret,
+    secrets: new ClusterSecrets(secret),
     dialer: tlsDialer ?? systemDialer,
     clock: systemClock,
     random: systemRandom,

@@ -1,11 +1,24 @@
-import { appendFileSync, chmodSync, closeSync, existsSync, openSync, readSync, writeFileSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import {
+  appendFileSync,
+  chmodSync,
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
 
 /**
- * Reads and writes the CLI's small text files (configuration and history). Use disk.ts for data that must
- * survive a crash.
+ * Reads and writes small text files: configuration, users and the shell's history. Use disk.ts for the data
+ * directory.
  */
 export interface Files {
   /** Reads a UTF-8 text file. Throws KvorumError if it is unreadable or larger than `bytesMax`. */
@@ -14,8 +27,13 @@ export interface Files {
   readSavedText(path: string, bytesMax: number): string;
   /** Writes a file that only its owner can read. Replaces an existing one. */
   writePrivate(path: string, text: string): void;
+  /** Like `writePrivate`, but a crash or a full disk leaves either the old contents or the new ones. */
+  replacePrivate(path: string, text: string): void;
   /** Appends to a file. If the file is missing, it is created with owner-only permissions. */
   appendPrivate(path: string, text: string): void;
+  exists(path: string): boolean;
+  /** Returns the names in a directory, or none if the path is not a directory. Throws KvorumError if it is unreadable. */
+  list(path: string): string[];
 }
 
 /**
@@ -45,6 +63,24 @@ export const systemFiles: Files = {
       chmodSync(path, ownerOnly);
     } catch (error) {
       throw fileError(`cannot write ${path}`, error);
+    }
+  },
+  replacePrivate(path, text) {
+    const temporary = `${path}.${randomUUID()}.tmp`;
+    try {
+      writeFileSync(temporary, text, { mode: ownerOnly, flag: "wx", flush: true });
+      renameSync(temporary, path);
+    } catch (error) {
+      if (existsSync(temporary)) rmSync(temporary);
+      throw fileError(`cannot write ${path}`, error);
+    }
+  },
+  exists: existsSync,
+  list(path) {
+    try {
+      return statSync(path).isDirectory() ? readdirSync(path) : [];
+    } catch (error) {
+      throw fileError(`cannot read ${path}`, error);
     }
   },
   appendPrivate(path, text) {
@@ -86,7 +122,9 @@ function readBytes(path: string, bytesMax: number): Buffer {
  * because misreading them would silently change a password.
  */
 function decodeText(bytes: Buffer): string {
-  const [first, second] = bytes;
+  const [first, second, third, fourth] = bytes;
+  const isUtf32 = (first === 0 && second === 0) || (third === 0 && fourth === 0);
+  if (isUtf32) throw new Error("it is UTF-32 or binary data: save it in the encoding UTF-8");
   const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
   const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
   const encoding = isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";

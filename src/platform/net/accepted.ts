@@ -14,7 +14,8 @@ interface Closable {
 
 /** Tracks the accepted connections on all ports of this process, to enforce the file descriptor limit. */
 export class AcceptedConnections {
-  readonly #open = new Set<Closable>();
+  /** Maps each connection to its owner, if it has one. */
+  readonly #open = new Map<Closable, object | undefined>();
   /** Connections that have sent all their replies and are waiting to close, oldest first. */
   readonly #finished = new Set<Closable>();
 
@@ -31,8 +32,13 @@ export class AcceptedConnections {
     return true;
   }
 
-  add(connection: Closable): void {
-    this.#open.add(connection);
+  add(connection: Closable, owner?: object): void {
+    this.#open.set(connection, owner);
+  }
+
+  /** Closes the connections that were added with this owner. */
+  destroyAllOf(owner: object): void {
+    for (const [connection, itsOwner] of this.#open) if (itsOwner === owner) connection.destroy();
   }
 
   /** Marks a connection as finished, once all its output has been passed to the kernel. */

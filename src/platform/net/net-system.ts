@@ -15,7 +15,31 @@ export const systemNet: Net = { listen, listenUnix };
 
 const accepted: AcceptedConnections = new AcceptedConnections();
 
-async function listen(options: ListenOptions): Promise<Listener> {
+/** Like `systemNet`, but its ports and connections can be closed all at once, as when a process exits. */
+export class ClosableNet implements Net {
+  readonly #listeners: Pick<Listener, "close">[] = [];
+
+  async listen(options: ListenOptions): Promise<Listener> {
+    return this.#add(await listen(options, this));
+  }
+
+  async listenUnix(options: UnixListenOptions): Promise<Pick<Listener, "close">> {
+    return this.#add(await listenUnix(options, this));
+  }
+
+  /** Closes all ports and accepted connections, including those in a TLS handshake or a lingering close. */
+  closeAll(): void {
+    for (const listener of this.#listeners.splice(0)) void listener.close();
+    accepted.destroyAllOf(this);
+  }
+
+  #add<T extends Pick<Listener, "close">>(listener: T): T {
+    this.#listeners.push(listener);
+    return listener;
+  }
+}
+
+async function listen(options: ListenOptions, owner?: ClosableNet): Promise<Listener> {
   const max = acceptedMax(systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY);
   const tlsPort = options.tls && new TlsPort(options.tls, open, open);
   const server = net.createServer(
@@ -33,7 +57,7 @@ async function listen(options: ListenOptions): Promise<Listener> {
       if (keepAliveMs > 0) socket.setKeepAlive(true, Math.min(keepAliveMs, limits.keepAliveMsMax));
       if (tlsPort === undefined || options.tls?.isDisabled) open(socket);
       else {
-        accepted.add(socket);
+        accepted.add(socket, owner);
         socket.once("close", () => accepted.remove(socket));
         tlsPort.take(socket);
       }
@@ -41,7 +65,7 @@ async function listen(options: ListenOptions): Promise<Listener> {
   );
   function open(socket: net.Socket, first?: Buffer): void {
     accepted.remove(socket);
-    serve(new SocketStream(socket), options, first);
+    serve(new SocketStream(socket), options, owner, first);
   }
   await new Promise<void>((resolve, reject) => {
     server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(error, options)));
@@ -65,10 +89,10 @@ async function listen(options: ListenOptions): Promise<Listener> {
   };
 }
 
-async function listenUnix(options: UnixListenOptions): Promise<Pick<Listener, "close">> {
+async function listenUnix(options: UnixListenOptions, owner?: ClosableNet): Promise<Pick<Listener, "close">> {
   const max = acceptedMax(systemProcess.openFilesMax ?? Number.POSITIVE_INFINITY);
   const server = net.createServer({ allowHalfOpen: true, pauseOnConnect: true }, (socket) => {
-    if (accepted.tryFreeSlot(max)) serve(new SocketStream(socket, options.path), options);
+    if (accepted.tryFreeSlot(max)) serve(new SocketStream(socket, options.path), options, owner);
     else socket.destroy();
   });
   await bindUnixSocket(server, options.path, options.mode);
@@ -77,8 +101,13 @@ async function listenUnix(options: UnixListenOptions): Promise<Pick<Listener, "c
   return { close: async () => void server.close() };
 }
 
-function serve(stream: SocketStream, options: Pick<ListenOptions, "accept">, first?: Buffer): void {
-  accepted.add(stream);
+function serve(
+  stream: SocketStream,
+  options: Pick<ListenOptions, "accept">,
+  owner: ClosableNet | undefined,
+  first?: Buffer,
+): void {
+  accepted.add(stream, owner);
   stream.start(options.accept(stream), first);
 }
 

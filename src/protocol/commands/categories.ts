@@ -4,8 +4,16 @@ import type { AclCategory, Command } from "./definition.ts";
  * Returns the ACL categories of a command, in Redis' order. They are derived from its flags, group and route.
  */
 export function categoriesOf(command: Command): readonly string[] {
-  return rules.filter(([, holds]) => holds(command)).map(([category]) => category);
+  let categories = known.get(command);
+  if (categories === undefined) {
+    categories = rules.filter(([, holds]) => holds(command)).map(([category]) => category);
+    known.set(command, categories);
+  }
+  return categories;
 }
+
+/** The categories that have been derived so far. */
+const known = new Map<Command, readonly string[]>();
 
 type Rule = readonly [category: string, holds: (command: Command) => boolean];
 

@@ -63,6 +63,8 @@ export interface ApplyLoopParts {
  *   overwritten (write/numbering.ts).
  */
 export class ApplyLoop {
+  /** The engine version that results from the entries that were already in the log at startup. */
+  recoveredVersion: number;
   readonly #parts: ApplyLoopParts;
   readonly #applier: Applier;
   readonly #log: Wal;
@@ -93,6 +95,7 @@ export class ApplyLoop {
     this.#progress = progress;
     this.#target = progress.applied.index;
     this.#lastAtStart = { index: log.lastIndex, term: log.termOf(log.lastIndex) ?? progress.applied.term };
+    this.recoveredVersion = engine.version;
     this.#applier = new Applier(engine, clock, skipped, (id, label) => numbering.opened(id, label), waiting);
   }
 
@@ -194,6 +197,7 @@ export class ApplyLoop {
     // `#lastAtStart` replaced an uncommitted one, so it is new.
     changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
+    if (changes.isRepeated) this.recoveredVersion = this.#parts.engine.version;
     changes.isRepeated = false;
     if (!isApplied) return false;
     this.#progress.applied = { term, index };

@@ -10,7 +10,7 @@ import type { Clock } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { Config } from "../../raft/config.ts";
 import type { Change, Configuration, Member } from "../../raft/configuration.ts";
-import type { Message } from "../../raft/message.ts";
+import { isHeartbeatOrReply, type Message } from "../../raft/message.ts";
 import { type NodeStatus, RawNode } from "../../raft/raw-node.ts";
 import type { Ready, Status } from "../../raft/ready.ts";
 import type {
@@ -99,6 +99,8 @@ export class Consensus {
   #reportedTerm = 0;
   #reportedLeader: NodeId | undefined;
   readonly #eventLog: ConsensusLog;
+  /** Whether the next tick was deferred. */
+  #isTickDeferred = false;
   #isStopped = false;
 
   constructor(parts: ConsensusParts, host: ConsensusHost, time: ClusterTime) {
@@ -185,18 +187,26 @@ export class Consensus {
     // as one long pause.
     if (this.#isStopped) this.pauses.awakeMs();
     this.#input(noInput);
+    this.#isTickDeferred = false;
+  }
+
+  /** Announces that the next tick is deferred by up to `ms`. 0 means that regular ticks resume. */
+  sleep(ms: number): void {
+    this.#isTickDeferred ||= ms > 0;
+    this.pauses.sleep(ms);
   }
 
   /**
-   * How long the next tick may be deferred: until the next heartbeat is due. It is 0 if there is no leader,
-   * heartbeats or their replies are late, or a leadership transfer is in progress.
+   * How long the next tick may be deferred: on a leader until the next heartbeat is due, and on a follower by
+   * two heartbeat intervals. It is 0 if there is no leader, heartbeats or their replies are late, or a
+   * leadership transfer is in progress.
    */
   get idleMs(): number {
     const { leaderId, ticksToHeartbeat } = this.#node;
     const heartbeatMs = this.#parts.config.heartbeatTicks * tickMs;
     if (this.#isStopped || leaderId === undefined || this.successor !== undefined) return 0;
     if (ticksToHeartbeat === undefined)
-      return this.roster.silentMs(leaderId) < 2 * heartbeatMs ? heartbeatMs : 0;
+      return this.roster.silentMs(leaderId) < 2 * heartbeatMs ? 2 * heartbeatMs : 0;
     if (this.roster.quorumSilentMs > 0) return 0;
     // A timer may fire a millisecond early.
     return Math.max(1, Math.ceil(this.roster.nowMs + ticksToHeartbeat * tickMs - this.pauses.awakeMs()) + 1);
@@ -378,7 +388,8 @@ export class Consensus {
 
   /**
    * Advances the Raft core's clock before it sees an input. A pause of this member counts as one heartbeat
-   * interval, because the messages that arrived meanwhile have not been read yet (raft/README.md, duty 5).
+   * interval, or two on an idle follower, because the messages that arrived meanwhile have not been read yet
+   * (raft/README.md, duty 5).
    */
   #advanceTicks(): void {
     const elapsed = Math.floor((this.pauses.awakeMs() - this.roster.nowMs) / tickMs);
@@ -386,7 +397,11 @@ export class Consensus {
     this.roster.nowMs += elapsed * tickMs;
     if (this.isLogIdle) this.#diskSeenMs = this.roster.nowMs;
     this.#node.marginTicks = Math.floor(this.#margin.at(this.roster.nowMs) / tickMs);
-    this.#node.tick(elapsed);
+    // A follower counts at most one heartbeat interval per call, but it may have slept for two.
+    const { heartbeatTicks } = this.#parts.config;
+    const sleptTicks = this.#isTickDeferred && !this.leads && elapsed > heartbeatTicks ? heartbeatTicks : 0;
+    if (sleptTicks > 0) this.#node.tick(sleptTicks);
+    this.#node.tick(elapsed - sleptTicks);
     this.#report();
   }
 
@@ -402,8 +417,10 @@ export class Consensus {
   #processReady(): void {
     if (this.#isProcessingReady || this.#isStopped) return;
     this.#isProcessingReady = true;
-    for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready())
-      activity.during(() => this.#execute(ready));
+    for (let ready = this.#node.ready(); ready !== undefined; ready = this.#node.ready()) {
+      if (!isRoutine(ready)) activity.announce();
+      activity.duringRoutine(() => this.#execute(ready));
+    }
     this.#isProcessingReady = false;
     this.#hasDeferredOutput = false;
     this.#reportedTerm = this.#node.term;
@@ -542,6 +559,14 @@ export class Consensus {
 }
 
 function noInput(): void {}
+
+/** Whether the Raft output is that of an idle member. Applying entries announces itself. */
+function isRoutine({ write, messages, loads, reads, failedReads, status }: Ready): boolean {
+  const hasWork = write !== undefined || status !== undefined;
+  return (
+    !hasWork && loads.length + reads.length + failedReads.length === 0 && messages.every(isHeartbeatOrReply)
+  );
+}
 
 /** The messages with which a healthy cluster serves reads and writes. */
 const routineTypes: ReadonlySet<(PeerMessage | Message)["type"]> = new Set([

@@ -21,7 +21,7 @@ export class Roster {
   readonly #lastContactMs = new Map<NodeId, number>();
   /** Members that have refused a connection since their last message. */
   readonly #refused = new Set<NodeId>();
-  /** The last leader other than this node. */
+  /** The last leader other than this node, until this node leads and receives a message from it. */
   #formerLeader: NodeId | undefined;
 
   constructor(node: RawNode, config: Config, peers: Peers, nowMs: number) {
@@ -33,14 +33,18 @@ export class Roster {
 
   /**
    * Records a message from a member. Returns the time since its last one if heartbeats or their replies were
-   * due meanwhile, and 0 otherwise.
+   * due meanwhile, and 0 otherwise. It is also 0 after a restart, and for a leader that this node has replaced:
+   * neither is a reason to delay the next election.
    */
   recordContact(id: NodeId): number {
     const silentMs = this.nowMs - (this.#lastContactMs.get(id) ?? this.nowMs);
     const hasRestarted = this.#refused.size > 0 && this.#refused.delete(id);
     const { leaderId } = this.#node;
+    const leads = leaderId === this.#config.id;
+    const wasReplaced = leads && id === this.#formerLeader;
+    if (wasReplaced) this.#formerLeader = undefined;
     this.#lastContactMs.set(id, this.nowMs);
-    return !hasRestarted && (leaderId === id || leaderId === this.#config.id) ? silentMs : 0;
+    return !hasRestarted && !wasReplaced && (leads || leaderId === id) ? silentMs : 0;
   }
 
   /** The time since the last message from a member; Infinity if there was none. */

@@ -22,6 +22,8 @@ export interface SnapshotterParts {
   readonly logger: Logger;
   readonly clusterId: string;
   readonly hashKey: readonly [number, number];
+  /** The bytes of buffered records above which writes are delayed and the file is written without throttling. */
+  readonly pendingBytesMax: number;
   /**
    * Resolves when the state check (background hashing of the data) has closed its point-in-time view of the
    * engine (`SnapshotImage`), of which only one can exist. Returns undefined if it has none open.
@@ -199,7 +201,7 @@ export class Snapshotter {
   }
 
   async #fill(image: SnapshotImage, writer: SnapshotWriter): Promise<void> {
-    const { member, clock } = this.#parts;
+    const { member, clock, pendingBytesMax } = this.#parts;
     for (let hasMore = true; hasMore; ) {
       this.#throwIfAborted();
       const untilMs = clock.monotonicMs() + limits.imageMsPerTurn;
@@ -208,11 +210,13 @@ export class Snapshotter {
         if (clock.monotonicMs() >= untilMs) break;
       }
       for (let chunk = image.take(); chunk !== undefined; chunk = image.take()) {
-        member.hold(image.pendingBytes > limits.imagePendingBytesMax);
-        writer.isUnthrottled = this.#isUnthrottled;
+        const isBehind = image.pendingBytes > pendingBytesMax;
+        member.hold(isBehind);
+        // Only this member's clients can be delayed. Writes from the other members continue to add records.
+        writer.isUnthrottled = this.#isUnthrottled || isBehind;
         await writer.write(chunk);
       }
-      member.hold(image.pendingBytes > limits.imagePendingBytesMax);
+      member.hold(image.pendingBytes > pendingBytesMax);
       await yieldToEventLoop(clock);
     }
   }

@@ -38,6 +38,7 @@ export class WriteQueue {
   tracer: WriteTracer | undefined;
   readonly #clock: Clock;
   readonly #onOffered: () => void;
+  readonly #bytesMax: number;
   readonly #slab = new Slab();
   readonly #sealed: Batch[] = [];
   #sealedBytes = 0;
@@ -45,7 +46,8 @@ export class WriteQueue {
   #waiting = new Set<Origin>();
 
   /** `onOffered` is called when something was added to the open batch. */
-  constructor(clock: Clock, onOffered: () => void) {
+  constructor(clock: Clock, onOffered: () => void, bytesMax: number = limits.proposalBytesMax) {
+    this.#bytesMax = bytesMax;
     this.#clock = clock;
     this.#onOffered = onOffered;
     this.open = new Batch(this.#slab);
@@ -98,7 +100,7 @@ export class WriteQueue {
    */
   get isFull(): boolean {
     const { bytes } = this.open;
-    return bytes > limits.batchBytesMax || this.#sealedBytes + bytes > limits.proposalBytesMax;
+    return bytes > limits.batchBytesMax || this.#sealedBytes + bytes > this.#bytesMax;
   }
 
   /** Maximum number of memory pages that applying the queued writes can allocate. */

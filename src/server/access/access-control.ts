@@ -9,10 +9,12 @@ import { BulkList } from "../../protocol/bulk-list.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
 import { commandOf, findCommand } from "../../protocol/commands/table.ts";
 import { readWholeCommand } from "../../protocol/whole-command.ts";
+import type { ConfiguredUser } from "../../settings/acl-file.ts";
 import { describeClient } from "../commands/client/list.ts";
 import type { ClientState } from "../connection/client-state.ts";
 import type { ClientContext, ServerContext } from "../context.ts";
 import { AccessLog, type DeniedEntry } from "./access-log.ts";
+import { ConfiguredUsers } from "./configured-users.ts";
 import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
 
@@ -24,11 +26,14 @@ export class AccessControl {
   readonly log: AccessLog = new AccessLog();
   readonly passwords: Passwords = new Passwords();
   readonly logins: Logins;
+  readonly configured: ConfiguredUsers;
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
   /** The value of the store's ACL change counter when the users were last loaded. */
   #loadedChangeCount = -1;
+  /** The value of `configured.provisional` when the users were last loaded. */
+  #unstored: readonly ConfiguredUser[] | undefined;
   /** Whether the user "default" has stored ACL rules. If so, `requirepass` is no longer its password. */
   #isDefaultChanged = false;
   /** Whether every user has unrestricted permissions. */
@@ -48,6 +53,7 @@ export class AccessControl {
   constructor(server: ServerContext) {
     this.#server = server;
     this.logins = new Logins(server);
+    this.configured = new ConfiguredUsers(server);
     server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())
         if (client.out === out) this.logDenial(client, reason, object, user, "lua");
@@ -63,29 +69,41 @@ export class AccessControl {
    * loaded.
    */
   get isOpen(): boolean {
-    return this.#isOpen && this.#server.replica.store.users.changes === this.#loadedChangeCount;
+    return this.#isOpen && this.#isCurrent;
+  }
+
+  get #isCurrent(): boolean {
+    const { changes } = this.#server.replica.store.users;
+    return changes === this.#loadedChangeCount && this.configured.provisional === this.#unstored;
   }
 
   /** All users by name. */
   get users(): ReadonlyMap<string, User> {
-    const { users } = this.#server.replica.store;
-    if (users.changes !== this.#loadedChangeCount) {
+    if (!this.#isCurrent) {
+      const { users } = this.#server.replica.store;
       this.#loadedChangeCount = users.changes;
-      const rows = users.all();
+      this.#unstored = this.configured.provisional;
+      const rows = [
+        ...users.all(),
+        ...(this.#unstored ?? []).map(({ name, rules }) => [name, rules] as const),
+      ];
       const isRole = ([name]: (typeof rows)[number]): boolean => name.startsWith(roleMark);
       this.#roles = new Map(
         rows.filter(isRole).map(([name, rules]) => [name.slice(roleMark.length), UserRules.from(rules)]),
       );
+      const compiled = (name: string, rules: string): User => {
+        const before = this.#users.get(name);
+        return before?.text === rules ? before : userOf(name, rules, users.leasedKeys);
+      };
       const all = new Map(
-        rows
-          .filter((row) => !isRole(row))
-          .map(([name, rules]) => [name, userOf(name, rules, users.leasedKeys)]),
+        rows.filter((row) => !isRole(row)).map(([name, rules]) => [name, compiled(name, rules)]),
       );
       this.#isDefaultChanged = all.has(defaultUser);
-      if (!all.has(defaultUser)) all.set(defaultUser, userOf(defaultUser, defaultRules, users.leasedKeys));
+      if (!all.has(defaultUser)) all.set(defaultUser, compiled(defaultUser, defaultRules));
       for (const [name, before] of this.#users) {
         const user = all.get(name);
-        if (user?.isAll === false && selectorsOf(user) !== selectorsOf(before)) this.#restricted.add(name);
+        if (user !== before && user?.isAll === false && selectorsOf(user) !== selectorsOf(before))
+          this.#restricted.add(name);
       }
       this.#users = new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
       this.#isOpen = [...all.values()].every(({ isAll }) => isAll);
@@ -200,7 +218,9 @@ export class AccessControl {
     if (this.#isOpen) return "";
     const user = users.get(client.state.user);
     const denial = user === undefined ? noUser : denialOf(user, command, args);
-    if (denial === undefined) return "";
+    // Members check a script's commands against the stored users.
+    if (denial === undefined)
+      return this.#unstored && !user!.isAll && runsScript(command) ? usersNotStored : "";
     const object = denial.at === 0 ? command.fullName : args.text(denial.at);
     this.logDenial(client, denial.reason, object, client.state.user);
     return errorOf(denial, command);
@@ -287,6 +307,9 @@ export class AccessControl {
     this.#restricted.clear();
   }
 }
+
+const usersNotStored =
+  "LOADING the configured users are not stored in the cluster yet, so scripts cannot run";
 
 function selectorsOf({ rules }: User): string {
   return rules.selectors.map(({ text }) => text).join("\n");

@@ -1,7 +1,7 @@
 import type { ServerContext } from "../context.ts";
 import { topologyOf } from "./topology.ts";
 
-export const noLeader = "no leader is known";
+const noLeader = "no leader is known";
 
 /** The reason why this node cannot serve reads and writes now; "" if it can. */
 export function unreadiness(server: ServerContext): string {
@@ -9,4 +9,11 @@ export function unreadiness(server: ServerContext): string {
   const reason = trouble?.everything ?? trouble?.everyWrite;
   if (reason !== undefined) return reason;
   return topologyOf(server)?.leader === undefined ? noLeader : "";
+}
+
+/** Returns the status and the JSON text of etcd's /health endpoint. */
+export function etcdHealth(server: ServerContext): { readonly status: number; readonly text: string } {
+  const reason = unreadiness(server);
+  const health = { health: String(reason === ""), reason: reason === noLeader ? "RAFT NO LEADER" : reason };
+  return { status: reason === "" ? 200 : 503, text: JSON.stringify(health) };
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { KvorumError } from "../../base/errors.ts";
-import { unknownIn } from "../../engine/state/users/permissions.ts";
+import { applyChecked, joinSelectors } from "../../engine/state/users/rule-checks.ts";
 import { hasSpace, type SelectorRules } from "../../engine/state/users/selector-rules.ts";
 import { denialOf } from "../../engine/state/users/user.ts";
 import { noSuchPassword, UserRules } from "../../engine/state/users/user-rules.ts";
@@ -27,16 +27,23 @@ export const aclHandlers: Readonly<Record<string, LocalHandler>> = {
       out,
       [...server.access.users.values()].map(({ name, rules }) => `user ${name} ${rules.text}`),
     ),
-  "acl|load": ({ out }) => out.error(noFile),
+  "acl|load": (client) => useFile(client, "load"),
   "acl|log": withOptionalArgument(log),
-  "acl|save": ({ out }) => out.error(noFile),
+  "acl|save": (client) => useFile(client, "save"),
   "acl|setuser": setUser,
   "acl|users": ({ out, server }) => writeTexts(out, [...server.access.users.keys()]),
   "acl|whoami": ({ out, state }) => out.bulkText(state.user),
 };
 
 const noFile =
-  "ERR This Redis instance is not configured to use an ACL file. Users are stored in the cluster's log: list them with ACL LIST, and change them with ACL SETUSER";
+  "ERR This Redis instance is not configured to use an ACL file. Users are stored in the cluster's log without one; to use a file, restart the node with --aclfile";
+
+/** ACL LOAD, ACL SAVE */
+function useFile(client: ClientContext, action: "load" | "save"): void {
+  const { settings, access } = client.server;
+  if (settings.aclFile === "") client.out.error(noFile);
+  else changeUsers(client, () => access.configured[action]().then(() => undefined));
+}
 
 /** Rejects a subcommand that has more than one argument. Its arity in the command table has no maximum. */
 function withOptionalArgument(run: LocalHandler): LocalHandler {
@@ -135,6 +142,12 @@ async function userChangeCommand(
 ): Promise<Buffer[]> {
   const { access, settings } = server;
   const { passwords } = access;
+  // The change would be applied to the stored rules, which are not the ones in effect on this node.
+  if (access.configured.provisional?.some((user) => user.name === name))
+    throw new KvorumError(
+      "ERR",
+      "this user is configured on this node but not stored in the cluster; load it first",
+    );
   const trial = UserRules.from(
     access.users.get(name)?.rules.text ?? server.replica.store.users.find(name) ?? "",
   );
@@ -151,41 +164,15 @@ async function userChangeCommand(
     let hashed = rule;
     if (isNew) hashed = `#${known ?? (await passwords.hash(password))}`;
     else if (known !== undefined) hashed = `!${known}`;
-    const problem = trial.apply(hashed) || unknownInRule(hashed);
+    const problem = applyChecked(trial, hashed);
     if (problem) throw wrongRule(rule, problem);
     changed.push(hashed);
   }
   return ["KVORUM", "USER", name, ...changed].map((word) => Buffer.from(word, "latin1"));
 }
 
-/** Returns the error if a syntactically valid rule has an unknown command or category, otherwise "". */
-function unknownInRule(rule: string): string {
-  const user = new UserRules();
-  user.apply(rule);
-  return unknownIn(user.selectors.at(-1)!);
-}
-
 function wrongRule(rule: string, problem: string): KvorumError {
   return new KvorumError("ERR", `Error in ACL SETUSER modifier '${rule.split("\0", 1)[0]}': ${problem}`);
-}
-
-/**
- * Joins selectors that span several arguments, such as "(+get" and "~a*)". Returns an error for an unmatched
- * parenthesis.
- */
-function joinSelectors(parts: readonly string[]): string[] | string {
-  const rules: string[] = [];
-  let open: string[] = [];
-  for (const word of parts) {
-    if (open.length === 0 && (!word.startsWith("(") || word.endsWith(")"))) rules.push(word);
-    else {
-      open.push(word);
-      if (!word.endsWith(")")) continue;
-      rules.push(open.join(" "));
-      open = [];
-    }
-  }
-  return open.length === 0 ? rules : `ERR Unmatched parenthesis in acl selector starting at '${open[0]}'.`;
 }
 
 /** ACL DELUSER name [name ...] */

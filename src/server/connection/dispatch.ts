@@ -78,6 +78,7 @@ function route(connection: Connection, command: Command, args: Arguments): boole
     return exec(connection, command, args);
   if (state.transaction !== undefined && isQueued(command))
     return queueCommand(connection, state.transaction, command, args);
+  server.leaseHolders.observe(state, command, args);
   if (command.route === "local") {
     if (connection.isWaiting && server.mayQueue(command)) return queueAfterWrites(connection, command, args);
     return connection.local.performInOrder(command, args);

@@ -1,3 +1,4 @@
+import { limits } from "../../base/limits.ts";
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { Replica } from "../../replica/contract.ts";
 import type { Settings } from "../../settings/settings.ts";
@@ -7,6 +8,7 @@ import type { Stats } from "../stats/stats.ts";
 /**
  * Determines what counts towards maxmemory, and how much of it the change history (earlier values of keys,
  * kept for watches) may use. Client buffers and a database that is reserved for etcd clients have separate limits.
+ * The default maxmemory of a container covers that database too, because it has to protect the whole process.
  */
 export class MemoryBudget {
   /** Whether the node was started with --cache, in which case the limit applies only to the data. */
@@ -24,14 +26,15 @@ export class MemoryBudget {
 
   /**
    * The process' baseline memory that counts toward maxmemory. It is 0 with --cache, and for an evicting node
-   * whose limit is below the baseline (such as the 64mb common with Redis), which would otherwise evict every
-   * key.
+   * whose limit is within the baseline (such as the 64mb common with Redis), which would otherwise evict
+   * every key.
    */
   get programBytes(): number {
     const { maxmemoryBytes, maxmemoryPolicy } = this.#settings;
-    const { emptyProcessBytes } = this.#stats;
-    const isSmall = maxmemoryBytes >= smallestCacheBytes && maxmemoryBytes <= emptyProcessBytes;
-    return this.isCache || (isSmall && maxmemoryPolicy !== noEviction) ? 0 : emptyProcessBytes;
+    const bytes = Math.min(this.#stats.emptyProcessBytes, limits.programBytesMax);
+    if (this.#settings.hasDefaultLimit) return bytes;
+    const isSmall = maxmemoryBytes >= smallestCacheBytes && maxmemoryBytes <= bytes;
+    return this.isCache || (isSmall && maxmemoryPolicy !== noEviction) ? 0 : bytes;
   }
 
   get countedBytes(): number {
@@ -45,14 +48,20 @@ export class MemoryBudget {
    */
   get etcdBytes(): number {
     const { store } = this.#replica;
-    if (store.etcdDatabase === 0) return 0;
+    if (store.etcdDatabase === 0 || this.#settings.hasDefaultLimit) return 0;
     const { keyBytes, gapBytes, historyBytes } = store.etcdMemory;
     return Math.min(keyBytes, this.#etcdQuotaBytes + gapBytes) + historyBytes;
   }
 
-  /** Whether the database that is reserved for etcd clients has reached `etcd-quota`. */
+  /** Whether the database that is reserved for etcd clients has reached `etcd-quota`, or has filled the container. */
   get isOverEtcdQuota(): boolean {
-    return this.etcdSize.usedBytes >= this.#etcdQuotaBytes;
+    return this.etcdSize.usedBytes >= this.#etcdQuotaBytes || this.isContainerFull;
+  }
+
+  /** Whether the data exceeds the default maxmemory by more than the margin for a reserved etcd database. */
+  get isContainerFull(): boolean {
+    const { hasDefaultLimit, maxmemoryBytes } = this.#settings;
+    return hasDefaultLimit && this.freeBytes() < -maxmemoryBytes * etcdMarginShare;
   }
 
   /**
@@ -104,9 +113,9 @@ export class MemoryBudget {
 
   /** Returns, for each database whose history exceeds its size or age limit, the revision to trim it to. */
   overdueChanges(): Compaction[] {
-    const { historyBytesMax: bytesMax, historyMsMax: msMax } = this.#settings;
+    const { historyBytesMax, historyMsMax: msMax, hasDefaultLimit } = this.#settings;
     const bounds = {
-      bytesMax,
+      bytesMax: hasDefaultLimit ? this.#historyBytesMax : historyBytesMax,
       countedBytesMax: this.#historyBytesMax,
       msMax,
       recentAfter: this.recentRevisions.after,
@@ -129,3 +138,8 @@ export class MemoryBudget {
 const smallestCacheBytes = 1_048_576;
 /** Maximum fraction of the memory available for data that the history may use. */
 const historyShare = 0.1;
+/**
+ * The fraction by which a reserved etcd database may exceed the default maxmemory, so that etcd clients can
+ * still write when Redis clients have reached it.
+ */
+const etcdMarginShare = 0.05;

@@ -12,7 +12,8 @@ import { EvictionQueue } from "./eviction-queue.ts";
 type MemorySettings = Pick<
   Settings,
   "maxmemoryBytes" | "maxmemoryPolicy" | "maxmemorySamples" | "lfuLogFactor" | "lfuDecayMinutes"
->;
+> &
+  Partial<Pick<Settings, "isMaxmemoryDefault">>;
 
 /** What the evictor needs from the memory budget. */
 type Budget = Pick<MemoryBudget, "countedBytes" | "overdueBytes" | "overdueChanges">;
@@ -41,6 +42,11 @@ export class Evictor {
    * policy may be outdated.
    */
   isCatchingUp = false;
+  /**
+   * Whether the data has been within the current default of maxmemory. Otherwise that default evicts nothing,
+   * so that an upgrade or a smaller container loses no keys.
+   */
+  wasWithinDefault = false;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #settings: MemorySettings;
@@ -71,7 +77,7 @@ export class Evictor {
     this.#applySettings();
   }
 
-  /** Must be called after the memory settings, `leaderEvicts` or `isCatchingUp` have changed. */
+  /** Must be called after the memory settings, `leaderEvicts`, `isCatchingUp` or `wasWithinDefault` have changed. */
   reconfigure(): void {
     this.#applySettings();
     this.#creditBytes = 0;
@@ -91,7 +97,8 @@ export class Evictor {
     const { eviction } = this.#replica.store;
     const evicts =
       eviction.policy !== undefined && (this.leaderEvicts === true || this.#leadsWithCurrentPolicy);
-    return this.#isOpen && this.#settings.maxmemoryBytes > 0 && evicts;
+    const { maxmemoryBytes, isMaxmemoryDefault } = this.#settings;
+    return this.#isOpen && maxmemoryBytes > 0 && evicts && (!isMaxmemoryDefault || this.wasWithinDefault);
   }
 
   /**

@@ -1,11 +1,9 @@
 import { noEviction } from "../../engine/state/eviction/policy.ts";
 import type { StoredSetting } from "../../engine/state/stored-settings.ts";
 import type { Clock } from "../../platform/clock.ts";
-import type { Logger } from "../../platform/logger.ts";
 import { catchUp } from "../../replica/caller.ts";
-import type { Replica } from "../../replica/contract.ts";
 import { Invalid } from "../../settings/definition.ts";
-import type { SettingChanges, Settings } from "../../settings/settings.ts";
+import type { SettingChanges } from "../../settings/settings.ts";
 import {
   defaults,
   formatValue,
@@ -15,18 +13,15 @@ import {
   settingWithKey,
 } from "../../settings/table.ts";
 import type { Evictor } from "../memory/evictor.ts";
+import { DefaultMaxmemory, type DefaultMaxmemoryParts } from "./default-maxmemory.ts";
 import type { EtcdDatabase } from "./etcd-database.ts";
 import { LegacyBridge, type LegacyBridgeParts, type SettingTexts } from "./legacy-bridge.ts";
 import { SettingsWriter } from "./settings-writer.ts";
 
-export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay"> {
-  readonly settings: Settings;
-  readonly replica: Replica;
-  readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "reconfigure">;
+export interface ReplicatedSettingsParts extends Pick<LegacyBridgeParts, "relay">, DefaultMaxmemoryParts {
+  readonly evictor: Pick<Evictor, "leaderEvicts" | "isCatchingUp" | "wasWithinDefault" | "reconfigure">;
   readonly etcdDatabase: Pick<EtcdDatabase, "refresh">;
   readonly clock: Clock;
-  readonly logger: Logger;
-  readonly nodeId: string;
 }
 
 /** The settings that this file replicates. `etcd-database` has stricter rules: see `EtcdDatabase`. */
@@ -63,6 +58,7 @@ export class ReplicatedSettings {
   readonly #parts: ReplicatedSettingsParts;
   readonly #writer: SettingsWriter;
   readonly #bridge: LegacyBridge;
+  readonly #defaultLimit: DefaultMaxmemory;
   /**
    * For each setting that CONFIG SET changed on this node only, the timestamp of the cluster-wide value that
    * it overrides.
@@ -79,6 +75,7 @@ export class ReplicatedSettings {
     const { replica, clock, relay } = parts;
     this.#parts = parts;
     this.#writer = new SettingsWriter(replica, clock);
+    this.#defaultLimit = new DefaultMaxmemory(parts, this.#writer);
     this.#bridge = new LegacyBridge({
       relay,
       clock,
@@ -106,7 +103,7 @@ export class ReplicatedSettings {
     const shared = named.filter((setting) => !cacheSettings.includes(setting));
     if (namedCache.length > 0 && (wasEvicting || this.#evicts)) {
       // A member without a limit must not remove one that was set on another member.
-      const hasLimit = named.includes(limit) || current.maxmemoryBytes > 0;
+      const hasLimit = named.includes(limit) || this.#explicitLimit > 0;
       shared.push(...cacheSettings.filter((setting) => setting !== limit || hasLimit));
     } else {
       // Without eviction, maxmemory only rejects the writes of this node's clients, so each node has its own.
@@ -138,10 +135,18 @@ export class ReplicatedSettings {
       return;
     }
     this.#applyStored();
+    this.#defaultLimit.refresh();
+    if (this.#isCaughtUp) this.#defaultLimit.record();
     for (const setting of clusterSettings) this.#recordPrecedence(setting);
     this.#offerLimit();
     if (replica.leads && this.#isCaughtUp) this.#recordLeaderEvicts();
     this.#writer.flush();
+  }
+
+  /** `maxmemory`, or 0 while it has its default value, which must not become the value for the cluster. */
+  get #explicitLimit(): number {
+    const { isMaxmemoryDefault, maxmemoryBytes } = this.#parts.settings;
+    return isMaxmemoryDefault ? 0 : maxmemoryBytes;
   }
 
   get #evicts(): boolean {
@@ -199,7 +204,7 @@ export class ReplicatedSettings {
     current.update(Object.fromEntries(changes));
     this.#writer.defer(values, changedAtMs);
     const lacksLimit = policy.name in values && !(limit.name in values);
-    if (lacksLimit && this.#evicts && current.maxmemoryBytes > 0) void this.#replicate(cacheSettings);
+    if (lacksLimit && this.#evicts && this.#explicitLimit > 0) void this.#replicate(cacheSettings);
   }
 
   /**
@@ -213,9 +218,14 @@ export class ReplicatedSettings {
     for (const setting of clusterSettings) {
       const stored = this.#settledRow(setting);
       if (stored === undefined || this.#isReplaced(setting, stored)) continue;
-      const text = this.#isOverridden(setting, stored) ? this.#configuredText(setting) : stored.value;
-      const value = setting.type.parse(text, "config");
-      if (!(value instanceof Invalid) && value !== current[setting.key]) changes[setting.key] = value;
+      const isOverridden = this.#isOverridden(setting, stored);
+      if (setting === limit && isOverridden && current.startedWithDefaultMaxmemory) {
+        this.#defaultLimit.restore();
+        continue;
+      }
+      const value = setting.type.parse(isOverridden ? this.#configuredText(setting) : stored.value, "config");
+      const isSame = value === current[setting.key] && !(setting === limit && current.isMaxmemoryDefault);
+      if (!(value instanceof Invalid) && !isSame) changes[setting.key] = value;
     }
     if (Object.keys(changes).length > 0) current.update(changes);
     const evicts = this.#storedLeaderEvicts;
@@ -272,7 +282,7 @@ export class ReplicatedSettings {
    * to do so wins.
    */
   #offerLimit(): void {
-    const { maxmemoryBytes } = this.#parts.settings;
+    const maxmemoryBytes = this.#explicitLimit;
     const stored = this.#settledRow(policy);
     if (stored === undefined || stored.value === noEviction || maxmemoryBytes === 0) return;
     if (this.#writer.changedAtMs(limit.name) < stored.changedAtMs)

@@ -33,6 +33,14 @@ export class ClusterSettings {
     isSecret: true,
     help: "shared secret with which members authenticate each other; prefer the environment variable",
   };
+  readonly previousClusterSecret: Definition<string> = {
+    name: "cluster-secret-previous",
+    type: types.secret,
+    default: "",
+    scope: "start",
+    isSecret: true,
+    help: "the old secret, which is also accepted while cluster-secret is rotated in a rolling restart",
+  };
   readonly redisMode: Definition<"cluster" | "standalone"> = {
     name: "redis-mode",
     type: types.oneOf(["cluster", "standalone"]),

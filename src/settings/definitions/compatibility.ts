@@ -9,7 +9,7 @@ const yesOrNo = types.oneOf(["yes", "no"]);
 const int32 = types.integer(-(2 ** 31), types.int32Max);
 const count = types.integer(0);
 
-/** Redis parameters that exist only in CONFIG: they have no flag, variable or file key. */
+/** Redis parameters that exist only in CONFIG and as directives of a redis.conf. */
 export class CompatibilitySettings {
   readonly scriptMsMax: Definition<number> = {
     name: "busy-reply-threshold",

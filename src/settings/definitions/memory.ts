@@ -10,7 +10,7 @@ export class MemorySettings {
     type: types.bytes,
     default: "0",
     scope: "cluster",
-    help: "memory limit, such as 500mb; above it, keys are evicted according to maxmemory-policy, or commands that need memory are rejected; 0: no limit",
+    help: "memory limit, such as 500mb; above it, keys are evicted according to maxmemory-policy, or commands that need memory are rejected; 0: no limit; in a container, the default is half of its memory limit",
   };
   readonly maxmemoryPolicy: Definition<string> = {
     name: "maxmemory-policy",
@@ -49,6 +49,13 @@ export class MemorySettings {
     default: "0",
     scope: "start",
     help: "run as a cache of this size: shorthand for memory, maxmemory and the policy allkeys-lru; 0: disabled",
+  };
+  readonly containerBytes: Definition<number> = {
+    name: "container-memory",
+    type: types.bytes,
+    default: "0",
+    scope: "start",
+    help: "memory that the whole process may use, which determines the default maxmemory and the size of buffers; 0: the cgroup's limit",
   };
   readonly historyBytesMax: Definition<number> = {
     name: "history-size",

@@ -7,9 +7,10 @@ import * as types from "../types.ts";
 const percentiles: SettingType<readonly number[]> = {
   expected: 'numbers from 0 to 100, such as "50 99 99.9"',
   placeholder: "LIST",
-  parse(text) {
+  separator: " ",
+  parse(text, syntax) {
     const values: number[] = [];
-    for (const word of text === "" ? [] : text.split(" ")) {
+    for (const word of text === "" ? [] : text.split(syntax === "start" ? /[ ,]+/ : " ")) {
       if (!/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(word))
         return new Invalid("Invalid latency-tracking-info-percentiles parameters");
       const value = Number(word);

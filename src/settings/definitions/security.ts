@@ -13,6 +13,14 @@ export class SecuritySettings {
     isSecret: true,
     help: "password that clients must send; prefer the environment variable",
   };
+  readonly aclFile: Definition<string> = {
+    name: "aclfile",
+    type: types.file,
+    default: "",
+    scope: "start",
+    isHidden: false,
+    help: "file of users in Redis' format, for ACL LOAD and ACL SAVE; loaded at startup if it has changed; empty: none",
+  };
   readonly tlsCertFile: Definition<string> = {
     name: "tls-cert-file",
     type: types.file,
@@ -57,7 +65,7 @@ export class SecuritySettings {
   };
   readonly tlsMemberNames: Definition<string> = {
     name: "tls-member-names",
-    type: types.text(/^[^\0]{0,4096}$/, "names, separated by commas"),
+    type: { ...types.text(/^[^\0]{0,4096}$/, "names, separated by commas"), separator: "," },
     default: "",
     scope: "start",
     placeholder: "NAMES",

@@ -26,7 +26,7 @@ function writeOfFields(chance: Chance): Word[] {
 /** Returns a random write on specific keys, as opposed to a whole database. */
 export function writeOfKeys(chance: Chance): Word[] {
   const key = (): string => `k${chance.below(12)}`;
-  const value = (): Buffer => Buffer.alloc(chance.pick([1, 30, 3_000, 270_000]), "v");
+  const value = (): Buffer => Buffer.alloc(chance.pick([1, 30, 3_000, 350_000]), "v");
   const makers: readonly (() => Word[])[] = [
     () => ["SET", key(), value()],
     () => ["SET", key(), value(), "PX", 1 + chance.below(50)],

@@ -8,8 +8,9 @@ import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { readArgument, readInteger } from "../shared/arguments.ts";
-import { syntaxError } from "../shared/errors.ts";
+import { rejectSyntax, syntaxError } from "../shared/errors.ts";
 import { findKey } from "../shared/lookup.ts";
+import { peekKey } from "../shared/peek.ts";
 import { putArgument } from "../shared/values.ts";
 
 /**
@@ -23,6 +24,8 @@ export const leaseCommands: EngineCommands = {
   "lease|set": { run: set, since: 5, allocates: "request", event: ["string", "set"] },
   "lease|ttl": { run: ttl, since: 5, allocates: "none", event: "none" },
   "lease|keys": { run: keys, since: 5, allocates: "none", event: "none" },
+  "lease|id": { run: leaseOfKey, since: 8, allocates: "none", event: "none" },
+  "lease|list": { run: list, since: 8, allocates: "none", event: "none" },
 };
 
 /** LEASE GRANT milliseconds: replies with the lease's id. */
@@ -111,6 +114,57 @@ function keys(x: Execution): void {
   const found = all.filter(({ db }) => db === x.db);
   x.out.array(found.length);
   for (const { key: name } of found) x.out.bulk(name, 0, name.length);
+}
+
+/** LEASE ID key: replies with the ID of the key's lease, or with null if it has none. */
+function leaseOfKey(x: Execution): void {
+  const exists = peekKey(x, 2) !== 0;
+  const { bytes, from, to } = readArgument(x, 2, key);
+  const id = exists ? x.state.leases.ownerOf(x.db, bytes, from, to) : undefined;
+  if (id === undefined) x.out.null();
+  else x.out.bigInteger(viewOf(id).getBigInt64(0));
+}
+
+/**
+ * LEASE LIST [cursor]: replies with the cursor of the next page, or null after the last one, and with a page of
+ * leases in the order of their IDs. The cursor is the first ID of a page.
+ */
+function list(x: Execution): void {
+  const { args, out } = x;
+  const { leases } = x.state;
+  const first = args.count > 3 ? rejectSyntax(x) : args.count === 3 ? readId(x) : idOf(0n);
+  if (first === undefined) return;
+  const ids = leases.all(first, limits.listedLeasesMax + 1);
+  const [next] = ids.splice(limits.listedLeasesMax);
+  const page = ids.flatMap((id) => {
+    const times = leases.read(id);
+    return times === undefined ? [] : [{ id, ...times }];
+  });
+  x.work += 4 * ids.length * stepsPerWalkedKey;
+  out.array(2);
+  if (next === undefined) out.null();
+  else out.bulkText(String(viewOf(next).getBigInt64(0)));
+  out.array(page.length);
+  for (const { id, ttlMs, deadline } of page) {
+    const firstKeys = leases.keysOf(id, limits.listedLeaseKeysMax);
+    out.map(5);
+    out.bulkText("id");
+    out.bigInteger(viewOf(id).getBigInt64(0));
+    out.bulkText("ttl");
+    out.integer(deadline - x.now);
+    out.bulkText("granted-ttl");
+    out.integer(ttlMs);
+    out.bulkText("key-count");
+    out.integer(leases.countKeysOf(id));
+    out.bulkText("first-keys");
+    out.array(firstKeys.length);
+    for (const { db, key: name } of firstKeys) {
+      x.work += stepsPerWalkedKey + name.length;
+      out.array(2);
+      out.integer(db);
+      out.bulk(name, 0, name.length);
+    }
+  }
 }
 
 /** Reads a lease id. Replies with an error and returns undefined if it is not an integer. */

@@ -51,6 +51,46 @@ export function readQueue(x: Execution, name: Buffer): QueueEntry[] | undefined 
     .sort((a, b) => a.token - b.token);
 }
 
+/** A queue entry of any lock. */
+export interface ListedEntry extends QueueEntry {
+  readonly db: number;
+  readonly name: Buffer;
+}
+
+/**
+ * Returns the queue entries among one page of the leased keys of all databases, and the cursor of the next
+ * page. A cursor is a database number in one byte followed by a key; the empty cursor selects the first page.
+ */
+export function listQueueEntries(
+  x: Execution,
+  cursor: Buffer,
+): { entries: ListedEntry[]; next: Buffer | undefined } {
+  const rows = new Rows(x.state.tables);
+  const leased: { row: Buffer; lease: bigint }[] = [];
+  rows.seek(tables.owners, first.clear().rest(cursor, 0, cursor.length));
+  for (let bytes = 0; rows.isAt(tables.owners); rows.next()) {
+    if (
+      leased.length === limits.listedLockKeysMax ||
+      bytes > limits.listedLockKeysMax * limits.lockNameBytesMax
+    )
+      break;
+    const row = rows.readKey(found).copy();
+    bytes += row.length;
+    x.work += stepsPerQueuedKey + row.length;
+    leased.push({ row, lease: viewOf(rows.readValue(found).copy()).getBigInt64(0) });
+  }
+  const next = rows.isAt(tables.owners) ? rows.readKey(found).copy() : undefined;
+  const entries = leased.flatMap(({ row, lease }) => {
+    const [db, key] = [row[0]!, row.subarray(1)];
+    const name = key.subarray(0, Math.max(0, key.length - queueKeyOf(Buffer.alloc(0), lease).length));
+    if (name.length === 0 || !key.equals(queueKeyOf(name, lease))) return [];
+    const keyspace = x.state.keyspaces[db]!;
+    const handle = keyspace.peek(key, 0, key.length);
+    return handle === 0 ? [] : [{ db, name, key, lease, token: createdOf(keyspace.arena, handle) }];
+  });
+  return { entries, next };
+}
+
 export const queueIsFull: string = `TOO_LARGE ${limits.lockQueueLengthMax} keys with a lease may lie below the name of a lock: let fewer wait, or choose another name`;
 
 const first: RowKey = new RowKey();

@@ -6,7 +6,8 @@ import type { LeaseId } from "../../state/leases.ts";
 import { createdOf } from "../../storage/memory/record.ts";
 import { Span } from "../../storage/trees/item.ts";
 import { readInteger } from "../shared/arguments.ts";
-import { type QueueEntry, queueIsFull, queueKeyOf, readQueue } from "./lock-queue.ts";
+import { rejectSyntax } from "../shared/errors.ts";
+import { listQueueEntries, type QueueEntry, queueIsFull, queueKeyOf, readQueue } from "./lock-queue.ts";
 
 /**
  * The LOCK commands. Each lease that holds or waits for a lock has a key in the lock's queue, and the oldest
@@ -18,6 +19,7 @@ export const lockCommands: EngineCommands = {
   "lock|leave": { run: withClaim(leave), since: 7, allocates: "none", event: ["generic", "del"] },
   "lock|release": { run: withClaim(release), since: 7, allocates: "none", event: ["generic", "del"] },
   "lock|holder": { run: holder, since: 7, allocates: "none", event: "none" },
+  "lock|list": { run: list, since: 8, allocates: "none", event: "none" },
 };
 
 /** The state of the lease and the lock given in a command's arguments. */
@@ -102,6 +104,34 @@ function holder(x: Execution): void {
   out.bulk(first.key, 0, first.key.length);
   out.bulkText("waiting");
   out.integer(queue.length - 1);
+}
+
+/**
+ * LOCK LIST [cursor]: replies with the cursor of the next page, or null after the last one, and with a page of
+ * the holders and waiters of all locks.
+ */
+function list(x: Execution): void {
+  const { args, out } = x;
+  if (args.count > 3 || (args.count === 3 && args.lengthOf(2) > limits.keyBytesMax + 1)) {
+    rejectSyntax(x);
+    return;
+  }
+  const { entries, next } = listQueueEntries(x, args.count === 3 ? args.copyOf(2) : Buffer.alloc(0));
+  out.array(2);
+  if (next === undefined) out.null();
+  else out.bulk(next, 0, next.length);
+  out.array(entries.length);
+  for (const { db, name, lease, token } of entries) {
+    out.map(4);
+    out.bulkText("db");
+    out.integer(db);
+    out.bulkText("name");
+    out.bulk(name, 0, name.length);
+    out.bulkText("lease");
+    out.bigInteger(lease);
+    out.bulkText("token");
+    out.integer(token);
+  }
 }
 
 /** Adds the lease to the queue. Returns its token, or an error message. */

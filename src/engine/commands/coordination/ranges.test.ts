@@ -73,3 +73,35 @@ test("a lease's keys are deleted when it ends", () => {
   assert.equal(c.run("EXISTS", "lock"), "0");
   assert.equal(c.run("LEASE", "REVOKE", next), "0");
 });
+
+test("LEASE ID and LEASE LIST describe leases, page by page", () => {
+  const ids = Array.from({ length: 101 }, () => c.run("LEASE", "GRANT", 5_000));
+  for (const key of ["a", "b", "c", "d"]) c.run("LEASE", "SET", ids[100]!, key, "v");
+  c.run("MOVE", "a", 15);
+  c.run("SET", "free", "v");
+  assert.deepEqual(
+    ["b", "free", "a"].map((key) => c.run("LEASE", "ID", key)),
+    [ids[100], "nil", "nil"],
+  );
+  c.now += 1_000;
+  const [cursor, page] = JSON.parse(c.run("LEASE", "LIST")) as [string, unknown[][]];
+  assert.deepEqual([cursor, page.map(([, id]) => String(id))], [ids[100], ids.slice(0, 100)]);
+  assert.equal(
+    c.run("LEASE", "LIST", cursor),
+    `[nil, [["id", ${cursor}, "ttl", 4000, "granted-ttl", 5000, "key-count", 4, "first-keys", [[0, "b"], [0, "c"], [0, "d"]]]]]`,
+  );
+  assert.match(c.run("LEASE", "LIST", "x"), /^-ERR value is not an integer/);
+  assert.match(c.run("LEASE", "LIST", 1, 2), /^-ERR syntax error/);
+});
+
+test("LOCK LIST finds the queue entries among the leased keys of all databases", () => {
+  const lease = c.run("LEASE", "GRANT", 5_000);
+  for (let i = 0; i < 2_000; i++) c.run("LEASE", "SET", lease, `service/x${i}`, "v");
+  c.db = 1;
+  const token = c.run("LOCK", "TRY", "jobs/nightly", lease);
+  assert.match(c.run("LOCK", "LIST"), /^\[".*jobs\/nightly\/\w+", \[\]\]$/);
+  assert.equal(
+    c.run("LOCK", "LIST", `\x01jobs/nightly/${Number(lease).toString(16)}`),
+    `[nil, [["db", 1, "name", "jobs/nightly", "lease", ${lease}, "token", ${token}]]]`,
+  );
+});

@@ -1,19 +1,25 @@
 import { limits } from "../../../base/limits.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { aclFileRows } from "../../state/stored-settings.ts";
 import { UserRules } from "../../state/users/user-rules.ts";
 import { defaultRules, defaultUser } from "../../state/users/users.ts";
+import { syntaxError } from "../shared/errors.ts";
 
 /**
- * Internal commands that a cluster member writes to the Raft log for ACL SETUSER and ACL DELUSER:
+ * Internal commands that a cluster member writes to the Raft log for ACL SETUSER, ACL DELUSER and ACL LOAD:
  *
  *     KVORUM USER name [rule …]      creates or changes a user
  *     KVORUM DROPUSER name …         deletes users
+ *     KVORUM LOADUSERS …             replaces several users at once; see `loadUsers`
  */
 export const userCommands: EngineCommands = {
   "kvorum|user": { run: user, since: 7, allocates: "request", event: "none" },
   "kvorum|dropuser": { run: dropUser, since: 7, allocates: "none", event: "none" },
+  "kvorum|loadusers": { run: loadUsers, since: 8, allocates: "elements", event: "none" },
 };
+
+const tooLarge = `TOO_LARGE a cluster may have ${limits.usersMax} users, each with ${limits.userBytesMax} bytes of rules`;
 
 function user(x: Execution): void {
   const { args, state, out } = x;
@@ -29,9 +35,7 @@ function user(x: Execution): void {
   }
   const { text } = rules;
   if (text.length > limits.userBytesMax || (before === undefined && users.all().length >= limits.usersMax)) {
-    out.error(
-      `TOO_LARGE a cluster may have ${limits.usersMax} users, each with ${limits.userBytesMax} bytes of rules`,
-    );
+    out.error(tooLarge);
     return;
   }
   users.set(name, text);
@@ -44,4 +48,43 @@ function dropUser(x: Execution): void {
   for (let i = 2; i < x.args.count; i++) if (x.state.users.remove(x.args.text(i))) removed++;
   if (removed > 0) x.changed = true;
   x.out.integer(removed);
+}
+
+/**
+ * KVORUM LOADUSERS expected fingerprint member names [name rules ...]: sets the rules of each user, or deletes
+ * it if they are empty, and records the load in `aclFileRows`. Replies 1. Replies 0 and changes nothing unless
+ * `expected` is the stored fingerprint or `*`.
+ */
+function loadUsers(x: Execution): void {
+  const { args, state, out } = x;
+  const { users, settings } = state;
+  if (args.count % 2 !== 0 || args.count > 6 + 4 * limits.usersMax) {
+    out.error(args.count % 2 === 0 ? tooLarge : syntaxError);
+    return;
+  }
+  if (!args.is(2, "*") && args.text(2) !== (settings.get(aclFileRows.fingerprint)?.value ?? "")) {
+    out.integer(0);
+    return;
+  }
+  const changes = new Map<string, string>();
+  for (let i = 6; i < args.count; i += 2) changes.set(args.text(i), args.text(i + 1));
+  const kept = users.all().filter(([name]) => !changes.has(name));
+  const stored = [...changes].filter(([, rules]) => rules !== "");
+  const isTooLong = stored.some((texts) => texts.some((text) => text.length > limits.userBytesMax));
+  if (isTooLong || kept.length + stored.length > limits.usersMax) {
+    out.error(tooLarge);
+    return;
+  }
+  for (const [name, rules] of changes) {
+    if (rules === "") users.remove(name);
+    else users.set(name, rules);
+  }
+  const rows = new Map([
+    [aclFileRows.fingerprint, args.text(3)],
+    [aclFileRows.ofMember(args.text(4)), args.text(3)],
+    [aclFileRows.names, args.text(5)],
+  ]);
+  settings.set(rows, 0, false);
+  x.changed = true;
+  out.integer(1);
 }

@@ -1,5 +1,5 @@
 import { compareRanges } from "../../../base/words.ts";
-import { type Spend, stepsPerEarlierVersion, stepsPerLookup, stepsPerScannedChange } from "../../costs.ts";
+import { type Spend, stepsPerEarlierVersion, stepsPerLookup } from "../../costs.ts";
 import type { ApplyContext } from "../../storage/keys/apply-context.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import type { Arena } from "../../storage/memory/arena.ts";
@@ -134,16 +134,14 @@ export class DatabaseHistory {
     if (next >= 0 && next < this.#tailBefore) journal.link(position, next);
   }
 
-  /** By how many keys the range [from, to) has grown since a revision. Scans all later changes. */
-  growthAfter(revision: number, from: Buffer, to: Buffer | undefined, spend: Spend): number {
+  /** By how many keys the `count` changes from the position `start` on have grown the range [from, to). */
+  growth(start: number, count: number, from: Buffer, to: Buffer | undefined): number {
     const { journal } = this;
-    const start = journal.seek(revision + 1);
-    spend((journal.tail - start) * stepsPerScannedChange);
-    skipped.rows += Math.floor((journal.tail - start) / scannedPerVersion);
+    skipped.rows += Math.floor(count / scannedPerVersion);
     const first = new Span().set(from, 0, from.length);
     const end = to === undefined ? undefined : new Span().set(to, 0, to.length);
     let growth = 0;
-    for (let position = start; position < journal.tail; position++) {
+    for (let position = start; position < start + count; position++) {
       const { key, previous, isRemoval } = journal.at(position);
       const difference = (isRemoval ? 0 : 1) - (previous.length > 0 ? 1 : 0);
       if (difference !== 0 && !isBefore(key, first) && (end === undefined || isBefore(key, end)))

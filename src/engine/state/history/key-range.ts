@@ -80,14 +80,13 @@ export function countWithoutScan(keyspace: Keyspace, range: KeyRange, spend: Spe
  * The number of keys that a range had at a revision. It scans the changes since then or the keys of the range,
  * whichever is faster.
  */
-export function countKeysAt(
-  keyspace: Keyspace,
-  history: History,
-  range: KeyRange,
-  revision: number,
-  spend: Spend = uncounted,
-): number {
-  return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY, spend).count;
+export function countKeysAt(keyspace: Keyspace, history: History, range: KeyRange, revision: number): number {
+  return countPartAt(keyspace, history, range, revision, Number.POSITIVE_INFINITY).count;
+}
+
+/** Whether scanning a number of changes is at least as fast as looking up a number of keys in the history. */
+export function isScanFaster(changes: number, keys: number): boolean {
+  return changes <= scannedPerVersion * keys;
 }
 
 /** A partial count: the keys of a range before `next`, or all of its keys if `next` is undefined. */
@@ -106,13 +105,14 @@ export function countPartAt(
   range: KeyRange,
   revision: number,
   keysMax: number,
-  spend: Spend = uncounted,
 ): PartCount {
   const changes = history.of(keyspace.db);
   const { journal } = changes;
   const records = countRecords(keyspace, range);
-  if (journal.tail - journal.seek(revision + 1) <= scannedPerVersion * Math.min(records, keysMax))
-    return { count: records - changes.growthAfter(revision, range.from, range.to, spend), next: undefined };
+  const start = journal.seek(revision + 1);
+  const later = journal.tail - start;
+  if (isScanFaster(later, Math.min(records, keysMax)))
+    return { count: records - changes.growth(start, later, range.from, range.to), next: undefined };
   let count = 0;
   let checked = 0;
   let next: Buffer | undefined;
@@ -121,7 +121,7 @@ export function countPartAt(
     else if (version.exists) count++;
     return next === undefined;
   };
-  forEachVersionAt(keyspace, history, range, revision, visit, spend);
+  forEachVersionAt(keyspace, history, range, revision, visit, uncounted);
   skipped.rows += count;
   return { count, next };
 }

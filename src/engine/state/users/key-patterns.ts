@@ -1,4 +1,5 @@
 import { Glob } from "../../../base/glob.ts";
+import { limits } from "../../../base/limits.ts";
 import { prefixEnd } from "../../../base/prefix-end.ts";
 import type { KeyRange } from "../history/key-range.ts";
 
@@ -32,9 +33,10 @@ export class KeyPatterns {
    * Whether any pattern grants the access bits (READ, WRITE) in `requiredAccess` for the key bytes[from, to).
    */
   allowsKey(bytes: Uint8Array, from: number, to: number, requiredAccess: number): boolean {
-    return this.#patterns.some(
-      (pattern) => grants(pattern, requiredAccess) && pattern.glob.matches(bytes, from, to),
-    );
+    const patterns = this.#patterns;
+    for (let i = 0; i < patterns.length; i++)
+      if (grants(patterns[i]!, requiredAccess) && matchesKey(patterns[i]!, bytes, from, to)) return true;
+    return false;
   }
 
   /** Whether one pattern allows every key that begins with a prefix. */
@@ -70,6 +72,15 @@ export class KeyPatterns {
 
 function grants(pattern: Pattern, requiredAccess: number): boolean {
   return (pattern.access & requiredAccess) === requiredAccess;
+}
+
+/** Most patterns are a prefix and a star, and comparing the prefix is faster than the glob matcher. */
+function matchesKey({ glob, prefix }: Pattern, bytes: Uint8Array, from: number, to: number): boolean {
+  // The glob matcher gives up on a very long prefix, and old log entries must keep that result.
+  if (prefix === undefined || prefix.length >= limits.globStepsMax) return glob.matches(bytes, from, to);
+  if (prefix.length > to - from) return false;
+  for (let i = 0; i < prefix.length; i++) if (prefix[i] !== bytes[from + i]) return false;
+  return true;
 }
 
 function keyAfter(key: Buffer): Buffer {

@@ -40,6 +40,13 @@ test("rules with parentheses in their patterns are parsed as they were written",
   assert.equal(UserRules.from(user.text).text, user.text);
 });
 
+test("a pattern may contain the UTF-8 byte 0xA0 from engine version 8 on", () => {
+  const name = Buffer.from("città").toString("latin1");
+  const text = `off ~${name} resetchannels &${name} -@all`;
+  assert.equal(UserRules.from(text).text, text);
+  assert.equal(new UserRules(introducedIn.applications).apply(`~${name}`), "Syntax error");
+});
+
 test("a selector with a parenthesis grants nothing to the root selector from engine version 8 on", () => {
   const client = new EngineClient();
   client.engine.raiseVersion(introducedIn.applications);
@@ -50,4 +57,28 @@ test("a selector with a parenthesis grants nothing to the root selector from eng
   assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
   client.run("KVORUM", "USER", "joe", "on");
   assert.equal(client.run("KVORUM", "AS", "joe", "EVAL", script, 0), "[nil, 1]");
+});
+
+test("a single-key command needs the command, the whole prefix, and the access that its options require", () => {
+  const client = new EngineClient();
+  client.engine.raiseVersion(introducedIn.containment);
+  client.run(
+    "KVORUM",
+    "USER",
+    "app",
+    "on",
+    "+@all",
+    "-strlen",
+    "~both:*",
+    "%R~read:*",
+    "%W~write:*",
+    "~a?c*",
+  );
+  const script = "return redis.acl_check_cmd(unpack(ARGV))";
+  const isAllowed = (line: string): boolean =>
+    client.run("KVORUM", "AS", "app", "EVAL", script, 0, ...line.split(" ")) === "1";
+  const allowed = ["get both:", "get read:1", "get abc1", "set both:1 v get", "set write:1 v", "incr both:1"];
+  const denied = ["get both", "get ", "get both;1", "get write:1", "set read:1 v", "set write:1 v get"];
+  denied.push("incr write:1", "incr read:1", "strlen both:1", "mget both:1 other", "rename both:1 other");
+  assert.deepEqual([...allowed, ...denied].filter(isAllowed), allowed);
 });

@@ -79,9 +79,22 @@ export class Permissions {
 
   /** Returns why a command is denied under this engine version, or undefined if it is allowed. */
   check(command: Command, args: Arguments, version: number): Denial | undefined {
-    if (this.isAll || command.flags.includes("no_auth")) return undefined;
+    if (this.isAll || this.#allowsSingleKey(command, args) || command.flags.includes("no_auth"))
+      return undefined;
     if (!this.#allowsCommand(command, args)) return { reason: "command", at: 0 };
     return this.#deniedKey(command, args, version) ?? this.#deniedChannel(command, args);
+  }
+
+  /**
+   * The fast path of `check`, for a command whose only key is its first argument. Returns false if the full
+   * check has to decide.
+   */
+  #allowsSingleKey({ id, keyUseByOptions }: Command, args: Arguments): boolean {
+    const access = singleKeyAccess[id]!;
+    if (access < 0 || this.#allowed[id] !== 1) return false;
+    // Options can change the access. READ and WRITE together suffice for all of them, in every engine version.
+    const required = keyUseByOptions === undefined ? access : READ | WRITE;
+    return this.#keys.allowsKey(args.bytes, args.start[1]!, args.end[1]!, required);
   }
 
   #allowsCommand({ id }: Command, args: Arguments): boolean {
@@ -126,7 +139,7 @@ export class Permissions {
 }
 
 /** Validates the command and category names in a selector's rules. Returns an error message, or "". */
-export function unknownIn({ commands: rules }: SelectorRules): string {
+export function unknownIn({ commands: rules }: Pick<SelectorRules, "commands">): string {
   for (const rule of rules) {
     const name = rule.slice(1);
     if (name.startsWith("@") ? categories.includes(name.slice(1)) : commandNamed(name) !== undefined)
@@ -156,6 +169,17 @@ function accessFor(use: KeyUse): number {
 }
 
 const accessByUse: Map<KeyUse, number> = new Map();
+
+/**
+ * By command ID: the access that a command needs to the key in its first argument, or -1 if anything else has to
+ * be checked, such as other keys or channels.
+ */
+const singleKeyAccess: Int8Array = Int8Array.from(commands, (command) => {
+  const { isPlain, id, publishes, subscribes } = command;
+  if (!isPlain || (reachedKeyChecks[id] ?? publishes ?? subscribes) !== undefined) return -1;
+  const specs = keySpecsOf(command);
+  return specs.length === 1 ? accessFor(specs[0]!.use) : -1;
+});
 
 function patternOf(text: string): Pattern {
   return { glob: new Glob(Buffer.from(text, "latin1")), text };

@@ -1,3 +1,5 @@
+import { engineVersionMax, introducedIn } from "../../version.ts";
+
 /** Access bits: what a user may do with the keys that match a pattern. */
 export const READ = 1;
 export const WRITE = 2;
@@ -21,6 +23,12 @@ export class SelectorRules {
   readonly keys: Map<string, number> = new Map();
   allowsChannels = false;
   readonly channels: Set<string> = new Set();
+  readonly #version: number;
+
+  /** `version` is the engine version whose syntax applies. */
+  constructor(version: number = engineVersionMax) {
+    this.#version = version;
+  }
 
   /** Applies a rule in the syntax of ACL SETUSER. Returns an error message, or "" if it is valid. */
   apply(rule: string): string {
@@ -49,7 +57,7 @@ export class SelectorRules {
     }
     if (word.startsWith("~") || word.startsWith("%")) return this.#addKeys(rule);
     if (word.startsWith("&")) return this.#addChannels(rule.slice(1));
-    if (!/^[+-]@?[^@|]/.test(word) || hasSpace(word)) return wrongSyntax;
+    if (!/^[+-]@?[^@|]/.test(word) || hasSpace(word, this.#version)) return wrongSyntax;
     this.#addCommand(word);
     return "";
   }
@@ -57,7 +65,7 @@ export class SelectorRules {
   #addKeys(rule: string): string {
     if (this.allowsKeys) return afterAllKeys;
     const parts = /^(?:~|%(R|W|RW|WR)~)(.*)$/is.exec(rule);
-    if (parts === null || hasSpace(parts[2]!)) return wrongSyntax;
+    if (parts === null || hasSpace(parts[2]!, this.#version)) return wrongSyntax;
     const access = parts[1]?.toUpperCase() ?? "RW";
     const pattern = parts[2]!;
     const added = (access.includes("R") ? READ : 0) | (access.includes("W") ? WRITE : 0);
@@ -67,7 +75,7 @@ export class SelectorRules {
 
   #addChannels(pattern: string): string {
     if (this.allowsChannels) return afterAllChannels;
-    if (hasSpace(pattern)) return wrongSyntax;
+    if (hasSpace(pattern, this.#version)) return wrongSyntax;
     this.channels.add(pattern);
     return "";
   }
@@ -110,16 +118,20 @@ export class SelectorRules {
 
   /** All rules as text, from which `apply` rebuilds the same selector. */
   get text(): string {
-    const channels = this.allowsChannels ? "&*" : `resetchannels ${this.channelText}`.trimEnd();
-    return [this.keyText, channels, this.commandText].filter((part) => part !== "").join(" ");
+    const channels = [this.allowsChannels ? "" : "resetchannels", this.channelText];
+    return [this.keyText, ...channels, this.commandText].filter((part) => part !== "").join(" ");
   }
 }
 
 /** The prefix of a key pattern, indexed by its access bits. */
 const sigils: readonly string[] = ["", "%R~", "%W~", "~"];
 
-export function hasSpace(text: string): boolean {
-  return /[\s\0]/.test(text);
+/**
+ * Whether a name or pattern contains ASCII whitespace or NUL. Older engine versions also reject the byte 0xA0,
+ * which is part of many UTF-8 characters.
+ */
+export function hasSpace(text: string, version: number = engineVersionMax): boolean {
+  return (version >= introducedIn.productionSizes ? /[ \t\n\v\f\r\0]/ : /[\s\0]/).test(text);
 }
 
 export const wrongSyntax = "Syntax error";

@@ -19,14 +19,21 @@ export class UserRules {
    */
   readonly grants: Map<string, string> = new Map();
   /** The ACL selectors. The first is the root selector: the rules that are not in parentheses. */
-  selectors: SelectorRules[] = [new SelectorRules()];
+  selectors: SelectorRules[];
+  readonly #version: number;
+
+  /** `version` is the engine version whose syntax applies. */
+  constructor(version: number = engineVersionMax) {
+    this.#version = version;
+    this.selectors = [new SelectorRules(version)];
+  }
 
   /**
    * Parses a user from rules in the format of ACL LIST, as the `text` getter returns them. Code that runs while
    * a log entry is applied must pass the state's current engine `version`.
    */
   static from(text: string, version: number = engineVersionMax): UserRules {
-    const user = new UserRules();
+    const user = new UserRules(version);
     const rules = version >= introducedIn.productionSizes ? splitRules(text) : splitLegacyRules(text);
     for (const rule of rules) user.apply(rule);
     return user;
@@ -84,7 +91,7 @@ export class UserRules {
 
   #addSelector(rule: string): string {
     if (!rule.endsWith(")")) return wrongSyntax;
-    const selector = new SelectorRules();
+    const selector = new SelectorRules(this.#version);
     for (const word of rule.slice(1, -1).split(" ")) {
       const problem = word === "" ? "" : selector.apply(word);
       if (problem !== "") return problem;

@@ -8,6 +8,8 @@ import { UserRules } from "./user-rules.ts";
 /** A user with compiled permissions. */
 export interface User {
   readonly name: string;
+  /** The text from which `rules` was parsed. */
+  readonly text: string;
   readonly rules: UserRules;
   /** The permissions of each selector. A command is allowed if any of them allows it. */
   readonly permissions: readonly Permissions[];
@@ -22,7 +24,7 @@ export function userOf(
 ): User {
   const rules = UserRules.from(text, version);
   const permissions = rules.selectors.map((selector) => new Permissions(selector, leased));
-  return { name, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
+  return { name, text, rules, permissions, isAll: permissions.some(({ isAll }) => isAll) };
 }
 
 /**
@@ -38,8 +40,8 @@ export function denialOf(
   version: number = engineVersionMax,
 ): Denial | undefined {
   let nearest: Denial = noUser;
-  for (const permissions of user.permissions) {
-    const denial = permissions.check(command, args, version);
+  for (let i = 0; i < user.permissions.length; i++) {
+    const denial = user.permissions[i]!.check(command, args, version);
     if (denial === undefined) return undefined;
     const nearer = reasons.indexOf(denial.reason) - reasons.indexOf(nearest.reason);
     if (nearer > 0 || (nearer === 0 && denial.at > nearest.at)) nearest = denial;

@@ -143,7 +143,7 @@ test("a key over the length limit is not even hashed", (t) => {
 test("a value that changes its size keeps its key, its deadline and its bytes", () => {
   const keyspace = newKeyspace(context);
   put(keyspace, "a", "start", 1000);
-  for (const size of [5, 6, 100, 1000, 70_000, 300_000, 1_000_000, 300_000, 50, 5]) {
+  for (const size of [5, 6, 100, 1000, 70_000, 300_000, 1_000_000, 350_000, 300_000, 50, 5]) {
     const handle = keyspace.resize(find(keyspace, "a"), size);
     assert.equal(valueLength(keyspace.arena, handle), size);
     assert.equal(valueText(keyspace, handle).slice(0, 5), "start");

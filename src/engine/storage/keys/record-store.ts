@@ -28,7 +28,7 @@ import {
   writeHistory,
   writeModified,
 } from "../memory/record.ts";
-import { slabBytesMax } from "../memory/size-classes.ts";
+import { mediumBytesMax } from "../memory/size-classes.ts";
 import type { ApplyContext } from "./apply-context.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { Index } from "./index.ts";
@@ -109,7 +109,7 @@ export class RecordStore {
       historyFor(keyBytes, created, revision, version) | (deadline === 0 ? 0 : deadlineFlag) | flags;
     const wanted = recordBytes(shape, keyBytes, Math.max(size, capacity));
     // A large value that grew will probably grow again, so add an eighth.
-    const spare = kept > 0 && wanted > slabBytesMax ? wanted >>> 3 : 0;
+    const spare = kept > 0 && wanted > mediumBytesMax ? wanted >>> 3 : 0;
     const next = this.#allocate(wanted + spare);
     const words = wordsOf(arena, next);
     const at = firstWord(next);

@@ -84,7 +84,7 @@ test("freed slots are reused before new ones", () => {
 
 test("freeing a slot twice is a bug that stops the process", () => {
   const arena = new Arena(new PagePool());
-  const handle = arena.allocate(300_000);
+  const handle = arena.allocate(slabBytesMax + 1);
   arena.free(handle);
   assert.throws(() => arena.free(handle), /freed once/);
 });

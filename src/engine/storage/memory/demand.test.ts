@@ -14,6 +14,7 @@ import { encodeArguments, encodeTransaction } from "../../executor/transaction.t
 import type { Allocation } from "./demand.ts";
 import { Demand } from "./demand.ts";
 import { PagePool, pageBytes } from "./pages.ts";
+import { slabBytesMax } from "./size-classes.ts";
 
 /** A number of pages that a test can fill. */
 const pages = 32;
@@ -66,7 +67,7 @@ function bytesOf(args: Arguments): Buffer {
 /** A random write. Most of them add data. */
 function write(chance: Chance): Word[] {
   const key = (): string => `k${chance.below(60)}`;
-  const value = (): Buffer => Buffer.alloc(chance.pick([5, 3_000, 200_000, 263_000, 263_000, 263_000]), "v");
+  const value = (): Buffer => Buffer.alloc(chance.pick([5, 3_000, 263_000, 350_000, 350_000, 350_000]), "v");
   const makers: readonly (() => Word[])[] = [
     () => ["SET", key(), value()],
     () => ["SET", key(), value(), "PX", 1 + chance.below(50)],
@@ -110,7 +111,7 @@ test("an admitted command always gets its memory, even when all other memory is 
 
 test("when commands that add data are rejected, EXPIRE and similar commands work, and deleting frees memory", () => {
   const proposer = new Proposer();
-  const large = Buffer.alloc(300_000, "v");
+  const large = Buffer.alloc(350_000, "v");
   let keys = 0;
   while (proposer.propose("SET", `k${keys}`, large)) keys++;
   assert.equal(keys, pages - 1 - pages / 32);
@@ -125,6 +126,17 @@ test("when commands that add data are rejected, EXPIRE and similar commands work
   assert.ok(proposer.propose("SET", "new", large));
   assert.ok(proposer.propose("FLUSHALL"));
   assert.equal(proposer.pool.leastLeft, pages - 1);
+});
+
+test("values of any size fill a database to more than etcd's 8 GiB before its pages run out", () => {
+  const bytesPerPage = 2 ** 33 / 31_000;
+  for (const size of [200_000, 262_144, 270_000, 300_000, slabBytesMax - 100, slabBytesMax]) {
+    const proposer = new Proposer();
+    const value = Buffer.alloc(size, "v");
+    let keys = 0;
+    while (proposer.propose("SET", `k${keys}`, value)) keys++;
+    assert.ok(keys * size > bytesPerPage * pages, `${keys} values of ${size} bytes`);
+  }
 });
 
 test("pages reserved for proposed commands do not count as free", () => {

@@ -24,7 +24,7 @@ export type Allocation = "none" | "request" | "elements" | "value" | "result" | 
  *
  * Derivation: a page is allocated only if all pages of its size class are full. If a class has p pages and
  * the commands use n of its slots, it ends up with at most p + 1 + n / (slots per page) pages, and at most p
- * + n. A slot is at most a quarter of a page, so at least three quarters of a page are usable. A slot is also
+ * + n. A page holds at least three slots, so at least three quarters of it are usable. A slot is also
  * at most 1.125 × its record + 8 bytes. Summed over all size classes, including records with a page of their
  * own, the bounds in pages are:
  *

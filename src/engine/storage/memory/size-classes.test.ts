@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { classBytes, classOf, slabBytesMax } from "./size-classes.ts";
+import { classBytes, classOf, mediumBytesMax, slabBytesMax, slotBytes } from "./size-classes.ts";
 
 test("a size maps to the smallest class that fits it", () => {
   for (let size = 1; size <= slabBytesMax; size += size < 5000 ? 1 : 13) {
@@ -16,4 +16,9 @@ test("above 64 bytes at most an eighth of a slot is wasted, and every size is wo
     assert.ok(classBytes[classOf(size)]! <= size * 1.125 + 8);
   }
   assert.ok(classBytes.every((bytes) => bytes % 8 === 0));
+});
+
+test("slots over 256 KiB have the sizes of release 0.1.0, on which the results of log entries depend", () => {
+  for (let size = mediumBytesMax + 1; size < 2 * slabBytesMax; size += 1_023)
+    assert.equal(slotBytes(size), Math.ceil(size / 16_384) * 16_384);
 });

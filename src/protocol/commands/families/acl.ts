@@ -69,8 +69,8 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         ...forAdmins,
         name: "load",
         arity: 2,
-        summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to load",
-        complexity: "O(1)",
+        summary: "Replaces the users of the cluster with those in this node's aclfile",
+        complexity: "O(N) where N is the number of users",
       },
       {
         ...forAdmins,
@@ -84,8 +84,8 @@ export const aclDefinitions: readonly CommandDefinition[] = family("server", [
         ...forAdmins,
         name: "save",
         arity: 2,
-        summary: "Returns an error: users are stored in the cluster's log, so there is no ACL file to save",
-        complexity: "O(1)",
+        summary: "Writes the users of the cluster to this node's aclfile",
+        complexity: "O(N) where N is the number of users",
       },
       {
         ...forAdmins,

@@ -145,6 +145,15 @@ export const connectionDefinitions: readonly CommandDefinition[] = family("conne
           "<ip:port | <ID client-id | TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB> | USER username | ADDR ip:port | LADDR ip:port | SKIPME yes/no> [...]>",
       },
       {
+        name: "leases",
+        arity: -3,
+        flags: ["admin", "noscript", "no_multi", "loading", "stale"],
+        since: "kvorum",
+        summary: "Describes the client of this node that last used each of the given leases",
+        complexity: "O(N) where N is the number of leases given",
+        syntax: "lease [lease ...]",
+      },
+      {
         name: "list",
         arity: -2,
         flags: ["admin", "noscript", "loading", "stale"],

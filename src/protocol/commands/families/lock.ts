@@ -60,6 +60,15 @@ export const lockDefinitions: readonly CommandDefinition[] = family("generic", [
         syntax: "key",
       },
       {
+        name: "list",
+        arity: -2,
+        flags: ["readonly"],
+        reaches: "allKeys",
+        summary: "Iterates over the holders and waiters of all locks in all databases",
+        complexity: "O(log(N)) for each call, where N is the number of keys with a lease",
+        syntax: "[cursor]",
+      },
+      {
         ...write,
         name: "join",
         flags: ["write", "denyoom", "noscript", "no_multi"],

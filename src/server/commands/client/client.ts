@@ -13,6 +13,7 @@ export const clientHandlers: Readonly<Record<string, LocalHandler>> = {
   "client|id": ({ out, state }) => out.integer(state.id),
   "client|info": (connection) => connection.out.verbatim("txt", describeClient(connection)),
   "client|list": list,
+  "client|leases": leases,
   "client|kill": kill,
   "client|getname": getName,
   "client|setname": setName,
@@ -29,6 +30,27 @@ export const clientHandlers: Readonly<Record<string, LocalHandler>> = {
     out.ok();
   },
 };
+
+/** CLIENT LEASES lease [lease ...]: for each lease, the client that last used it on this node, or null. */
+function leases({ out, server }: ClientContext, args: Arguments): void {
+  const ids = Array.from({ length: args.count - 2 }, (_, i) => args.integer(i + 2));
+  if (ids.includes(undefined)) {
+    out.error(notAnInteger);
+    return;
+  }
+  out.array(ids.length);
+  for (const id of ids) {
+    const holder = server.leaseHolders.of(BigInt(id!));
+    if (holder === undefined) {
+      out.null();
+      continue;
+    }
+    out.map(4);
+    for (const text of ["addr", holder.address, "name", holder.name, "cmd", holder.command, "idle"])
+      out.bulkText(text);
+    out.integer(Math.round(server.coarseMs - holder.atMs));
+  }
+}
 
 function getName({ out, state }: ClientContext): void {
   if (state.name === "") out.null();

@@ -1,0 +1,40 @@
+import type { Logger } from "../../platform/logger.ts";
+import type { SettingNameOf } from "./option-name.ts";
+import type { NodeSettings } from "./settings.ts";
+
+/** The options of `startNode`: every setting, in camel case or under its documented name. */
+export type NodeOptions = BothSpellings<NodeSettings> & HostOptions;
+
+/** The options of `startCluster`. Its settings apply to every member. */
+export type ClusterOptions = BothSpellings<Omit<NodeSettings, (typeof singleNodeOptions)[number]>> &
+  HostOptions & {
+    /** The number of members, from 1 to 9. The default is 3. */
+    readonly nodes?: number | undefined;
+  };
+
+/** The options that connect a node to the application that embeds it. */
+export interface HostOptions {
+  /** Receives the log messages; `console` is suitable. The default `loglevel` is then "info". */
+  readonly logger?: Pick<Logger, "error" | "info" | "debug"> | undefined;
+  /** The variables from which to read further settings, such as `process.env`. By default none are read. */
+  readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
+}
+
+/** The settings that the members of a cluster cannot share. */
+export const singleNodeOptions = [
+  "id",
+  "cluster",
+  "join",
+  "replicaOf",
+  "cache",
+  "unixsocket",
+  "announce",
+  "peerAnnounce",
+  "etcdAnnounce",
+  "httpAnnounce",
+  "sentinelAnnounce",
+] as const;
+
+type BothSpellings<Settings> = Settings & {
+  readonly [Name in keyof Settings as SettingNameOf<Name> & string]: Settings[Name];
+};

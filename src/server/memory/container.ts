@@ -1,0 +1,27 @@
+import { limits } from "../../base/limits.ts";
+import type { HostProcess } from "../../platform/process.ts";
+import type { ServerSettings } from "../../settings/settings.ts";
+
+/** Returns the memory that the process must stay within: `container-memory`, else the container's limit, else Infinity. */
+export function containerBytesOf(
+  { containerBytes }: Pick<ServerSettings, "containerBytes">,
+  { memoryBytes, systemBytes }: HostProcess,
+): number {
+  return containerBytes || (memoryBytes < systemBytes ? memoryBytes : Number.POSITIVE_INFINITY);
+}
+
+/** Returns a warning if the process is likely to exceed its container's memory limit, otherwise undefined. */
+export function containerWarning(containerBytes: number, maxmemoryBytes: number): string | undefined {
+  const limit = `the container's memory limit of ${Math.round(containerBytes / 2 ** 20)} MiB`;
+  if (maxmemoryBytes >= containerBytes)
+    return `maxmemory is not below ${limit}, so this node can be killed before it rejects writes: lower maxmemory, or leave it out`;
+  if (containerBytes < limits.containerBytesSafe)
+    return `heavy load can exceed ${limit}: allow at least ${limits.containerBytesSafe / 2 ** 20} MiB`;
+  return undefined;
+}
+
+/** Returns the default of `maxmemory` for a container of this size, or 0 (no limit) for Infinity. */
+export function defaultMaxmemoryFor(containerBytes: number): number {
+  if (containerBytes === Number.POSITIVE_INFINITY) return 0;
+  return Math.max(Math.floor(containerBytes * limits.containerDataShare), limits.defaultMaxmemoryBytesMin);
+}

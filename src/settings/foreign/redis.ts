@@ -1,0 +1,188 @@
+import { formatAddress } from "../../base/address.ts";
+import type { GivenValues } from "../given-values.ts";
+import { unknownSettingHint } from "../suggestions.ts";
+import { allSettings, type Setting } from "../table.ts";
+import {
+  type Directive,
+  hasNodeData,
+  type Option,
+  refused,
+  ruleFor,
+  Translation,
+  unapplied,
+  unneeded,
+} from "./directive.ts";
+import { redisRules } from "./redis-rules.ts";
+
+/** The directives that advertise a host, and those that advertise a port, in the order of precedence. */
+const announcedHosts = [
+  "cluster-announce-hostname",
+  "cluster-announce-ip",
+  "replica-announce-ip",
+  "slave-announce-ip",
+];
+const announcedPorts = [
+  "cluster-announce-tls-port",
+  "cluster-announce-port",
+  "replica-announce-port",
+  "slave-announce-port",
+];
+
+/** The directives that depend on others, or that have another name or meaning in kvorum. */
+const translated: readonly string[] = [
+  ...["port", "tls-port", "bind", "protected-mode", "tls-replication", "user"],
+  ...["dir", "appendonly", "appendfsync", "cluster-enabled", ...announcedHosts, ...announcedPorts],
+];
+
+/** Whether a redis.conf may contain a directive of this name. That includes kvorum's own settings. */
+export function isRedisDirective(name: string): boolean {
+  return translated.includes(name) || (settingNamed(name) ?? ruleFor(redisRules, name)) !== undefined;
+}
+
+/**
+ * Applies or reports Redis' directives. `user` lines and `protected-mode` are left to the caller, and `port` and
+ * `bind` still have to be combined into `listen`: see `applyListenDirectives`.
+ */
+export function translateRedis(directives: readonly Directive[], given: GivenValues): void {
+  const t = new Translation(directives, given);
+  t.takeAll("user");
+  for (const name of new Set(directives.map((directive) => directive.name))) {
+    const setting = settingNamed(name);
+    const isPlain = !translated.includes(name) && !name.startsWith("tls-") && !ruleFor(redisRules, name);
+    if (setting !== undefined && isPlain) t.apply(takeValue(t, name, setting), setting.name);
+  }
+  translatePorts(t);
+  translateAnnounce(t);
+  translateMode(t);
+  translatePersistence(t, directives);
+  const names = [...translated, ...allSettings.map(({ name }) => name)];
+  for (const name of t.finish(redisRules))
+    t.reject(
+      t.takeAll(name)[0]!,
+      `there is no such directive in Redis or kvorum; ${unknownSettingHint(name, names)}`,
+    );
+}
+
+function settingNamed(name: string): Setting | undefined {
+  return allSettings.find((setting) => setting.name === name || setting.aliases?.includes(name));
+}
+
+function takeValue(t: Translation, name: string, { key, type }: Setting): Option | undefined {
+  if (key !== "outputLimits")
+    return t.take(name, type.separator === undefined ? 1 : Number.POSITIVE_INFINITY);
+  // Each line sets the limits of one class of clients.
+  const lines = t.takeAll(name);
+  return { ...lines.at(-1)!, value: lines.flatMap(({ args }) => args).join(" ") };
+}
+
+function translatePorts(t: Translation): void {
+  const protectedMode = t.takeSwitch("protected-mode");
+  if (protectedMode?.value === "yes")
+    t.report(protectedMode, unneeded("other machines can connect only if a password is set"));
+  t.apply(t.take("bind", Number.POSITIVE_INFINITY), "bind");
+  const [port, tlsPort] = [t.take("port"), t.take("tls-port")];
+  const hasTlsPort = tlsPort !== undefined && tlsPort.value !== "0";
+  translateCertificates(t);
+  if (!hasTlsPort) {
+    t.report(tlsPort, unneeded("TLS and plaintext share one port"));
+    if (tlsPort !== undefined && t.given.isOn("tls-cert-file"))
+      t.given.imply(tlsPort, "tls-plain", "yes", "because clients use no TLS with tls-port 0");
+    else if (port !== undefined && t.given.isOn("tls-cert-file") && !t.given.has("tls-plain"))
+      t.given.warnings.push(
+        `port (${port.source}): tls-cert-file makes this port require TLS from other machines, unlike in Redis; choose with tls-plain`,
+      );
+    if (port?.value !== "0") t.apply(port, "port");
+    else
+      t.report(port, refused("the TCP port cannot be disabled; `listen 127.0.0.1:0` selects any free one"));
+    return;
+  }
+  if (!t.given.isOn("tls-cert-file")) t.reject(tlsPort, "there is no TLS without tls-cert-file");
+  else if (port !== undefined && port.value !== "0")
+    t.reject(
+      tlsPort,
+      `TLS and plaintext share one port; set port (${port.source}) to 0, and add \`tls-plain yes\` to accept both on this one`,
+    );
+  t.apply(tlsPort, "port");
+  t.given.imply(tlsPort, "tls-plain", "no", "because tls-port accepts only TLS");
+  t.given.imply(tlsPort, "tls-auth-clients", "yes", "which is the default of Redis");
+}
+
+function translateCertificates(t: Translation): void {
+  t.apply(t.take("tls-cert-file"), "tls-cert-file");
+  const options = allSettings.flatMap(({ name }) => (name.startsWith("tls-") ? (t.take(name) ?? []) : []));
+  const replication = t.takeSwitch("tls-replication");
+  const cluster = options.find(({ name }) => name === "tls-cluster");
+  // One setting covers both kinds of connections, so either directive can enable it.
+  const [member, other] = replication?.value === "yes" ? [replication, cluster] : [cluster, replication];
+  t.report(other, unneeded("tls-cluster covers all connections between members"));
+  for (const option of [...options.filter((each) => each !== cluster), ...(member ? [member] : [])]) {
+    // Redis' default for tls-auth-clients is yes, even without TLS.
+    const isDefault = /^(?:no)?$/i.test(option.value) || option.name === "tls-auth-clients";
+    if (isDefault && !t.given.isOn("tls-cert-file")) t.report(option, unneeded("TLS is not enabled"));
+    else t.apply(option, option === member ? "tls-cluster" : option.name);
+  }
+}
+
+function translateAnnounce(t: Translation): void {
+  const [host, ...otherHosts] = announcedHosts.flatMap((name) => t.take(name) ?? []).filter(isSet);
+  const [port, ...otherPorts] = announcedPorts.flatMap((name) => t.take(name) ?? []).filter(isSet);
+  for (const other of [...otherHosts, ...otherPorts])
+    t.report(other, unapplied("a node advertises one client address; set it with announce"));
+  if (host === undefined) {
+    t.report(port, unapplied("set the host and the port together, with announce"));
+    return;
+  }
+  const listenPort = /\d+\s*$/.exec(String((t.given.get("port") ?? t.given.get("listen"))?.value))?.[0];
+  t.apply(
+    host,
+    "announce",
+    formatAddress({ host: host.value, port: Number(port?.value ?? listenPort ?? 6379) }),
+  );
+}
+
+/** Whether an option has a value other than Redis' two ways to write "not set". */
+function isSet({ value }: Option): boolean {
+  return value !== "" && value !== "0";
+}
+
+function translateMode(t: Translation): void {
+  const enabled = t.takeSwitch("cluster-enabled");
+  if (enabled?.value === "yes" && !t.given.isClustered)
+    t.report(
+      enabled,
+      refused("list the members with cluster, such as `cluster n1=HOST:PORT,n2=…`, or name one with join"),
+    );
+  else t.apply(enabled, "redis-mode", enabled?.value === "yes" ? "cluster" : "standalone");
+}
+
+function translatePersistence(t: Translation, directives: readonly Directive[]): void {
+  const { given } = t;
+  const [directory, appendonly, fsync] = [t.take("dir"), t.takeSwitch("appendonly"), t.take("appendfsync")];
+  const lastValue = (name: string): string | undefined =>
+    directives.findLast((directive) => directive.name === name)?.args.join(" ");
+  // The stock file says "./", and the default keeps kvorum's files together in a subdirectory of that.
+  const isDefault = directory === undefined || /^\.\/?$/.test(directory.value);
+  const data = isDefault ? `kvorum-data/${given.get("id")?.value ?? "n1"}` : directory.value;
+  const needsDisk = given.isClustered || given.has("data", "fsync", "backup-dir") || hasNodeData(data);
+  if (lastValue("save") === "" && appendonly?.value !== "yes" && !needsDisk) {
+    const save = directives.findLast(({ name }) => name === "save")!;
+    t.given.imply(save, "memory", "true", "because both save and appendonly are off");
+  }
+  const isInMemory = given.isOn("memory", "cache");
+  if (appendonly?.value === "yes" && isInMemory)
+    t.report(appendonly, unapplied("memory or cache is set, so nothing is written to disk"));
+  else t.report(appendonly, unneeded("every write is logged to disk unless memory is set (see fsync)"));
+  if (isInMemory || appendonly?.value !== "yes")
+    t.report(fsync, unneeded("Redis uses it only with appendonly yes (see fsync)"));
+  else if (given.isOn("cluster", "join"))
+    t.report(fsync, unneeded("the voters of a cluster sync every write"));
+  else t.apply(fsync, "fsync");
+  const files = [
+    lastValue("appenddirname") ?? "appendonlydir",
+    lastValue("appendfilename") ?? "appendonly.aof",
+    lastValue("dbfilename") ?? "dump.rdb",
+  ];
+  const advice = "copy its keys with `kvorum import`";
+  if (directory !== undefined) t.applyDirectory(directory, files, advice, data);
+  else if (directives.length > 0) t.warnOfForeignData(".", files, advice, data);
+}

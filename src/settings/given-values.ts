@@ -1,0 +1,66 @@
+/** The precedence of each kind of source. `implied` is for defaults that Redis' or etcd's options bring along. */
+export const ranks = { implied: 0, file: 1, variable: 2, flag: 3 } as const;
+
+/** The place where a value was given. */
+export interface Origin {
+  /** Such as "--listen", "KVORUM_LISTEN" or "kvorum.yaml:3". */
+  readonly source: string;
+  /** One of `ranks`. */
+  readonly rank: number;
+}
+
+/** The value of a setting before it is parsed. */
+export interface Given extends Origin {
+  readonly value: unknown;
+}
+
+/** Collects the value with the highest precedence for each setting, and the messages for the operator. */
+export class GivenValues {
+  /** Reasons why the node must not start. */
+  readonly problems: string[] = [];
+  /** Likely mistakes, and options of Redis or etcd whose effect is missing. */
+  readonly warnings: string[] = [];
+  readonly #values = new Map<string, Given>();
+  /** Maps the text of each note to the options that it is about. */
+  readonly #notes = new Map<string, Set<string>>();
+
+  get(name: string): Given | undefined {
+    return this.#values.get(name);
+  }
+
+  /** Whether any of these settings has a value. */
+  has(...names: readonly string[]): boolean {
+    return names.some((name) => this.#values.has(name));
+  }
+
+  /** Whether a source has set one of these settings to a value that is not empty, 0 or false. */
+  isOn(...names: readonly string[]): boolean {
+    return names.some((name) => !/^(?:|0|false|no|off)$/i.test(String(this.get(name)?.value ?? "").trim()));
+  }
+
+  /** Whether the node is configured to found or join a cluster. */
+  get isClustered(): boolean {
+    return this.isOn("cluster", "join", "replica-of");
+  }
+
+  /** Sets a value. The caller is responsible for precedence. */
+  set(name: string, given: Given): void {
+    this.#values.set(name, given);
+  }
+
+  /** Sets a setting that no source has set, because `cause` implies it in Redis or etcd. */
+  imply(cause: Origin, setting: string, value: string, reason: string): void {
+    if (this.has(setting)) return;
+    this.set(setting, { value, source: `implied by ${cause.source}`, rank: ranks.implied });
+    this.note(setting, `set to ${value}, ${reason}`);
+  }
+
+  /** Reports what became of an option. Options with the same text share one line. */
+  note(option: string, text: string): void {
+    this.#notes.set(text, (this.#notes.get(text) ?? new Set<string>()).add(option));
+  }
+
+  get notes(): string[] {
+    return [...this.#notes].map(([text, options]) => `${[...options].join(", ")}: ${text}`);
+  }
+}

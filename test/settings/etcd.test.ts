@@ -1,0 +1,131 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { configure } from "../support/settings.ts";
+
+const member = {
+  name: "a",
+  "data-dir": "/d",
+  "listen-client-urls": "https://10.0.0.1:2379",
+  "advertise-client-urls": "https://a.example:2379/",
+  "listen-peer-urls": "https://0.0.0.0:2380",
+  "initial-advertise-peer-urls": "https://10.0.0.1:2380",
+  "initial-cluster": "a=https://10.0.0.1:2380,b=https://10.0.0.2:2380",
+  "initial-cluster-state": "new",
+  "auto-compaction-retention": "2",
+  "log-level": "fatal",
+  "snapshot-count": "5",
+};
+const tls = { "cert-file": "/c", "key-file": "/k", "trusted-ca-file": "/ca", "client-cert-auth": "true" };
+
+test("flags, variables and YAML give the same settings", async () => {
+  const peerTls = Object.entries(tls).map(([name, value]) => [`peer-${name}`, value] as const);
+  const flat = [...Object.entries({ ...member, ...tls, "peer-cert-allowed-cn": "x,y" }), ...peerTls];
+  const yaml = {
+    ...member,
+    "wal-dir": null,
+    debug: null,
+    "client-transport-security": tls,
+    "peer-transport-security": { ...tls, "allowed-cn": ["x", "y"] },
+  };
+  for (const sources of [
+    { foreign: flat.map(([name, value]) => `--${name}=${value}`).join(" ") },
+    { foreign: flat.map(([name, value]) => (value === "true" ? `-${name}` : `-${name} ${value}`)).join(" ") },
+    {
+      environment: Object.fromEntries(
+        flat.map(([name, value]) => [`ETCD_${name.toUpperCase().replaceAll("-", "_")}`, value]),
+      ),
+    },
+    { files: { main: JSON.stringify(yaml) } },
+  ]) {
+    const { changed, errors, warnings, notes } = await configure(sources);
+    assert.deepEqual([errors, warnings], ["", ""]);
+    assert.match(notes, /snapshot.count.*: not needed/i);
+    assert.deepEqual(changed, {
+      id: "a",
+      data: "/d",
+      "etcd-listen": "10.0.0.1:2379",
+      "etcd-announce": "a.example:2379",
+      "peer-listen": "0.0.0.0:2380",
+      "peer-announce": "10.0.0.1:2380",
+      cluster: "a=10.0.0.1:2380,b=10.0.0.2:2380",
+      "history-age": 7200,
+      loglevel: "error",
+      "tls-cert-file": "/c",
+      "tls-key-file": "/k",
+      "tls-ca-cert-file": "/ca",
+      "tls-auth-clients": "yes",
+      "tls-plain": "no",
+      "tls-cluster": "yes",
+      "tls-member-names": "x,y",
+    });
+  }
+});
+
+test("etcd's options open its default port, and members on one machine do not share a Redis port", async () => {
+  assert.deepEqual((await configure({ foreign: "--name a" })).changed, {
+    id: "a",
+    "etcd-listen": "127.0.0.1:2379",
+  });
+  assert.deepEqual((await configure({ foreign: "--data-dir /d" })).changed, { data: "/d" });
+  const foreign = "--listen-client-urls http://localhost:12379";
+  assert.deepEqual((await configure({ foreign })).changed, {
+    "etcd-listen": "127.0.0.1:12379",
+    listen: "127.0.0.1:0",
+  });
+  assert.equal(
+    (await configure({ foreign, files: { main: "bind 127.0.0.2" } })).changed.listen,
+    "127.0.0.2:6379",
+  );
+});
+
+test("an option that is not applied is reported with its counterpart", async () => {
+  for (const [foreign, kind, text] of [
+    [
+      "--listen-client-urls http://127.0.0.1:1,http://10.0.0.1:1",
+      "warnings",
+      /10.0.0.1:1 is used without 127.0.0.1:1; --etcd-listen 0.0.0.0:1/,
+    ],
+    ["--quota-backend-bytes 1000", "warnings", /--etcd-database/],
+    ["--auto-compaction-mode revision --auto-compaction-retention 5", "warnings", /--history-age/],
+    ["--max-txn-ops 129", "warnings", /fixed at 128/],
+    ["--cert-file /c --key-file /k --peer-cert-file /p", "warnings", /one certificate/],
+    ["--experimental-initial-corrupt-check", "notes", /--state-check-interval/],
+    ["--force-new-cluster=false", "notes", /not needed/],
+    ["--force-new-cluster", "errors", /kvorum recover/],
+    ["--initial-cluster-state existing", "errors", /--join/],
+    ["--discovery-srv example.org", "errors", /--initial-cluster/],
+    ["--auto-tls", "errors", /kvorum cert/],
+    ["--client-crl-file /r", "errors", /revocation/],
+    ["--listen-client-urls https://127.0.0.1:1", "errors", /https needs a certificate/],
+    ["--listen-client-urls unix://a:1", "errors", /expected URLs .* --etcd-listen/],
+    ["--trusted-ca-file /a --peer-trusted-ca-file /b", "errors", /concatenate/],
+    ["--initial-cluster a=http://127.0.0.1:2380", "notes", /^id: set to a/m],
+    ["--initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2", "errors", /--name/],
+    ["--name", "errors", /its value is missing/],
+  ] as const) {
+    const outcome = await configure({ foreign, flags: { requirepass: "x", "cluster-secret": "x" } });
+    assert.match(outcome[kind], text, foreign);
+    if (kind !== "errors") assert.equal(outcome.errors, "", foreign);
+  }
+  const { errors } = await configure({ files: { main: "peer-transport-security:\n  nonsense: 1" } });
+  assert.equal(errors, "peer-nonsense (main:1): there is no such option in etcd or kvorum");
+});
+
+test("ETCD_… variables do not change a node that is configured in kvorum's terms", async () => {
+  const environment = { ETCD_DATA_DIR: "/etcd", ETCD_SERVICE_HOST: "10.0.0.1", ETCD_VERSION: "3" };
+  const alone = await configure({ environment });
+  assert.deepEqual(alone.changed, {});
+  assert.match(alone.warnings, /ETCD_LISTEN_CLIENT_URLS is not set: ETCD_DATA_DIR \(use KVORUM_DATA\)$/);
+  const withUrls = { ...environment, ETCD_LISTEN_CLIENT_URLS: "http://127.0.0.1:2379" };
+  const own = await configure({ environment: withUrls, flags: { "etcd-listen": "1" } });
+  assert.deepEqual(own.changed, { "etcd-listen": "127.0.0.1:1" });
+  assert.match(own.warnings, /because etcd-listen is set by --etcd-listen/);
+  const stored = await configure({ environment: withUrls, files: { main: "data: /own" } });
+  assert.deepEqual(stored.changed, { data: "/own" });
+  assert.match(stored.warnings, /because data is set by main:1/);
+  const applied = await configure({ environment: withUrls });
+  assert.deepEqual(
+    [applied.changed.data, applied.warnings],
+    ["/etcd", "ignored variables that are not options of etcd: ETCD_VERSION"],
+  );
+});
