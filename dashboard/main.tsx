@@ -1,14 +1,23 @@
 import { render } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import "uplot/dist/uPlot.min.css";
 import { cluster } from "./cluster/cluster.ts";
 import { healthOf } from "./cluster/health.ts";
 import { login } from "./cluster/login.ts";
+import { ConsolePage } from "./console/console.tsx";
+import { KeysPage } from "./keys/keys.tsx";
+import { useHash } from "./parts/route.ts";
 import { useSignal } from "./parts/signal.ts";
-import "./style.css";
+import "./styles/base.css";
+import "./styles/cluster.css";
+import "./styles/console.css";
+import "./styles/editor.css";
+import "./styles/keys.css";
+import "./styles/table.css";
 import { ChangesPage } from "./views/changes.tsx";
+import { ClientsPage } from "./views/clients.tsx";
 import { HealthBanner, headlineOf } from "./views/health.tsx";
-import { KeysPage } from "./views/keys.tsx";
+import { LocksPage } from "./views/locks.tsx";
 import { LoginDialog, LoginPage } from "./views/login.tsx";
 import { OverviewPage } from "./views/overview.tsx";
 import { SlowPage } from "./views/slow.tsx";
@@ -16,25 +25,26 @@ import { SlowPage } from "./views/slow.tsx";
 const views = {
   cluster: { name: "Cluster", show: OverviewPage },
   keys: { name: "Keys", show: KeysPage },
+  console: { name: "Console", show: ConsolePage },
+  clients: { name: "Clients", show: ClientsPage },
+  locks: { name: "Locks", show: LocksPage },
   changes: { name: "Changes", show: ChangesPage },
   slow: { name: "Slow commands", show: SlowPage },
 } as const;
 
 function Dashboard() {
   const { failure, info, members } = useSignal(cluster);
-  const { user, isAsking } = useSignal(login);
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    const moved = (): void => setHash(location.hash);
-    addEventListener("hashchange", moved);
-    return () => removeEventListener("hashchange", moved);
-  }, []);
-  const name = hash.slice(1).split("/")[0]! as keyof typeof views;
-  const { show: View } = views[name] ?? views.cluster;
+  const { user, credentials, isAsking } = useSignal(login);
+  const name = useHash().slice(1).split("/")[0]!;
+  const { show: View } = Object.hasOwn(views, name) ? views[name as keyof typeof views] : views.cluster;
   const isUnauthenticated = failure?.status === 401;
   // Only the cluster overview needs the INFO permission. The other views need only the permissions for their
   // own commands.
   const lacksMetrics = failure?.needsLogin === true && !isUnauthenticated;
+  // A view stays mounted through an outage, so that its search and unsaved edits are not lost.
+  const hasConnected = useRef(false);
+  hasConnected.current = !isUnauthenticated && (hasConnected.current || info !== undefined);
+  const showsView = info !== undefined || ((lacksMetrics || hasConnected.current) && View !== OverviewPage);
   const health = info && healthOf(members, info);
   const isUnreachable = failure !== undefined && !failure.needsLogin && !isUnauthenticated;
   const headline = health ? headlineOf(health) : isUnreachable ? "No member is reachable" : undefined;
@@ -63,23 +73,24 @@ function Dashboard() {
       </header>
       <main>
         {health?.severity === "critical" && View !== OverviewPage && <HealthBanner health={health} />}
-        {info !== undefined || (lacksMetrics && View !== OverviewPage) ? (
-          <View />
+        {info === undefined && isUnreachable && (
+          <section class="verdict bad">
+            <h1>No member is reachable</h1>
+            <p>Last error: {failure.message}. Retrying.</p>
+          </section>
+        )}
+        {showsView ? (
+          <View key={credentials} />
         ) : isUnauthenticated ? (
           <LoginPage />
-        ) : lacksMetrics ? (
-          <section class="verdict warning">
-            <h1>Cluster metrics require the INFO permission</h1>
-            <p>
-              The user {user || "default"} does not have it. <a href="#keys">Keys</a> and the other views show
-              what the user's permissions allow.
-            </p>
-          </section>
         ) : (
-          failure !== undefined && (
-            <section class="verdict bad">
-              <h1>No member is reachable</h1>
-              <p>Last error: {failure.message}. Retrying.</p>
+          lacksMetrics && (
+            <section class="verdict warning">
+              <h1>Cluster metrics require the INFO permission</h1>
+              <p>
+                The user {user || "default"} does not have it. <a href="#keys">Keys</a> and the other views
+                show what the user's permissions allow.
+              </p>
             </section>
           )
         )}

@@ -21,7 +21,7 @@ function hashInputs(): string {
     .map((entry) => join(entry.parentPath, entry.name));
   names.push(join(root, "src/base/health.ts"));
   for (const name of names.sort()) hash.update(name.slice(root.length)).update(readFileSync(name));
-  for (const name of ["preact", "uplot", "vite"])
+  for (const name of ["diff", "preact", "uplot", "vite"])
     hash.update(readFileSync(join(root, "node_modules", name, "package.json")));
   return hash.digest("hex");
 }

@@ -1,16 +1,29 @@
-import type { CommandsResponse, FollowLine, Refusal, Text, Value } from "../../src/http/api.ts";
+import type {
+  CommandsRequest,
+  CommandsResponse,
+  FollowLine,
+  Refusal,
+  Text,
+  Value,
+} from "../../src/http/api.ts";
 import { login } from "./login.ts";
+
+const noResponse = -1;
 
 /** An API request that was rejected or did not reach a member. */
 export class Failure extends Error {
   readonly needsLogin: boolean;
-  /** The HTTP status code, or 0 if there was no response. */
+  /** The HTTP status code, `noResponse`, or 0 if the failure is not that of an HTTP request. */
   readonly status: number;
 
   constructor(message: string, needsLogin = false, status = 0) {
     super(message);
     this.status = status;
     this.needsLogin = needsLogin;
+  }
+
+  get isUnreachable(): boolean {
+    return this.status === noResponse;
   }
 }
 
@@ -26,7 +39,7 @@ export async function ask(base: string, path: string, options: RequestInit = {})
     response = await fetch(`${base}api/${path}`, { cache: "no-store", ...options, headers });
   } catch (error) {
     const isLate = error instanceof DOMException && error.name === "TimeoutError";
-    throw new Failure(isLate ? "the request timed out" : "this member cannot be reached");
+    throw new Failure(isLate ? "the request timed out" : "this member cannot be reached", false, noResponse);
   }
   if (response.ok) return response;
   const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined;
@@ -42,7 +55,7 @@ export async function logIn(base: string, user: string, password: string): Promi
   const credentials = btoa(
     String.fromCharCode(...new TextEncoder().encode(`${user || "default"}:${password}`)),
   );
-  const request = post(0, [["PING"]]);
+  const request = post(commandsOf(0, [["PING"]]));
   try {
     await ask(base, "commands", {
       ...request,
@@ -64,7 +77,7 @@ export async function callAll(
   db: number,
   commands: readonly (readonly Argument[])[],
 ): Promise<readonly Value[]> {
-  const response = await ask(base, "commands", post(db, commands));
+  const response = await ask(base, "commands", post(commandsOf(db, commands)));
   return ((await response.json()) as CommandsResponse).replies;
 }
 
@@ -79,21 +92,32 @@ export async function call(base: string, db: number, ...words: readonly Argument
  * Executes a command that pushes messages, and passes each reply and message to the callback until `signal`
  * aborts.
  */
-export async function follow(
+export function follow(
   base: string,
   db: number,
   words: readonly Argument[],
   signal: AbortSignal,
   onLine: (line: FollowLine) => void,
 ): Promise<void> {
-  const response = await ask(base, "follow", { ...post(db, [words]), signal });
+  return readLines(base, "follow", commandsOf(db, [words]), signal, onLine);
+}
+
+/** Posts `body`, and passes each JSON line of the response to the callback until it ends or `signal` aborts. */
+export async function readLines<Line>(
+  base: string,
+  path: string,
+  body: unknown,
+  signal: AbortSignal,
+  onLine: (line: Line) => void,
+): Promise<void> {
+  const response = await ask(base, path, { ...post(body), signal });
   let rest = "";
-  const text = response.body!.pipeThrough(new TextDecoderStream());
-  const reader = text.getReader();
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
-    const lines = (rest + part.value).split("\n");
+    const lines = part.value.split("\n");
+    lines[0] = rest + lines[0];
     rest = lines.pop()!;
-    for (const line of lines) onLine(JSON.parse(line) as FollowLine);
+    for (const line of lines) onLine(JSON.parse(line) as Line);
   }
 }
 
@@ -101,10 +125,16 @@ export function isError(value: Value): value is { readonly error: string } {
   return typeof value === "object" && value !== null && "error" in value;
 }
 
-function post(db: number, commands: readonly (readonly Argument[])[]): RequestInit {
-  const words = commands.map((command) =>
-    command.map((word) => (typeof word === "number" ? `${word}` : word)),
-  );
-  const body = JSON.stringify({ db, commands: words });
-  return { method: "POST", headers: { "content-type": "application/json" }, body };
+/** Whether a request failed because it or its replies exceeded the size limit. */
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof Failure && error.status === 413;
+}
+
+export function post(body: unknown): RequestInit {
+  return { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+}
+
+function commandsOf(db: number, commands: readonly (readonly Argument[])[]): CommandsRequest {
+  const textOf = (word: Argument): Text => (typeof word === "number" ? `${word}` : word);
+  return { db, commands: commands.map((command) => command.map(textOf)) };
 }

@@ -133,6 +133,11 @@ class Cluster extends Signal {
     });
   }
 
+  /** Whether the last request to the member at this base URL failed. */
+  hasFailed(base: string): boolean {
+    return this.#sources.get(base)?.failure !== undefined;
+  }
+
   /** The events reported by all members, newest first and deduplicated by key. */
   get events(): readonly ClusterEvent[] {
     const found = new Map<string, ClusterEvent>();
@@ -154,6 +159,16 @@ class Cluster extends Signal {
       ({ id, overview }) => id === this.info?.leader && overview !== undefined,
     );
     return leader?.base ?? this.#fresh[0]?.base ?? "";
+  }
+
+  /**
+   * The members that this browser can query, for data that each member has on its own. Without the INFO
+   * permission, only the member that served the dashboard is known.
+   */
+  get reachable(): readonly { readonly id: string; readonly base: string }[] {
+    const answering = this.members.filter(({ overview }) => overview !== undefined);
+    if (answering.length === 0) return [{ id: "this node", base: "" }];
+    return answering.map(({ id, base = "" }) => ({ id, base }));
   }
 
   get #fresh(): readonly Source[] {

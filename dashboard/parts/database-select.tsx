@@ -1,3 +1,5 @@
+import { databases } from "./route.ts";
+
 interface DatabaseSelectProps {
   readonly db: number;
   readonly choose: (db: number) => void;
@@ -7,7 +9,7 @@ interface DatabaseSelectProps {
 export function DatabaseSelect({ db, choose }: DatabaseSelectProps) {
   return (
     <select aria-label="Database" value={db} onChange={(event) => choose(Number(event.currentTarget.value))}>
-      {Array.from({ length: 16 }, (_, index) => (
+      {Array.from({ length: databases }, (_, index) => (
         <option key={index} value={index}>
           db {index}
         </option>

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 interface DialogProps {
   readonly title: string;
@@ -11,15 +11,21 @@ interface DialogProps {
   readonly close: () => void;
   /** Disables the confirm button. */
   readonly isBlocked?: boolean;
+  /** Makes room for a value editor. */
+  readonly isWide?: boolean;
   readonly children?: ComponentChildren;
 }
 
 /** A confirmation dialog. Escape and "Cancel" close it without performing the action. */
-export function Dialog({ title, action, isDangerous, act, close, isBlocked, children }: DialogProps) {
+export function Dialog(props: DialogProps) {
+  const { title, action, isDangerous, act, close, isBlocked, isWide, children } = props;
   const element = useRef<HTMLDialogElement>(null);
   const [failure, setFailure] = useState("");
   const [isBusy, setBusy] = useState(false);
-  useEffect(() => element.current!.showModal(), []);
+  useLayoutEffect(() => {
+    element.current!.showModal();
+    element.current!.querySelector<HTMLElement>("input, textarea")?.focus();
+  }, []);
 
   async function submit(event: SubmitEvent): Promise<void> {
     event.preventDefault();
@@ -35,7 +41,7 @@ export function Dialog({ title, action, isDangerous, act, close, isBlocked, chil
   }
 
   return (
-    <dialog ref={element} onClose={close} aria-label={title}>
+    <dialog ref={element} class={isWide ? "roomy" : undefined} onClose={close} aria-label={title}>
       <form onSubmit={(event) => void submit(event)}>
         <h2>{title}</h2>
         {children}

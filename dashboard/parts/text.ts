@@ -1,24 +1,15 @@
-import type { Text, Value } from "../../src/http/api.ts";
+import type { Value } from "../../src/http/api.ts";
+import { escaped } from "./bytes.ts";
 
-/** Formats a key or value for display. Binary data is shown in hexadecimal. */
-export function shown(value: Value): string {
-  if (value === null) return "";
+/** Formats a reply for display. Binary data is escaped. */
+export function shown(value: Value | undefined): string {
+  if (value === null || value === undefined) return "";
   if (typeof value !== "object") return String(value);
-  if ("base64" in value) return `\\x${hex(value.base64)}`;
+  if ("base64" in value) return escaped(atob(value.base64));
   if ("error" in value) return value.error;
+  if ("literal" in value) return value.literal;
   if ("pairs" in value) return value.pairs.map(([name, one]) => `${shown(name)}: ${shown(one)}`).join(", ");
   return value.map(shown).join(" ");
-}
-
-/** Converts a reply element that is known to be a string to `Text`. */
-export function asText(value: Value | undefined): Text {
-  if (typeof value === "object" && value !== null && "base64" in value) return value;
-  return typeof value === "string" ? value : String(value ?? "");
-}
-
-/** Returns a string that identifies `text`, for use as a list or set key. Equal bytes give equal strings. */
-export function nameOf(text: Text): string {
-  return typeof text === "string" ? `text ${text}` : `bytes ${text.base64}`;
 }
 
 export function items(value: Value | undefined): readonly Value[] {
@@ -32,6 +23,7 @@ export function pairs(value: Value | undefined): readonly (readonly [Value, Valu
   return Array.from({ length: Math.floor(all.length / 2) }, (_, i) => [all[2 * i]!, all[2 * i + 1]!]);
 }
 
-function hex(base64: string): string {
-  return Array.from(atob(base64), (char) => char.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+/** Converts a map reply with known field names to an object. */
+export function fields(value: Value | undefined): Readonly<Record<string, Value>> {
+  return Object.fromEntries(pairs(value).map(([name, one]) => [shown(name), one]));
 }

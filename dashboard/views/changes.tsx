@@ -2,17 +2,20 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Value } from "../../src/http/api.ts";
 import { Failure, follow } from "../cluster/ask.ts";
 import { cluster } from "../cluster/cluster.ts";
-import { login } from "../cluster/login.ts";
+import { type Bytes, bytesOf } from "../parts/bytes.ts";
 import { DatabaseSelect } from "../parts/database-select.tsx";
 import { Failed } from "../parts/failed.tsx";
 import { clock, number } from "../parts/format.ts";
+import { KeyLink } from "../parts/key-link.tsx";
 import { useSignal } from "../parts/signal.ts";
+import { Table } from "../parts/table.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
+import { Wrapped } from "../parts/wrapped.tsx";
 
 interface Change {
   readonly atMs: number;
   readonly revision: number;
-  readonly key: string;
+  readonly key: Bytes;
   readonly what: string;
   readonly value: string;
 }
@@ -24,7 +27,6 @@ const keptChanges = 200;
  * changes.
  */
 export function ChangesPage() {
-  const { credentials } = useSignal(login);
   const hasLeader = useSignal(cluster).info?.leader !== undefined;
   const [prefix, setPrefix] = useState("");
   const [db, setDb] = useState(0);
@@ -58,12 +60,12 @@ export function ChangesPage() {
       ending.abort();
       setFollowing(false);
     };
-  }, [db, prefix, isOn, credentials]);
+  }, [db, prefix, isOn]);
 
   return (
-    <section>
+    <section class="panel">
       <h2>Live key changes</h2>
-      <div class="search">
+      <div class="toolbar">
         <input
           {...{
             type: "search",
@@ -86,30 +88,27 @@ export function ChangesPage() {
             ? `Watching database ${db}.`
             : "Waiting for the cluster…"}
       </p>
-      <div class="wide">
-        <table>
-          <thead>
-            <tr>
-              <th>Time</th>
-              <th class="aside">Revision</th>
-              <th>Key</th>
-              <th>Change</th>
-              <th>Value</th>
-            </tr>
-          </thead>
-          <tbody>
-            {changes.map(({ atMs, revision, key, what, value }) => (
-              <tr key={`${revision} ${key}`}>
-                <td class="time">{clock(atMs)}</td>
-                <td class="aside">{number(revision)}</td>
-                <td>{key}</td>
-                <td>{what}</td>
-                <td>{value}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <Table
+        rows={changes}
+        keyOf={({ revision, key }) => `${revision} ${key}`}
+        empty="No changes yet. They appear here as clients write."
+        columns={[
+          { name: "Key", isTitle: true, width: 30, cell: ({ key }) => <KeyLink db={db} name={key} /> },
+          { name: "Time", cell: ({ atMs }) => clock(atMs) },
+          { name: "Revision", isNumber: true, cell: ({ revision }) => number(revision) },
+          { name: "Change", cell: ({ what }) => what },
+          {
+            name: "Value",
+            width: 45,
+            cell: ({ value }) =>
+              value && (
+                <code class="clamped">
+                  <Wrapped text={value} />
+                </code>
+              ),
+          },
+        ]}
+      />
     </section>
   );
 }
@@ -164,7 +163,7 @@ function changeOf(change: Value): Change {
   return {
     atMs: Date.now(),
     revision: Number(revision),
-    key: shown(key),
+    key: bytesOf(key),
     what,
     value: shown(value).slice(0, 500),
   };

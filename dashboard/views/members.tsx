@@ -60,7 +60,7 @@ function Member({ member, info, colorIndex, choose }: MemberProps) {
   return (
     <li class={`member ${leads ? "leads" : ""} ${isUp ? "" : "away"}`}>
       <header>
-        <i class="mark" style={{ background: `var(--member-${colorIndex % colors})` }} />
+        <i class="mark" style={isUp ? { background: `var(--member-${colorIndex % colors})` } : {}} />
         <h3>{id}</h3>
         <span class="role">{roleText(member, leads, isUp, info.leader !== undefined)}</span>
       </header>
@@ -157,7 +157,8 @@ function diskText(disk: string, logBytes: number): string {
 async function atLeader(...words: readonly string[]): Promise<void> {
   const leader = cluster.members.find(({ id }) => id === cluster.info?.leader);
   if (leader === undefined) throw new Failure("There is currently no leader. Try again.");
-  if (leader.overview === undefined || leader.base === undefined)
+  // Just after the dashboard has loaded, the leader may be reachable although it has not been polled yet.
+  if (leader.base === undefined || (leader.overview === undefined && cluster.hasFailed(leader.base)))
     throw new Failure(
       `This browser cannot reach the leader, ${leader.id}. Open the dashboard there, or use kvorum ${words[1]!.toLowerCase()}`,
     );

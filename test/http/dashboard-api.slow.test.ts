@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
-import { request } from "node:http";
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { createInterface } from "node:readline";
 import { test } from "node:test";
-import type { CommandsResponse, Overview, Refusal } from "../../src/http/api.ts";
+import type { CommandsResponse, ConsoleLine, Overview, Refusal } from "../../src/http/api.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
@@ -126,6 +128,64 @@ test("with a password, the dashboard sees nothing before login, and then what th
   );
   assert.deepEqual(replies, [null, { error: denied }]);
   assert.equal((await served.ask("/api/overview", basic("reader:word")))[0], 403);
+});
+
+test("a remote user cannot switch to a user without a password", async () => {
+  await using served = await Served.start();
+  await served.call([["ACL", "SETUSER", "reader", "on", ">word", "+get", "~*"]]);
+  const remote = { ...basic("reader:word"), "x-forwarded-for": "192.0.2.1" };
+  const switches = [
+    ["reset"],
+    ["AUTH", "x"],
+    ["auth", "default", "x"],
+    ["HELLO", "3", "auth", "default", "x"],
+  ];
+  for (const path of ["/api/commands", "/api/follow"])
+    for (const command of switches) {
+      const [status] = await served.ask(path, remote, { commands: [command, ["SET", "key", "1"], ["QUIT"]] });
+      assert.equal(status, 403, `${path} ${command}`);
+    }
+  const allowed = [
+    ["AUTH", "reader", "word"],
+    ["GET", "key"],
+  ];
+  assert.deepEqual(await served.call(allowed, remote), ["OK", null]);
+  assert.deepEqual(await served.call([["RESET"]], basic("reader:word")), ["RESET"]);
+});
+
+test("a console has the checks of the other routes, and accepts input only from its own login", async () => {
+  await using served = await Served.start("--requirepass", "secret");
+  const admin = basic("default:secret");
+  await served.call([["ACL", "SETUSER", "reader", "on", ">word", "+get", "~own:*"]], admin);
+  assert.equal((await served.ask("/api/console", {}, {}))[0], 401);
+  assert.equal((await served.ask("/api/console", { ...admin, origin: "http://other.example" }, {}))[0], 403);
+  assert.equal((await served.ask("/api/console", admin, { db: "0" }))[0], 400);
+
+  const reader = basic("reader:word");
+  const headers = { ...reader, "content-type": "application/json" };
+  const opening = request({ port: served.port, path: "/api/console", method: "POST", agent: false, headers });
+  const [response] = (await once(opening.end("{}"), "response")) as [IncomingMessage];
+  const lines = createInterface(response)[Symbol.asyncIterator]();
+  const next = async (): Promise<ConsoleLine> => JSON.parse((await lines.next()).value) as ConsoleLine;
+  const { opened: connection } = (await next()) as { opened: string };
+  const input = async (line: string, from = reader): Promise<number> =>
+    (await served.ask("/api/console/input", from, { connection, line }))[0];
+  assert.equal(await input("GET own:a", admin), 410);
+  assert.equal(await input("GET own:a", { ...reader, origin: "http://other.example" }), 403);
+  for (const line of [
+    "auth secret",
+    "RESET",
+    "HELLO 3 AUTH default secret",
+    "client reply off",
+    " ",
+    'GET "a',
+  ])
+    assert.equal(await input(line), 400, line);
+  assert.equal(await input("GET other"), 200);
+  assert.match(JSON.stringify(await next()), /^{"reply":{"error":"NOPERM/);
+  await served.call([["ACL", "DELUSER", "reader"]], admin);
+  assert.ok("closed" in (await next()));
+  assert.equal(await input("GET own:a"), 410);
 });
 
 test("a body that is not a list of commands gets an error that says what is expected", async () => {

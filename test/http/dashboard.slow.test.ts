@@ -1,27 +1,14 @@
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { type Browser, chromium, type Page } from "playwright-core";
+import { browse, open, patience, program } from "../support/browser.ts";
 import { Cluster } from "../support/cluster.ts";
 import { runKvorum } from "../support/command-line.ts";
-import { requireProgram } from "../support/programs.ts";
 import { freePort } from "../support/redis-server.ts";
 import { RawClient } from "../support/server/raw-client.ts";
 import { SpawnedNode } from "../support/server/spawned-node.ts";
 
-const program = requireProgram("chromium");
 const httpPort = 8379;
-const patience = { timeout: 20_000 };
-
-/**
- * Debian's Chromium, which makes no network requests of its own. Playwright disables its sandbox, which root
- * could not use.
- */
-function browse(): Promise<Browser> {
-  const args =
-    "--disable-gpu --disable-quic --no-first-run --disable-background-networking --disable-component-update";
-  return chromium.launch({ executablePath: program.path, args: [...args.split(" "), "--disable-sync"] });
-}
 
 async function startCluster(...ids: readonly string[]): Promise<Cluster> {
   const cluster = new Cluster(ids);
@@ -29,24 +16,6 @@ async function startCluster(...ids: readonly string[]): Promise<Cluster> {
     cluster.start(id, "--cluster", cluster.list, "--http-listen", `${cluster.hostOf(id)}:${httpPort}`);
   for (const id of ids) await cluster.serving(id);
   return cluster;
-}
-
-/** Opens a page and records problems: errors, and requests to hosts other than `hosts`. */
-async function open(
-  browser: Browser,
-  url: string,
-  hosts: readonly string[],
-  faults: string[],
-): Promise<Page> {
-  const page = await browser.newPage();
-  page.on("pageerror", (error) => faults.push(error.message));
-  page.on("dialog", (dialog) => faults.push(`a script of a key runs: ${dialog.message()}`));
-  page.on("request", (request) => {
-    const { host } = new URL(request.url());
-    if (!hosts.includes(host)) faults.push(`asks ${host}`);
-  });
-  await page.goto(url);
-  return page;
 }
 
 test("the dashboard keeps working when the leader that served it dies", program, async () => {
@@ -67,10 +36,32 @@ test("the dashboard keeps working when the leader that served it dies", program,
     await page.getByRole("button", { name: "Transfer" }).click(patience);
     await page.getByText(`${next} is the leader: ${before} transferred leadership`).waitFor(patience);
 
+    const terminal = await open(browser, `${url}#console`, hosts, faults);
+    await terminal.getByText(`Connected to ${next}`).waitFor(patience);
+    await terminal
+      .getByLabel("Member")
+      .getByText(other)
+      .waitFor({ ...patience, state: "attached" });
+    const dot = () =>
+      card
+        .locator(".mark")
+        .evaluate((mark) => mark.ownerDocument.defaultView.getComputedStyle(mark).backgroundColor);
+    const transparent = "rgba(0, 0, 0, 0)";
+    assert.notEqual(await dot(), transparent);
+
     await cluster.kill(next);
     await page.getByRole("heading", { name: `${next} does not answer` }).waitFor(patience);
     await page.getByText(`is the leader: the cluster lost contact with ${next}`).waitFor(patience);
+    assert.equal(await dot(), transparent);
     await cluster.call(other, "SET", "greeting", "still here");
+    await terminal.getByText("The next command opens a new connection.").waitFor(patience);
+    await terminal
+      .getByLabel("Member")
+      .getByText(next)
+      .waitFor({ ...patience, state: "detached" });
+    await terminal.getByLabel("Command").fill("GET greeting");
+    await terminal.keyboard.press("Enter");
+    await terminal.getByText('"still here"').waitFor(patience);
     await changes.getByRole("cell", { name: "still here" }).waitFor(patience);
     // Without it, the remaining two cannot tolerate another failure.
     const lost = page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: other }) });
@@ -123,7 +114,7 @@ test("status and the dashboard report failing backups, a dead voter and an outag
     await page.getByRole("link", { name: "Keys" }).click();
     await page.getByText("Waiting for the cluster").waitFor(patience);
     await headline("There is no leader");
-    assert.equal(await page.getByText("No key is found").count(), 0);
+    assert.equal(await page.getByText("This database is empty").count(), 0);
     await cluster.kill("n1");
     await page
       .locator("xpath=//title[text()='No member is reachable · kvorum']")
@@ -201,11 +192,12 @@ test(
       await page.keyboard.press("Enter");
       await page.getByRole("button", { name: "user hash" }).click(patience);
       await page.getByRole("cell", { name: evil }).waitFor(patience);
+      await page.getByRole("button", { name: "a:10 string" }).waitFor(patience);
       assert.deepEqual(await page.locator(".keys strong").allTextContents(), [
-        evil,
         "a:1",
         "a:2",
         "a:10",
+        evil,
         "user",
       ]);
 
@@ -247,7 +239,7 @@ test(
       await page.emulateMedia({ colorScheme: "dark" });
       assert.notEqual(await ground(), light);
       await page.setViewportSize({ width: 380, height: 800 });
-      for (const name of ["Keys", "Changes", "Cluster", "Slow commands"]) {
+      for (const name of ["Keys", "Console", "Clients", "Locks", "Changes", "Cluster", "Slow commands"]) {
         await page.getByRole("link", { name }).click();
         await page.locator("[aria-current=page]", { hasText: name }).waitFor(patience);
         await page.waitForFunction("document.documentElement.scrollWidth <= 380", undefined, patience);

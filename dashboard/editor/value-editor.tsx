@@ -1,0 +1,44 @@
+import { useMemo, useState } from "preact/hooks";
+import { decode, isPlainText } from "../parts/bytes.ts";
+import { Segments } from "../parts/controls.tsx";
+import type { EditorProps } from "./editor.ts";
+import { HexEditor } from "./hex-editor.tsx";
+import { isJson } from "./json.ts";
+import { JsonEditor } from "./json-editor.tsx";
+import { TextEditor } from "./text-editor.tsx";
+
+const editors = { Text: TextEditor, JSON: JsonEditor, Hex: HexEditor } as const;
+type Format = keyof typeof editors;
+
+/**
+ * Shows and edits a value as text, formatted JSON or hexadecimal. Each format preserves the bytes that the user
+ * has not changed. Changing `version` discards what was typed, but keeps the format.
+ */
+export function ValueEditor(props: EditorProps & { readonly version?: unknown }) {
+  const { label, value, version } = props;
+  const hasJson = useMemo(() => isJson(decode(value) ?? ""), [value]);
+  const detect = (): Format =>
+    hasJson && /^[^\w"-]*[{[]/.test(value) ? "JSON" : isPlainText(value) ? "Text" : "Hex";
+  const [choice, setChoice] = useState(() => ({ format: detect() }));
+  // Decided only when an editor starts: JSON that is being typed may be invalid, but a new value must not be.
+  const format = useMemo(
+    () => (choice.format === "JSON" && !hasJson ? "Text" : choice.format),
+    [version, choice],
+  );
+  const choose = (chosen: Format): void => {
+    if (chosen !== format) setChoice({ format: chosen });
+  };
+  const Editor = editors[format];
+  return (
+    <div class="editor">
+      <div class="editor-bar">
+        <span class="soft">{label}</span>
+        <Segments<Format>
+          {...{ label: "Format", names: ["Text", "JSON", "Hex"], chosen: format, choose }}
+          disabled={hasJson ? [] : ["JSON"]}
+        />
+      </div>
+      <Editor key={version} {...props} />
+    </div>
+  );
+}

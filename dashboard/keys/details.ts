@@ -1,0 +1,80 @@
+import { useEffect, useMemo, useReducer, useState } from "preact/hooks";
+import type { Value } from "../../src/http/api.ts";
+import { type Argument, callAll, Failure, isError } from "../cluster/ask.ts";
+import { cluster } from "../cluster/cluster.ts";
+import { type Bytes, wire } from "../parts/bytes.ts";
+import { shown } from "../parts/text.ts";
+
+export interface Details {
+  /** The reply to TYPE, or "denied" if the user may not access the key. */
+  readonly type: string;
+  /** The remaining TTL in milliseconds. Undefined if the key does not expire. */
+  readonly ttlMs: number | undefined;
+  /** The memory usage in bytes, or 0 if it is unknown. */
+  readonly size: number;
+}
+
+/** The number of keys, and of bytes in their names, that fit into one request. */
+const batchKeysMax = 300;
+const batchBytesMax = 500_000;
+
+export function detailCommands(key: Bytes): Argument[][] {
+  const name = wire(key);
+  return [
+    ["TYPE", name],
+    ["PTTL", name],
+    ["MEMORY", "USAGE", name],
+  ];
+}
+
+/** Interprets the replies to `detailCommands`. Throws on any error other than a missing permission. */
+export function detailsOf(replies: readonly Value[]): Details {
+  const failed = replies.filter(isError).find(({ error }) => !error.startsWith("NOPERM"));
+  if (failed !== undefined) throw new Failure(failed.error);
+  const [type = null, ttl, size] = replies;
+  return {
+    type: isError(type) ? "denied" : shown(type),
+    ttlMs: Number(ttl) >= 0 ? Number(ttl) : undefined,
+    size: Number(size) || 0,
+  };
+}
+
+/** Loads the details of the listed keys in batches. When `version` changes, it loads them again. */
+export function useDetails(
+  db: number,
+  keys: readonly Bytes[],
+  version: string,
+): { readonly details: ReadonlyMap<Bytes, Details>; readonly error: unknown } {
+  const known = useMemo(() => new Map<Bytes, Details & { readonly version: string }>(), []);
+  const [, redraw] = useReducer((count: number) => count + 1, 0);
+  const [error, setError] = useState<unknown>();
+  useEffect(() => {
+    let isWanted = true;
+    const listed = new Set(keys);
+    for (const key of known.keys()) if (!listed.has(key)) known.delete(key);
+    const missing = keys.filter((key) => known.get(key)?.version !== version);
+    const load = async (): Promise<void> => {
+      while (isWanted && missing.length > 0) {
+        const batch = missing.splice(0, batchLength(missing));
+        const replies = await callAll(cluster.base, db, batch.flatMap(detailCommands));
+        if (!isWanted) return;
+        for (const [i, key] of batch.entries())
+          known.set(key, { ...detailsOf(replies.slice(3 * i, 3 * i + 3)), version });
+        setError(undefined);
+        redraw(undefined);
+      }
+    };
+    load().catch((failure: unknown) => isWanted && setError(failure));
+    return () => {
+      isWanted = false;
+    };
+  }, [keys, version]);
+  return { details: known, error };
+}
+
+function batchLength(keys: readonly Bytes[]): number {
+  let length = 0;
+  for (let bytes = 0; length < Math.min(keys.length, batchKeysMax) && bytes < batchBytesMax; length++)
+    bytes += keys[length]!.length;
+  return length;
+}

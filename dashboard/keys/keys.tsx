@@ -1,0 +1,102 @@
+import { useMemo, useRef, useState } from "preact/hooks";
+import { cluster } from "../cluster/cluster.ts";
+import { Icon, Search, Segments } from "../parts/controls.tsx";
+import { DatabaseSelect } from "../parts/database-select.tsx";
+import { useSettled } from "../parts/load.ts";
+import { keyUrl, parseKeyUrl, useHash } from "../parts/route.ts";
+import { useSignal } from "../parts/signal.ts";
+import { KeyView } from "./key.tsx";
+import { KeyList } from "./key-list.tsx";
+import { kinds } from "./kinds.ts";
+import { NewKey } from "./new-key.tsx";
+
+type Layout = "Tree" | "List";
+
+/** The key browser. The URL holds the database and the selected key. */
+export function KeysPage() {
+  const { db, key: chosen } = parseKeyUrl(useHash());
+  const [text, setText] = useState("");
+  const search = useSettled(text);
+  const [type, setType] = useState("");
+  const [layouts, setLayouts] = useState<Record<"browse" | "search", Layout>>({
+    browse: "Tree",
+    search: "List",
+  });
+  const [isAdding, setAdding] = useState(false);
+  const [refreshes, setRefreshes] = useState(0);
+  const [edits, setEdits] = useState(0);
+  const refresh = (): void => setRefreshes((count) => count + 1);
+  // Scan again after an election, which may have interrupted the scan or ended an outage.
+  const { info } = useSignal(cluster);
+  const lastInfo = useRef(info);
+  lastInfo.current = info ?? lastInfo.current;
+  const leader = lastInfo.current?.leader;
+  const version = `${refreshes} ${leader}`;
+  const mode = search === "" ? "browse" : "search";
+  const layout = layouts[mode];
+  // The cluster is polled every second, which must not re-render thousands of rows.
+  const list = useMemo(
+    () => (
+      <KeyList
+        key={JSON.stringify([db, search, type, layout])}
+        {...{ query: { db, search, type, isTree: layout === "Tree" }, chosen, version, edits }}
+      >
+        <button type="button" class="quiet square" aria-label="Refresh" title="Refresh" onClick={refresh}>
+          <Icon name="refresh" />
+        </button>
+        <Segments<Layout>
+          {...{ label: "Layout", names: ["Tree", "List"], chosen: layout }}
+          choose={(name) => setLayouts((before) => ({ ...before, [mode]: name }))}
+        />
+      </KeyList>
+    ),
+    [db, search, type, layout, chosen, version, edits],
+  );
+  return (
+    <div class={`browser ${chosen === undefined ? "" : "chosen"}`}>
+      <section class="found">
+        <div class="filters">
+          <Search
+            label="Search for keys"
+            placeholder="Search: user, or user:*:name"
+            value={text}
+            change={setText}
+          />
+          <DatabaseSelect db={db} choose={(other) => location.assign(keyUrl(other))} />
+          <select aria-label="Type" value={type} onChange={(event) => setType(event.currentTarget.value)}>
+            <option value="">All types</option>
+            {["string", ...Object.keys(kinds)].map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+          <button type="button" class="main" onClick={() => setAdding(true)}>
+            New key
+          </button>
+        </div>
+        {list}
+      </section>
+      {chosen === undefined ? (
+        <section class="nothing">
+          <Icon name="key" />
+          <p>Select a key to view and edit it.</p>
+        </section>
+      ) : (
+        <KeyView
+          key={keyUrl(db, chosen)}
+          {...{ db, name: chosen, hasLeader: leader !== undefined }}
+          changed={(what) => (what === "keys" ? refresh() : setEdits((count) => count + 1))}
+        />
+      )}
+      {isAdding && (
+        <NewKey
+          db={db}
+          close={() => setAdding(false)}
+          made={(key) => {
+            location.assign(keyUrl(db, key));
+            refresh();
+          }}
+        />
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,89 @@
+import { call, callAll, Failure, isError } from "../cluster/ask.ts";
+import { cluster } from "../cluster/cluster.ts";
+import { type Bytes, wire } from "../parts/bytes.ts";
+import { shown } from "../parts/text.ts";
+
+/**
+ * Lua scripts that change one element only if it still has the content that the user saw. Comparing the element
+ * rather than watching the key lets an edit succeed while other clients write to other elements.
+ *
+ * A script returns a key of `conflicts`, or nothing on success. It adds before it removes, so that the key never
+ * becomes empty and loses its TTL.
+ */
+export const scripts = {
+  /** ARGV: field, value, new field, new value. The field keeps its TTL. */
+  editField: `
+    if redis.call('HGET', KEYS[1], ARGV[1]) ~= ARGV[2] then return 'changed' end
+    if ARGV[3] == ARGV[1] then
+      redis.call('HSETEX', KEYS[1], 'KEEPTTL', 'FIELDS', 1, ARGV[1], ARGV[4])
+      return
+    end
+    local expiry = redis.call('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, ARGV[1])[1]
+    if redis.call('HSETNX', KEYS[1], ARGV[3], ARGV[4]) == 0 then return 'exists' end
+    if expiry > 0 then redis.call('HPEXPIREAT', KEYS[1], expiry, 'FIELDS', 1, ARGV[3]) end
+    redis.call('HDEL', KEYS[1], ARGV[1])`,
+  /** ARGV: index, element, new element. */
+  editElement: `
+    if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 'changed' end
+    redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])`,
+  /** ARGV: index, element, a unique marker. LREM of the element itself could remove an earlier duplicate. */
+  removeElement: `
+    if redis.call('LINDEX', KEYS[1], ARGV[1]) ~= ARGV[2] then return 'changed' end
+    redis.call('LSET', KEYS[1], ARGV[1], ARGV[3])
+    redis.call('LREM', KEYS[1], 1, ARGV[3])`,
+  /** ARGV: member, new member. */
+  editMember: `
+    if redis.call('SISMEMBER', KEYS[1], ARGV[1]) == 0 then return 'changed' end
+    if redis.call('SADD', KEYS[1], ARGV[2]) == 0 then return 'exists' end
+    redis.call('SREM', KEYS[1], ARGV[1])`,
+  /** ARGV: member, score, new member, new score. */
+  editScoredMember: `
+    local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
+    if not score or (score ~= ARGV[2] and tonumber(score) ~= tonumber(ARGV[2])) then return 'changed' end
+    if ARGV[3] == ARGV[1] then
+      redis.call('ZADD', KEYS[1], ARGV[4], ARGV[1])
+      return
+    end
+    if redis.call('ZADD', KEYS[1], 'NX', ARGV[4], ARGV[3]) == 0 then return 'exists' end
+    redis.call('ZREM', KEYS[1], ARGV[1])`,
+  /** ARGV: value, new value, lease. SET would detach the key from its lease. */
+  editLeasedString: `
+    if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 'changed' end
+    local expiry = redis.call('PEXPIRETIME', KEYS[1])
+    redis.call('LEASE', 'SET', ARGV[3], KEYS[1], ARGV[2])
+    if expiry > 0 then redis.call('PEXPIREAT', KEYS[1], expiry) end`,
+} as const;
+
+const conflicts = {
+  changed: "Another client has changed this key, so nothing was saved. Reload it and try again.",
+  exists: "This name already exists in the key, so nothing was saved. Edit that one, or choose another name.",
+} as const;
+
+/** A command, and what a reply of 0 means if it is a conflict. */
+export interface Write {
+  readonly words: readonly Bytes[];
+  readonly ifZero?: keyof typeof conflicts;
+}
+
+export function scripted(script: string, key: Bytes, ...args: readonly Bytes[]): Write {
+  return { words: ["EVAL", script, "1", key, ...args] };
+}
+
+/** Executes a write. Rejects with `Failure` on an error or a conflict. */
+export async function write(db: number, { words, ifZero }: Write): Promise<void> {
+  const [reply = null] = await callAll(cluster.base, db, [words.map(wire)]);
+  if (isError(reply)) throw new Failure(reply.error.replace(/ script: .*/s, ""));
+  if (reply === "changed" || reply === "exists") throw new Failure(conflicts[reply]);
+  if (reply === 0 && ifZero !== undefined) throw new Failure(conflicts[ifZero]);
+}
+
+/** Replaces a string if it still has the value `before`. The key keeps its TTL and its lease. */
+export async function writeString(db: number, key: Bytes, before: Bytes, after: Bytes): Promise<void> {
+  const [lease = null] = await callAll(cluster.base, db, [["LEASE", "ID", wire(key)]]);
+  // The user may lack permission for LEASE ID, or the member may run an earlier release.
+  if (isError(lease) && !/^(NOPERM|ERR) /.test(lease.error)) throw new Failure(lease.error);
+  if (lease !== null && !isError(lease))
+    return write(db, scripted(scripts.editLeasedString, key, before, after, shown(lease)));
+  if ((await call(cluster.base, db, "SET", wire(key), wire(after), "IFEQ", wire(before), "KEEPTTL")) === null)
+    throw new Failure(conflicts.changed);
+}

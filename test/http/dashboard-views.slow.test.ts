@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { program } from "../support/browser.ts";
+import { Dashboard } from "../support/dashboard.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+
+const ui = new Dashboard();
+
+/** Enters lines in the console, and waits for an output that contains `expected`. */
+async function enter(lines: string, expected: string): Promise<void> {
+  await ui.page.getByLabel("Command").fill(lines);
+  await ui.page.keyboard.press("Enter");
+  await ui.page.getByRole("log").getByText(expected).waitFor();
+}
+
+async function connectAs(name: string): Promise<RawClient> {
+  const client = await RawClient.connect(ui.node.port);
+  await client.call("CLIENT", "SETNAME", name);
+  return client;
+}
+
+/** Returns the words in table cells that are split over several lines. */
+function brokenWords(): Promise<string[]> {
+  return ui.page.evaluate(`[...document.querySelectorAll("td, td *")].flatMap((element) =>
+    [...element.childNodes].filter((node) => node instanceof Text).flatMap((node) =>
+      [...node.data.matchAll(/\\w+/g)].filter(({ 0: word, index }) => {
+        const range = new Range();
+        range.setStart(node, index);
+        range.setEnd(node, index + word.length);
+        return new Set([...range.getClientRects()].map(({ top }) => top)).size > 1;
+      }).map(([word]) => word)))`);
+}
+
+test("the console is one connection, with transactions, blocking commands and Pub/Sub", program, async () => {
+  const { client, page } = ui;
+  await ui.visit("#console");
+  await enter('SET key "<b>\\xff\\r\\n"\nGET key', '"<b>\\xff\\r\\n"');
+  await enter("INCRBY big 9007199254740993", "(integer) 9007199254740993");
+  await enter("WATCH key\nMULTI\nDEL key", "QUEUED");
+  await client.call("SET", "key", "changed");
+  await enter("EXEC", "(nil)");
+  await page.getByText("db 0 (TX)> EXEC").waitFor();
+  await enter('GET "open\nDEL key', "Skipped the remaining commands (1).");
+  assert.equal(await client.call("GET", "key"), "changed");
+
+  await enter("BLPOP jobs 0", "Waiting for the reply");
+  await client.call("RPUSH", "jobs", "first job");
+  await page.getByText('2) "first job"').waitFor();
+  await enter("SELECT 2\nBLPOP jobs 0", "db 2> BLPOP");
+  while (!String(await client.call("CLIENT", "LIST")).includes("flags=b"));
+  await ui.button("Stop").click();
+  while (String(await client.call("CLIENT", "LIST")).includes("flags=b"));
+  await enter("SUBSCRIBE news", "Listening for messages");
+  await client.call("PUBLISH", "news", "extra");
+  await page.getByText('3) "extra"').waitFor();
+  await enter("UNSUBSCRIBE\nMONITOR", "Monitoring commands");
+  await client.call("GET", "observed");
+  await page.getByText('"GET" "observed"').waitFor();
+  await ui.button("Stop").click();
+
+  await page.getByLabel("Command").fill("hgeta");
+  await page.keyboard.press("Tab");
+  await page.getByText("HGETALL key").waitFor();
+  await page.keyboard.press("ArrowUp");
+  assert.equal(await page.getByLabel("Command").inputValue(), "MONITOR");
+  await page.getByLabel("Command").fill("flushall");
+  await page.keyboard.press("Enter");
+  await ui.confirm("Cancel");
+  await enter("CLIENT INFO", " db=2 ");
+  assert.equal(await client.call("EXISTS", "key"), 1);
+});
+
+test("clients are listed, filtered and disconnected", program, async () => {
+  using worker = await connectAs("mail-worker");
+  const blocked = worker.call("BLPOP", "jobs", 0).catch(() => "disconnected");
+  await ui.visit("#clients");
+  await ui.row("mail-worker").getByText("blocked").waitFor();
+  await ui.page.getByLabel("Filter clients").fill("MAIL");
+  await ui.page.getByText("1 Redis connection", { exact: true }).waitFor();
+  await ui.button("Disconnect").click();
+  await ui.confirm("Disconnect");
+  assert.equal(await blocked, "disconnected");
+});
+
+test("locks and leases of Redis and etcd clients show their holders", program, async () => {
+  const { client, page } = ui;
+  const etcd = (path: string, body: object) =>
+    fetch(`http://127.0.0.1:${ui.etcdPort}/v3/${path}`, { method: "POST", body: JSON.stringify(body) });
+  const ID = "7587869165835743499";
+  await etcd("lease/grant", { ID, TTL: 600 });
+  await etcd("election/campaign", { name: btoa("scheduler"), lease: ID, value: btoa("candidate-a") });
+  await etcd("lease/keepalive", { ID });
+  using holder = await connectAs("reporter");
+  using waiter = await connectAs("standby");
+  // The waiter has the lower lease ID, so its key comes first.
+  const [waiting, holding] = [
+    await client.call("LEASE", "GRANT", 600_000),
+    await client.call("LEASE", "GRANT", 600_000),
+  ];
+  for (const one of [holder, waiter]) await one.call("SELECT", 5);
+  await holder.call("LOCK", "TRY", "nightly", String(holding));
+  const acquired = waiter.call("LOCK", "ACQUIRE", "nightly", String(waiting));
+
+  await ui.visit("#locks");
+  const lock = (name: string) => ui.row(name).filter({ hasText: "Release" });
+  await lock("nightly").getByText("1 waiter").waitFor();
+  assert.match(
+    (await lock("nightly").textContent())!,
+    /db 5.*reporter.*127\.0\.0\.1:\d+ on .*1 waiter.*standby/,
+  );
+  assert.match((await lock("scheduler").textContent())!, new RegExp(`candidate-a.*etcd client.*${ID}`, "s"));
+  await ui.button("Release", lock("nightly")).click();
+  await ui.confirm("Release");
+  assert.equal(typeof (await acquired), "number");
+  const hex = BigInt(ID).toString(16);
+  await page.getByRole("link", { name: `scheduler/${hex}` }).waitFor();
+  await ui.button("Revoke", ui.row(`hex ${hex}`)).click();
+  await ui.confirm("Revoke");
+  assert.equal(await client.call("LEASE", "TTL", ID), -2);
+});
+
+test("columns do not break words, next to a long value or on a phone", program, async () => {
+  const { client, page } = ui;
+  await ui.visit("#changes");
+  await page.getByText("Watching database 0.").waitFor();
+  await client.call("SET", "description", JSON.stringify(Array(20).fill({ compact: "many short words" })));
+  await client.call("HSET", "profile", "description", "many short words ".repeat(100));
+  for (const hash of ["#changes", "#keys/0/profile"]) {
+    await page.evaluate(`location.hash = "${hash}"`);
+    await ui
+      .row("many short words")
+      .filter({ hasText: hash === "#changes" ? "created" : "Edit" })
+      .waitFor();
+    for (const width of [1400, 800, 380]) {
+      await page.setViewportSize({ width, height: 900 });
+      assert.deepEqual(await brokenWords(), []);
+      assert.ok((await page.evaluate<number>("document.documentElement.scrollWidth")) <= width);
+    }
+  }
+});
