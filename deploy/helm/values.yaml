@@ -1,20 +1,30 @@
 # The number of members. Use an odd number: three tolerate one failure, and five tolerate two.
+# Before you lower it, remove the members with the highest ordinals (docs/operations/deploy.md).
 members: 3
 
 image:
   repository: kvorum
   tag: ""
+  # A digest such as sha256:… takes precedence over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
+# The Secrets for a private registry, as names or as { name: … }.
+imagePullSecrets: []
 
 # The client password and the cluster secret. If empty, they are generated at the first installation and then kept.
+# Quote them: YAML reads 0123 and 1e3 as other numbers. A change restarts the members one at a time.
 password: ""
 clusterSecret: ""
-# The name of an existing Secret with the keys `password` and `cluster-secret`, instead of the two above.
+# The old cluster secret during a rotation. `helm upgrade` fills it in when clusterSecret changes; `helm template` cannot.
+clusterSecretPrevious: ""
+# The name of an existing Secret with the keys `password`, `cluster-secret` and optionally `cluster-secret-previous`, instead of
+# the three above. Use it with Argo CD and other tools that render the chart without access to the cluster.
 # With serviceMonitor it also needs the key `user`, with the value "default".
 existingSecret: ""
 
 # kvorum settings (docs/reference/configuration.md), such as { maxmemory: 2gb, history-age: 600 }.
 # If etcd clients and a Redis cache share the cluster, set etcd-database: 15 (docs/guides/kubernetes.md).
+# maxmemory defaults to a share of resources.limits.memory (docs/reference/limits.md).
 settings: {}
 
 tls:
@@ -31,6 +41,32 @@ env: []
 envFrom: []
 volumes: []
 volumeMounts: []
+initContainers: []
+sidecars: []
+
+# Labels for all objects, and labels and annotations for the pods.
+commonLabels: {}
+podLabels: {}
+podAnnotations: {}
+
+serviceAccountName: ""
+podSecurityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
+# Allows time to transfer leadership and to complete accepted commands.
+terminationGracePeriodSeconds: 30
+# Fields that override those of the probes, such as { timeoutSeconds: 60 }.
+livenessProbe: {}
+readinessProbe: {}
+
+# The client service.
+service:
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
 
 storage:
   size: 10Gi
@@ -42,8 +78,18 @@ resources:
 
 # Whether running members on different machines is required or only preferred.
 antiAffinity: required
+# Kubernetes scheduling fields. A podAntiAffinity in `affinity` replaces the one that antiAffinity selects.
+affinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+# Whether voluntary disruptions are limited to one member at a time.
+podDisruptionBudget: true
 
 # A ServiceMonitor for the Prometheus Operator.
 serviceMonitor: false
+# Its labels, by which a Prometheus selects it.
+serviceMonitorLabels: {}
 # With TLS, additional fields for its tlsConfig: `cert` and `keySecret` if authClients is "yes".
 serviceMonitorTls: {}

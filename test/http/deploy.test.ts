@@ -14,7 +14,11 @@ const files = readdirSync("deploy", { recursive: true, withFileTypes: true })
   .map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), "utf8")] as const);
 
 test("files for containers and services name settings that exist", () => {
-  const known = new Set(settings.map(({ variable }) => variable));
+  const known = new Set([
+    ...settings.map(({ variable }) => variable),
+    "KVORUM_REJOIN_MARKER",
+    "KVORUM_REMOVED_EXIT_CODE",
+  ]);
   const unknown = files.flatMap(([name, text]) =>
     [...text.matchAll(/\bKVORUM_[A-Z_]*[A-Z]\b/g)]
       .filter(([variable]) => !known.has(variable))

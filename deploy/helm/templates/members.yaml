@@ -2,63 +2,89 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
-  labels: {{- include "kvorum.labels" . | nindent 4 }}
+  labels: {{- include "kvorum.labels" (list . dict) | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-members
-  replicas: {{ .Values.members }}
+  replicas: {{ int .Values.members }}
   # Members of a new cluster wait for each other.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{- include "kvorum.labels" . | nindent 6 }}
+    matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "kvorum.labels" . | nindent 8 }}
+      labels: {{- include "kvorum.labels" (list . .Values.podLabels) | nindent 8 }}
+      {{- $annotations := deepCopy (.Values.podAnnotations | default dict) }}
+      {{- if not .Values.existingSecret }}
+      {{- $_ := set $annotations "checksum/secrets" (include "kvorum.secretsChecksum" .) }}
+      {{- end }}
+      annotations: {{- include "kvorum.strings" $annotations | nindent 8 }}
     spec:
-      # Allows time to transfer leadership and to complete accepted commands.
-      terminationGracePeriodSeconds: 30
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      {{- /* An upgrade with --reuse-values lacks the values that its release did not have, so these have defaults here too. */}}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 30 | int }}
+      securityContext: {{- .Values.podSecurityContext | default (dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000) | toYaml | nindent 8 }}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ if kindIs "map" . }}{{ include "kvorum.text" .name | quote }}{{ else }}{{ include "kvorum.text" . | quote }}{{ end }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- include "kvorum.strings" . | nindent 8 }}
+      {{- end }}
+      {{- range $field := list "serviceAccountName" "priorityClassName" "tolerations" "topologySpreadConstraints" "initContainers" }}
+      {{- with get $.Values $field }}
+      {{- dict $field . | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
       affinity:
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (.Values.affinity).podAntiAffinity }}
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {{- include "kvorum.labels" . | nindent 18 }}
+                matchLabels: {{- include "kvorum.selector" . | nindent 18 }}
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
-                  matchLabels: {{- include "kvorum.labels" . | nindent 20 }}
+                  matchLabels: {{- include "kvorum.selector" . | nindent 20 }}
           {{- end }}
+        {{- end }}
       containers:
         - name: kvorum
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "kvorum.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          securityContext: {{- .Values.securityContext | default (dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL"))) | toYaml | nindent 12 }}
           env:
             - { name: KVORUM_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: KVORUM_CLUSTER, value: "{{ include "kvorum.cluster" . }}" }
             - { name: KVORUM_ANNOUNCE, value: "$(KVORUM_ID).{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc:6379" }
             - { name: KVORUM_REQUIREPASS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: password } } }
             - { name: KVORUM_CLUSTER_SECRET, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret } } }
+            - { name: KVORUM_CLUSTER_SECRET_PREVIOUS, valueFrom: { secretKeyRef: { name: {{ include "kvorum.secret" . }}, key: cluster-secret-previous, optional: true } } }
+            # After a scale-up, a new pod can get the volume of a removed member. It then erases it and joins again.
+            - { name: KVORUM_REJOIN_MARKER, value: /run/kvorum/member }
             {{- if .Values.tls.secret }}
             - { name: KVORUM_TLS_CERT_FILE, value: /tls/tls.crt }
             - { name: KVORUM_TLS_KEY_FILE, value: /tls/tls.key }
             - { name: KVORUM_TLS_CA_CERT_FILE, value: /tls/ca.crt }
-            - { name: KVORUM_TLS_PLAIN, value: {{ include "kvorum.word" .Values.tls.plain }} }
-            - { name: KVORUM_TLS_AUTH_CLIENTS, value: {{ include "kvorum.word" .Values.tls.authClients }} }
-            - { name: KVORUM_TLS_CLUSTER, value: {{ include "kvorum.word" .Values.tls.cluster }} }
+            - { name: KVORUM_TLS_PLAIN, value: {{ include "kvorum.setting" .Values.tls.plain | quote }} }
+            - { name: KVORUM_TLS_AUTH_CLIENTS, value: {{ include "kvorum.setting" .Values.tls.authClients | quote }} }
+            - { name: KVORUM_TLS_CLUSTER, value: {{ include "kvorum.setting" .Values.tls.cluster | quote }} }
             {{- end }}
             {{- range $name, $value := .Values.settings }}
-            - { name: KVORUM_{{ $name | upper | replace "-" "_" }}, value: {{ $value | toString | quote }} }
+            - { name: KVORUM_{{ $name | upper | replace "-" "_" }}, value: {{ include "kvorum.setting" $value | quote }} }
             {{- end }}
-            {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
+            {{- range .Values.env }}
+            {{- $variable := deepCopy . }}
+            {{- if hasKey . "value" }}{{ $_ := set $variable "value" (include "kvorum.text" .value) }}{{ end }}
+            - {{ toJson $variable }}
             {{- end }}
           envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
           ports:
@@ -68,38 +94,36 @@ spec:
             - { name: http, containerPort: 8379 }
           # Both probe endpoints are served without TLS, regardless of the TLS settings.
           # A node answers no probe while it executes a long command, so both wait for their responses.
-          livenessProbe:
-            httpGet: { path: /healthz, port: http }
-            periodSeconds: 10
-            timeoutSeconds: 30
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /readyz, port: http }
-            periodSeconds: 2
-            timeoutSeconds: 10
+          {{- $liveness := dict "httpGet" (dict "path" "/healthz" "port" "http") "periodSeconds" 10 "timeoutSeconds" 30 "failureThreshold" 6 }}
+          {{- $readiness := dict "httpGet" (dict "path" "/readyz" "port" "http") "periodSeconds" 2 "timeoutSeconds" 10 }}
+          livenessProbe: {{- mergeOverwrite $liveness (.Values.livenessProbe | default dict) | toYaml | nindent 12 }}
+          readinessProbe: {{- mergeOverwrite $readiness (.Values.readinessProbe | default dict) | toYaml | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: kvorum-pod, mountPath: /run/kvorum }
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
             {{- with .Values.volumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or .Values.tls.secret .Values.volumes }}
+        {{- with .Values.sidecars }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
+        - { name: kvorum-pod, emptyDir: {} }
         {{- with .Values.tls.secret }}
-        - { name: tls, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        - { name: tls, secret: { secretName: {{ include "kvorum.text" . | quote }}, defaultMode: 0440 } }
         {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ include "kvorum.text" . | quote }}
         {{- end }}
-        resources: { requests: { storage: {{ .Values.storage.size }} } }
+        resources: { requests: { storage: {{ include "kvorum.text" .Values.storage.size | quote }} } }

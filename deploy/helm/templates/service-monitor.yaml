@@ -3,19 +3,19 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ .Release.Name }}
-  labels: {{- include "kvorum.labels" . | nindent 4 }}
+  labels: {{- include "kvorum.labels" (list . .Values.serviceMonitorLabels) | nindent 4 }}
 spec:
   # Names the job "kvorum" for any release, as alerts.yaml expects.
   jobLabel: app.kubernetes.io/name
   selector:
-    matchLabels: {{- include "kvorum.labels" . | nindent 6 }}
+    matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
   endpoints:
     - port: http
       {{- if .Values.tls.secret }}
       scheme: https
       tlsConfig:
         serverName: {{ .Release.Name }}.{{ .Release.Namespace }}.svc
-        ca: { secret: { name: {{ .Values.tls.secret }}, key: ca.crt } }
+        ca: { secret: { name: {{ include "kvorum.text" .Values.tls.secret | quote }}, key: ca.crt } }
         {{- with .Values.serviceMonitorTls }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

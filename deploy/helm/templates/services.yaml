@@ -3,9 +3,16 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}
-  labels: {{- include "kvorum.labels" . | nindent 4 }}
+  labels: {{- include "kvorum.labels" (list . dict) | nindent 4 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{- include "kvorum.strings" . | nindent 4 }}
+  {{- end }}
 spec:
-  selector: {{- include "kvorum.labels" . | nindent 4 }}
+  type: {{ (.Values.service).type | default "ClusterIP" }}
+  {{- with (.Values.service).loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  selector: {{- include "kvorum.selector" . | nindent 4 }}
   ports:
     - { name: redis, port: 6379 }
     - { name: etcd, port: 2379 }
@@ -16,11 +23,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-members
-  labels: {{- include "kvorum.labels" . | nindent 4 }}
+  labels: {{- include "kvorum.labels" (list . dict) | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "kvorum.labels" . | nindent 4 }}
+  selector: {{- include "kvorum.selector" . | nindent 4 }}
   ports:
     - { name: redis, port: 6379 }
     - { name: peers, port: 16379 }

@@ -1,0 +1,180 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { parseAllDocuments } from "yaml";
+import { readConfig } from "../../src/node/config.ts";
+import { ApiServer, apiServer, memberFlags } from "../etcd/api-server.ts";
+import { type Ending, Running } from "../support/command-line.ts";
+import { findProgram, requireRight } from "../support/programs.ts";
+import { SpawnedNode } from "../support/server/spawned-node.ts";
+import { reserveSubnet } from "../support/subnet.ts";
+
+/** The chart in deploy/helm, with the real Helm and a real API server. No pods run. */
+
+const program = findProgram("helm");
+const needsHelm = requireRight(program !== undefined, "install helm here", "deploy.test.ts reads the chart");
+
+/** The fields of Secrets, Services and StatefulSets that the tests read. */
+interface Manifest {
+  readonly kind: string;
+  readonly immutable?: boolean;
+  readonly data: Readonly<Record<string, string>>;
+  readonly spec: {
+    readonly template: {
+      readonly metadata: Readonly<Record<"labels" | "annotations", Readonly<Record<string, string>>>>;
+      readonly spec: Readonly<Record<string, unknown>> & {
+        readonly containers: readonly {
+          readonly image: string;
+          readonly env: readonly { readonly name: string; readonly value?: string }[];
+        }[];
+      };
+    };
+  };
+}
+
+/** Runs Helm with `values` as its values file. */
+function helm(args: readonly string[], values: string = ""): Promise<Ending> {
+  const running = new Running(program!, args[0] === "uninstall" ? args : [...args, "--values", "-"], {});
+  running.process.stdin!.end(values);
+  return running.ended;
+}
+
+async function render(values: string, ...args: readonly string[]): Promise<Record<string, Manifest>> {
+  const { code, stdout, stderr } = await helm(["template", "store", "deploy/helm", ...args], values);
+  assert.equal(code, 0, stderr);
+  const manifests = parseAllDocuments(stdout).map((document): Manifest => document.toJS());
+  return Object.fromEntries(manifests.map((manifest) => [manifest.kind, manifest]));
+}
+
+function decoded(data: Manifest["data"] = {}): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(data).map(([key, value]) => [key, Buffer.from(value, "base64").toString()]),
+  );
+}
+
+const usualValues = `
+imagePullSecrets: [first, { name: second }]
+nodeSelector: { disk: ssd, generation: 20260101, fast: true }
+tolerations: [{ key: dedicated, operator: Exists, effect: NoSchedule }]
+affinity:
+  nodeAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions: [{ key: zone, operator: Exists }] }] }
+topologySpreadConstraints: [{ maxSkew: 1, topologyKey: zone, whenUnsatisfiable: DoNotSchedule }]
+priorityClassName: high
+serviceAccountName: store
+commonLabels: { team: 7 }
+podLabels: { tier: data }
+podAnnotations: { prometheus.io/scrape: true }
+livenessProbe: { timeoutSeconds: 60 }
+initContainers: [{ name: first, image: first }]
+sidecars: [{ name: second, image: second }]
+service: { type: LoadBalancer, annotations: { internal: true }, loadBalancerSourceRanges: [10.0.0.0/8] }
+storage: { size: 20000000000 }
+resources: { limits: { memory: 4000000000 } }
+tls: { secret: store-tls, cluster: yes }
+env: [{ name: NUMBER, value: 12345678 }]
+`;
+
+describe("the Helm chart", needsHelm, () => {
+  test("passes lint", async () => {
+    const { code, stdout } = await helm(
+      ["lint", "--strict", "deploy/helm", "--set", "serviceMonitor=true"],
+      usualValues,
+    );
+    assert.equal(code, 0, stdout);
+  });
+
+  test("writes numbers, booleans and lists as a node reads them", async () => {
+    const { StatefulSet } = await render(`
+image: { tag: 20260101 }
+settings: { maxmemory: 1500000000, backup-interval: 1209600, tls-plain: no, tls-member-names: [a, b], timeout: 0 }`);
+    const { image, env } = StatefulSet!.spec.template.spec.containers[0]!;
+    assert.equal(image, "kvorum:20260101");
+    const given = env.filter(({ value }) => value !== undefined && !value.includes("$("));
+    const environment = Object.fromEntries(given.map(({ name, value }) => [name, value]));
+    const { settings, warnings } = readConfig({ flags: {}, environment });
+    const names = ["maxmemory", "backup-interval", "tls-plain", "tls-member-names", "timeout"];
+    const values = names.map((name) => String(settings.find((setting) => setting.name === name)!.value));
+    assert.deepEqual([values, warnings], [["1500000000", "1209600", "no", "a,b", "0"], []]);
+  });
+
+  test("takes numeric secrets, and rejects those that YAML has changed", async () => {
+    const { Secret } = await render(
+      "{ password: 123456789012, clusterSecretPrevious: 0 }",
+      "--set",
+      "clusterSecret=1234567890123456789",
+    );
+    assert.deepEqual(decoded(Secret!.data), {
+      user: "default",
+      password: "123456789012",
+      "cluster-secret": "1234567890123456789",
+      "cluster-secret-previous": "0",
+    });
+    for (const password of ["12345678901234567890", "1.10", "yes"]) {
+      const { stderr } = await helm(["template", "deploy/helm"], `password: ${password}`);
+      assert.match(stderr, /password was not read as text: put it in quotes/, password);
+    }
+  });
+
+  test("cannot replace generated secrets when it is rendered without a cluster", async () => {
+    assert.equal((await render("")).Secret!.immutable, true);
+    assert.equal((await render("{ password: a, clusterSecret: b }")).Secret!.immutable, undefined);
+    assert.equal((await render("existingSecret: own", "--is-upgrade")).Secret, undefined);
+    assert.equal((await render("", "--is-upgrade")).Secret!.immutable, true);
+  });
+
+  test("is installed, upgraded and installed again on an API server", apiServer, async () => {
+    const host = `${reserveSubnet()}.1`;
+    await using _store = await SpawnedNode.start(...memberFlags, "--etcd-listen", `${host}:2379`);
+    await using server = await ApiServer.start(host, [`${host}:2379`]);
+    const members = "/apis/apps/v1/namespaces/default/statefulsets/store";
+    const access = ["--kubeconfig", server.writeKubeconfig()];
+    /** Runs a Helm command on the release, and returns its secrets and pod template. */
+    const apply = async (command: string, values: string, ...args: readonly string[]) => {
+      const { code, stderr } = await helm([command, "store", "deploy/helm", ...access, ...args], values);
+      assert.equal(code, 0, stderr);
+      const { data } = await server.call("GET", "/api/v1/namespaces/default/secrets/store");
+      const { spec } = (await server.call("GET", members)) as unknown as Manifest;
+      return { secrets: decoded(data), ...spec.template };
+    };
+
+    const installed = await apply("install", usualValues);
+    assert.deepEqual(installed.spec.imagePullSecrets, [{ name: "first" }, { name: "second" }]);
+    assert.deepEqual(installed.spec.nodeSelector, { disk: "ssd", generation: "20260101", fast: "true" });
+    assert.deepEqual(installed.spec.tolerations, [
+      { key: "dedicated", operator: "Exists", effect: "NoSchedule" },
+    ]);
+    assert.deepEqual(Object.keys(installed.spec.affinity!), ["nodeAffinity", "podAntiAffinity"]);
+    assert.deepEqual([installed.metadata.labels.team, installed.metadata.labels.tier], ["7", "data"]);
+    assert.deepEqual(
+      await apply("upgrade", usualValues),
+      installed,
+      "an upgrade without changes restarts no member",
+    );
+
+    const rotating = await apply("upgrade", "clusterSecret: new", "--reuse-values");
+    const rotated = { ...installed.secrets, "cluster-secret": "new" };
+    assert.deepEqual(rotating.secrets, {
+      ...rotated,
+      "cluster-secret-previous": installed.secrets["cluster-secret"],
+    });
+    assert.notDeepEqual(rotating.metadata, installed.metadata);
+    await server.call("PATCH", `${members}/status`, { status: { replicas: 3, updatedReplicas: 1 } });
+    assert.deepEqual(
+      await apply("upgrade", "", "--reuse-values"),
+      rotating,
+      "two members still have the old secret",
+    );
+    await server.call("PATCH", `${members}/status`, { status: { updatedReplicas: 3 } });
+    const finished = await apply("upgrade", "", "--reuse-values");
+    assert.deepEqual(finished.secrets, rotated);
+    assert.notDeepEqual(finished.metadata, rotating.metadata);
+
+    assert.equal((await helm(["uninstall", "store", ...access])).code, 0);
+    assert.deepEqual((await apply("install", "")).secrets, rotated);
+
+    await server.call("DELETE", "/api/v1/namespaces/default/secrets/store");
+    const { code, stderr } = await helm(["upgrade", "store", "deploy/helm", ...access]);
+    assert.equal(code, 1);
+    assert.match(stderr, /cannot read the Secret store/);
+  });
+});
