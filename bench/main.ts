@@ -5,7 +5,9 @@ import { describeMachine } from "./measure/machine.ts";
 import { type Options, readOptions, UsageError, usage } from "./options.ts";
 import { installReleases, type Product } from "./peers/releases.ts";
 import { leaveServerCore, whyImpossible } from "./programs.ts";
+import { markdownTable } from "./report/markdown.ts";
 import { page } from "./report/page.ts";
+import { ratioChart } from "./report/ratio-chart.ts";
 import { summary, table } from "./report/terminal.ts";
 import type { Results, RowResult } from "./results.ts";
 import type { Row } from "./row.ts";
@@ -39,7 +41,8 @@ async function measure(options: Options): Promise<void> {
   leaveServerCore();
   const startedAt = new Date().toISOString();
   const folder = join(resultsFolder, startedAt.slice(0, 19).replaceAll(":", "-"));
-  const head = { machine: describeMachine(), isQuick: options.isQuick, startedAt };
+  const subject = options.bare && `bare Node.js (${options.bare})`;
+  const head = { machine: describeMachine(), isQuick: options.isQuick, subject, startedAt };
   const done: RowResult[] = [];
   const hasValkey = head.machine.versions.Valkey !== undefined && options.against === undefined;
   for (const row of wanted) {
@@ -53,10 +56,14 @@ async function measure(options: Options): Promise<void> {
   console.log(`\n${join(folder, "report.html")}`);
 }
 
-/** Returns the selected rows. Cluster rows are omitted if --ours or --against names another server. */
-function wantedRows({ only, ours, against }: Options): Row[] {
-  const named = rows.filter((row) => only.length === 0 || only.includes(row.name));
-  return ours === undefined && against === undefined ? named : named.filter((row) => !row.isCluster);
+/** Returns the selected rows, without those that cannot measure the server that the options name. */
+function wantedRows({ only, ours, against, bare }: Options): Row[] {
+  const isPossible = (row: Row): boolean =>
+    (bare === undefined || row.supportsBare === true) && !(row.isCluster && (ours ?? against));
+  const impossible = rows.find((row) => only.includes(row.name) && !isPossible(row));
+  if (impossible !== undefined)
+    throw new UsageError(`${impossible.name} cannot run with this use of --bare, --ours or --against`);
+  return rows.filter((row) => (only.length === 0 ? isPossible(row) : only.includes(row.name)));
 }
 
 /** Turns signals into process.exit(), whose handler in programs.ts kills the servers. */
@@ -67,18 +74,24 @@ function endOnSignals(): void {
 
 function remakePage(path: string): void {
   const results = JSON.parse(readFileSync(path, "utf8")) as Results;
-  const report = join(dirname(path), "report.html");
-  writeFileSync(report, page(results));
+  writeReports(results, dirname(path));
   show(results);
-  console.log(`\n${report}`);
+  console.log(`\n${join(dirname(path), "report.html")}`);
 }
 
 function save(results: Results, folder: string, alsoTo: string | undefined): void {
   const json = `${JSON.stringify(results, null, 1)}\n`;
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "results.json"), json);
-  writeFileSync(join(folder, "report.html"), page(results));
+  writeReports(results, folder);
   if (alsoTo !== undefined) writeFileSync(alsoTo, json);
+}
+
+function writeReports(results: Results, folder: string): void {
+  writeFileSync(join(folder, "report.html"), page(results));
+  if (results.subject !== undefined) return;
+  writeFileSync(join(folder, "table.md"), markdownTable(results));
+  writeFileSync(join(folder, "benchmarks.svg"), ratioChart(results));
 }
 
 function show(results: Results): void {

@@ -37,5 +37,6 @@ test("a mistake is told in one sentence", () => {
   refuses(["--ours", "redis-server"], /--ours: .* must say PORT/);
   refuses(["--against", "redis-server"], /--against: .* must say PORT/);
   refuses(["--pairs", "0"], /--pairs: give a number/);
+  refuses(["--bare", "tree"], /--bare: give none or map/);
   refuses(["--fast"], /--fast/);
 });

@@ -1,4 +1,5 @@
 import { parseArgs } from "node:util";
+import { type StoreName, stores } from "./peers/bare/store.ts";
 
 export interface Options {
   /** Names of the rows to run. Empty means all. */
@@ -16,6 +17,8 @@ export interface Options {
   readonly ours: readonly string[] | undefined;
   /** The command of a server to compare with instead of Redis. */
   readonly against: readonly string[] | undefined;
+  /** The store of the bare Node.js servers to measure instead of this checkout. */
+  readonly bare: StoreName | undefined;
   readonly help: boolean;
 }
 
@@ -26,13 +29,15 @@ export const usage = `npm run bench -- [options]
 
   --only NAME[,NAME]   run only these rows
   --quick              smoke test with two pairs and small sizes
-  --pairs N            number of pairs of runs (default: 5)
+  --pairs N            number of pairs of runs (default: 3)
   --json FILE          also write the results to FILE
   --from FILE          render the report from existing results
   --against "COMMAND"  compare with this server instead of Redis; PORT stands for its port,
                        as in "node ../other/bin/kvorum.js start --memory --listen 127.0.0.1:PORT",
                        and DATA for its folder, which rows that write to the disk need
   --ours "COMMAND"     measure this server instead of this checkout; same syntax
+  --bare none|map      measure minimal Node.js servers instead of this checkout, which store
+                       nothing or use a Map; shows what the runtime allows
   --help               show this help`;
 
 export function readOptions(args: readonly string[], rowNames: readonly string[]): Options {
@@ -50,6 +55,7 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     from: values.from,
     ours: commandOf("--ours", values.ours),
     against: commandOf("--against", values.against),
+    bare: storeOf(values.bare),
     help: values.help ?? false,
   };
 }
@@ -59,6 +65,11 @@ function pairsOf(text: string | undefined): number | undefined {
   if (!/^[1-9]\d{0,2}$/.test(text))
     throw new UsageError(`--pairs: give a number from 1 to 999, not "${text}"`);
   return Number(text);
+}
+
+function storeOf(text: string | undefined): StoreName | undefined {
+  if (text === undefined || Object.hasOwn(stores, text)) return text as StoreName | undefined;
+  throw new UsageError(`--bare: give ${Object.keys(stores).join(" or ")}, not "${text}"`);
 }
 
 function commandOf(option: string, text: string | undefined): string[] | undefined {
@@ -76,6 +87,7 @@ interface Values {
   readonly from?: string;
   readonly ours?: string;
   readonly against?: string;
+  readonly bare?: string;
   readonly help?: boolean;
 }
 
@@ -91,6 +103,7 @@ function parse(args: readonly string[]): Values {
         from: { type: "string" },
         ours: { type: "string" },
         against: { type: "string" },
+        bare: { type: "string" },
         help: { type: "boolean", short: "h" },
       },
     });

@@ -95,6 +95,8 @@ export interface RowResult extends Findings {
 export interface Results {
   readonly machine: Machine;
   readonly isQuick: boolean;
+  /** The name of the measured server, if it is not kvorum. */
+  readonly subject?: string | undefined;
   /** ISO 8601. */
   readonly startedAt: string;
   readonly rows: readonly RowResult[];

@@ -1,4 +1,5 @@
 import type { PairRun, Pairs } from "./pairs.ts";
+import type { StoreName } from "./peers/bare/store.ts";
 import type { Server } from "./peers/server.ts";
 import type { Storage } from "./peers/storage.ts";
 import type { Findings } from "./results.ts";
@@ -19,6 +20,8 @@ export interface Row {
   readonly writesData?: boolean;
   /** Whether the row starts a cluster, which --ours and --against cannot replace. */
   readonly isCluster?: boolean;
+  /** Whether the row can measure bare Node.js servers instead of kvorum. */
+  readonly supportsBare?: boolean;
   run(bench: Bench): Promise<Findings>;
 }
 
@@ -37,6 +40,8 @@ export interface Bench {
    * placeholder.
    */
   readonly canStore: boolean;
+  /** Set if bare Node.js servers with this store are measured instead of kvorum. */
+  readonly bare: StoreName | undefined;
   readonly startKvorum: Start;
   readonly startPeer: Start;
   /** Creates a folder on disk that is removed when the row ends. */

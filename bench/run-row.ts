@@ -2,6 +2,8 @@ import { DataFolders } from "./data-folders.ts";
 import { watchDisturbance } from "./measure/disturbance.ts";
 import { UsageError } from "./options.ts";
 import { inPairs, type PairRun } from "./pairs.ts";
+import type { StoreName } from "./peers/bare/store.ts";
+import { startBare } from "./peers/bare-servers.ts";
 import { startKvorum } from "./peers/kvorum.ts";
 import { startRedis } from "./peers/redis.ts";
 import { type Product, programOf } from "./peers/releases.ts";
@@ -15,12 +17,13 @@ export interface RunOptions {
   readonly pairs: number | undefined;
   readonly ours: readonly string[] | undefined;
   readonly against: readonly string[] | undefined;
+  readonly bare: StoreName | undefined;
   /** The peer of a single node, unless `against` is set. */
   readonly product: Product;
   readonly note: (text: string) => void;
 }
 
-const pairs = 5;
+const pairs = 3;
 const quickPairs = 2;
 
 /** Runs one row and records its commands, its duration and any interference from other processes. */
@@ -49,7 +52,8 @@ function withoutRatioGoal(figure: Figure): Figure {
 }
 
 function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: DataFolders): Bench {
-  const { isQuick, ours, against, product, note } = options;
+  const { isQuick, ours, against, bare, product, note } = options;
+  const startOwn = bare === undefined ? startKvorum : () => startBare(bare);
   const say = (text: string): void => note(`${row.name}: ${text}`);
   const noted = (start: Start): Start => {
     return async (storage) => {
@@ -64,7 +68,8 @@ function benchOf(row: Row, options: RunOptions, commands: Set<string>, folders: 
     pairs: pairsOfRow,
     peerName: against === undefined ? product : "the peer",
     canStore: [ours, against].every((command) => command === undefined || saysData(command)),
-    startKvorum: noted(ours === undefined ? startKvorum : startOf("--ours", ours, folders)),
+    bare,
+    startKvorum: noted(ours === undefined ? startOwn : startOf("--ours", ours, folders)),
     startPeer: noted(
       against === undefined
         ? (storage) => startRedis(storage, programOf(product))

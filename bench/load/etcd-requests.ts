@@ -21,8 +21,9 @@ export function etcdCalls(
   command: EtcdCommand,
   socket: Duplex,
   onAnswer: (error: string | undefined) => void,
+  putBytes: number = valueBytes,
 ): (index: number) => void {
-  const { request, keysAt } = etcdRequest(command);
+  const { request, keysAt } = etcdRequest(command, putBytes);
   const channel = new GrpcChannel(socket, (error) => {
     const isMiss = command !== "put" && channel.answerBytes < valueBytes;
     onAnswer(error ?? (isMiss ? "a key does not exist" : undefined));
@@ -41,9 +42,9 @@ interface EtcdRequest {
   readonly keysAt: readonly number[];
 }
 
-function etcdRequest(command: EtcdCommand): EtcdRequest {
+function etcdRequest(command: EtcdCommand, putBytes: number): EtcdRequest {
   const key = Buffer.from(keyOf(0), "latin1");
-  const put = { key, value: Buffer.alloc(valueBytes, "x") };
+  const put = { key, value: Buffer.alloc(putBytes, "x") };
   if (command === "put") return requestOf("KV/Put", "PutRequest", put);
   if (command !== "txn") {
     return requestOf("KV/Range", "RangeRequest", { key, serializable: command === "stale-get" });

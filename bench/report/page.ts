@@ -52,6 +52,7 @@ function header(results: Results, verdicts: readonly Verdict[]): Html {
 <p class="name">kvorum <span class="version">${results.machine.versions.kvorum}</span></p>
 <h1>${summarySentence(verdicts)}</h1>
 ${results.isQuick ? html`<p class="quick">${quickSentence}</p>` : []}
+${results.subject === undefined ? [] : html`<p class="quick">This run measured ${results.subject} in the place of kvorum.</p>`}
 ${missed.length === 0 ? [] : html`<ul class="missed">${missed.map((verdict) => html`<li>${missedSentence(verdict)}</li>`)}</ul>`}
 <p class="machine">${machineSentence(results.machine)}. Started ${results.startedAt.slice(0, 16).replace("T", " ")} UTC.</p>
 <p class="legend"><span class="key ours"></span>kvorum <span class="key peer"></span>peer, measured alternately on the same core</p>

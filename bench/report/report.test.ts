@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Results, RowResult } from "../results.ts";
+import { markdownTable } from "./markdown.ts";
 import { page } from "./page.ts";
+import { ratioChart } from "./ratio-chart.ts";
 import { summary, table } from "./terminal.ts";
 
 const row: RowResult = {
@@ -66,6 +68,25 @@ test("the table has a line for each figure, with its ratio, its goal and the out
   );
   assert.match(line("SET p50"), / 0\.200 ms +0\.300 ms +0\.67x/);
   assert.match(line("delay"), / 3\.50 ms .* ≤ 20 ms .*reached/);
+});
+
+test("the manual's table shows the selected metrics, with missed goals and disturbed rows", () => {
+  const disturbance = { othersCores: 0.4, stolenCores: 0 };
+  const cpu = { name: "SET CPU", unit: "µs/op", better: "lower", ours: [3, 3], peer: [2, 2] } as const;
+  const text = markdownTable({ ...results, rows: [{ ...row, disturbance, figures: [...row.figures, cpu] }] });
+  assert.match(text, /Node\.js 20\.20\.2, Redis 7\.0\.15/);
+  assert.deepEqual(text.trimEnd().split("\n").slice(-2), [
+    "| **In memory, no pipelining; Redis** (`memory-p1`, disturbed) | | | | | | |",
+    "| SET | 90.5 k op/s | 100 k op/s | 0.91x (0.90–0.91) | 1.50 | | ≥ 0.95x, missed |",
+  ]);
+});
+
+test("the manual's chart draws a ratio below 1 to the left of the peer", () => {
+  const svg = ratioChart(results);
+  const peerX = Number(/<text x="(\d+)"[^>]*>1×/.exec(svg)?.[1]);
+  const [, x, width] = /<rect x="(\d+)" y="\d+" width="(\d+)"/.exec(svg)!.map(Number);
+  assert.ok(width! > 0);
+  assert.equal(x! + width!, peerX);
 });
 
 test("the summary counts the goals and names each that was missed, with the distance", () => {

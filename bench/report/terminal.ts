@@ -5,7 +5,6 @@ import type { Results } from "../results.ts";
 import { type Verdict, verdictsOf } from "../verdict.ts";
 import { disturbanceSentence, marks, missedSentence, quickSentence, summarySentence } from "./sentences.ts";
 
-const head = ["row", "figure", "kvorum", "peer", "ratio (min–max)", "goal", ""];
 const noLines = Object.fromEntries(
   ["top", "bottom", "left", "right", "mid"].flatMap((side) =>
     [side, `${side}-mid`, `${side}-left`, `${side}-right`].map((name) => [name, ""]),
@@ -13,7 +12,8 @@ const noLines = Object.fromEntries(
 );
 
 /** Formats all metrics as a table for the terminal. */
-export function table({ rows }: Results): string {
+export function table({ rows, subject = "kvorum" }: Results): string {
+  const head = ["row", "metric", subject, "peer", "ratio (min–max)", "goal", ""];
   const lines = new Table({
     head: head.map(pc.bold),
     chars: { ...noLines, middle: " " },

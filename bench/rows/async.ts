@@ -5,8 +5,8 @@ import { leaderOf, startLearners, startReplicas } from "./cluster-peers.ts";
 import { measureSets } from "./cluster-sets.ts";
 
 const loads: readonly Load[] = [
-  { connections: 50, pipeline: 1, requests: 200_000 },
-  { connections: 50, pipeline: 16, requests: 1_200_000 },
+  { connections: 50, pipeline: 1, requests: 60_000 },
+  { connections: 50, pipeline: 16, requests: 400_000 },
 ].map((each) => ({ command: "set", keys: 100_000, valueBytes, ...each }));
 
 export const asynchronous: Row = {

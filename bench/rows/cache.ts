@@ -9,7 +9,7 @@ import type { Server } from "../peers/server.ts";
 import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row, Start } from "../row.ts";
 
-const full = { zipfKeys: 500_000, requests: 1_000_000, cacheBytes: 1_000_000_000, newKeys: 500_000 };
+const full = { zipfKeys: 500_000, requests: 1_000_000, cacheBytes: 500_000_000, newKeys: 500_000 };
 const quick = { zipfKeys: 200_000, requests: 400_000, cacheBytes: 50_000_000, newKeys: 200_000 };
 type Sizes = typeof full;
 
@@ -26,7 +26,7 @@ const callsPerLook = 100;
 
 export const cache: Row = {
   name: "cache",
-  work: `GET, and SET after a miss, with a Zipf distribution (${exponent}) and capacity for a tenth of the values; then a full cache of 1 GB under a stream of new keys`,
+  work: `GET, and SET after a miss, with a Zipf distribution (${exponent}) and capacity for a tenth of the values; then a full cache of 500 MB under a stream of new keys`,
   peer: "Redis without persistence",
   run: measure,
 };

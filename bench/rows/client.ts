@@ -11,11 +11,10 @@ import type { Bench, Row } from "../row.ts";
 import { startVoters } from "./cluster-peers.ts";
 
 const keys = 10_000;
-/** The number of callers and of requests per run. A run takes about two seconds. */
+/** The number of callers and of requests per run. A run takes about a second. */
 const levels: readonly { readonly callers: number; readonly requests: number }[] = [
-  { callers: 1, requests: 15_000 },
-  { callers: 10, requests: 60_000 },
-  { callers: 100, requests: 120_000 },
+  { callers: 1, requests: 6_000 },
+  { callers: 100, requests: 60_000 },
 ];
 /** Request counts are divided by these factors in a quick run and for the connection-per-request client. */
 const quickDivisor = 10;
@@ -24,8 +23,8 @@ const clusterRequests = { set: 40_000, get: 80_000 } as const;
 
 export const client: Row = {
   name: "client",
-  work: `SET and GET of ${valueBytes} B by 1, 10 and 100 callers in one Node.js process; one node in memory on one core, then three durable nodes that share both cores with the client`,
-  peer: "ioredis and node-redis, on kvorum and on Redis; a new connection for each request",
+  work: `SET and GET of ${valueBytes} B by 1 and 100 callers in one Node.js process; one node in memory on one core, then three durable nodes that share both cores with the client`,
+  peer: "ioredis on kvorum and on Redis; node-redis; a new connection for each request",
   writesData: true,
   run: measure,
 };
@@ -49,7 +48,6 @@ const rivals: readonly Rival[] = [
   { name: "ioredis", kind: "ioredis", server: "kvorum", goal: { on: "ratio", limit: 1 } },
   { name: "ioredis on Redis", kind: "ioredis", server: "peer", goal: { on: "ratio", limit: 1 } },
   { name: "node-redis", kind: "node-redis", server: "kvorum" },
-  { name: "node-redis on Redis", kind: "node-redis", server: "peer" },
   { name: "new connections", kind: "unpooled", server: "kvorum", goal: { on: "ratio", limit: 10 } },
 ];
 

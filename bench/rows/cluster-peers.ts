@@ -1,6 +1,7 @@
 import type { ClosedTarget } from "../load/closed-load.ts";
 import type { Target } from "../load/redis-benchmark.ts";
-import { Cluster } from "../peers/cluster.ts";
+import { bareMembers } from "../peers/bare-servers.ts";
+import { Cluster, type ClusterKind } from "../peers/cluster.ts";
 import { etcdVoters } from "../peers/etcd-cluster.ts";
 import { kvorumForEtcd, kvorumLearners, kvorumVoters } from "../peers/kvorum-cluster.ts";
 import { redisReplicas } from "../peers/redis-replicas.ts";
@@ -12,12 +13,12 @@ const members = 3;
 
 /** Starts three voters from this checkout. */
 export async function startVoters(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(kvorumVoters, members, bench.dataFolder));
+  return noted(bench, await Cluster.start(unlessBare(bench, kvorumVoters), members, bench.dataFolder));
 }
 
 /** Starts three kvorum voters that also serve etcd clients. */
 export async function startVotersForEtcd(bench: Bench): Promise<Cluster> {
-  return noted(bench, await Cluster.start(kvorumForEtcd, members, bench.dataFolder));
+  return noted(bench, await Cluster.start(unlessBare(bench, kvorumForEtcd), members, bench.dataFolder));
 }
 
 /** Starts one voter and two learners from this checkout, the counterpart of Redis with two replicas. */
@@ -55,6 +56,11 @@ export async function leaderOf(cluster: Cluster): Promise<Target> {
 
 export async function etcdLeaderOf(cluster: Cluster): Promise<ClosedTarget> {
   return { ports: [(await cluster.leader()).port], pids: cluster.pids };
+}
+
+/** Returns `kind`, unless the run measures bare servers. */
+function unlessBare({ bare }: Bench, kind: ClusterKind): ClusterKind {
+  return bare === undefined ? kind : bareMembers(bare);
 }
 
 function noted(bench: Bench, cluster: Cluster): Cluster {

@@ -1,4 +1,7 @@
+import { randomInt } from "node:crypto";
+import { Pipeline } from "../load/pipeline.ts";
 import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-benchmark.ts";
+import type { Server } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
@@ -9,7 +12,7 @@ interface Work {
   readonly words: readonly string[];
   /** The exclusive upper bound of __rand_int__. */
   readonly numbers: number;
-  /** The number of requests with a pipeline of 16, which takes about three seconds. */
+  /** The number of requests with a pipeline of 16, which takes about a second. */
   readonly requests: number;
 }
 
@@ -21,32 +24,28 @@ const tenFields: readonly string[] = Array.from({ length: 10 }, (_, i) => [`fiel
 const fills: readonly Work[] = [
   { label: "hashes", words: ["hset", `ten:${random}`, ...tenFields], numbers: 10_000, requests: 100_000 },
   { label: "a list", words: ["lpush", "long", value], numbers: 1, requests: 1_000 },
-  {
-    label: "a sorted set",
-    words: ["zadd", "million", random, `member:${random}`],
-    numbers: 1_000_000,
-    requests: 3_000_000,
-  },
 ];
+const members = 1_000_000;
+const membersPerCommand = 1_000;
 
 const works: readonly Work[] = [
-  { label: "HSET", words: ["hset", `h:${random}`, "field", value], numbers: 100_000, requests: 1_600_000 },
-  { label: "HGET", words: ["hget", `h:${random}`, "field"], numbers: 100_000, requests: 2_000_000 },
-  { label: "HGETALL", words: ["hgetall", `ten:${random}`], numbers: 10_000, requests: 800_000 },
-  { label: "LPUSH", words: ["lpush", `l:${random}`, value], numbers: 100_000, requests: 1_600_000 },
-  { label: "LRANGE 0 99", words: ["lrange", "long", "0", "99"], numbers: 1, requests: 150_000 },
-  { label: "SADD", words: ["sadd", `s:${random}`, random], numbers: 100_000, requests: 1_600_000 },
+  { label: "HSET", words: ["hset", `h:${random}`, "field", value], numbers: 100_000, requests: 320_000 },
+  { label: "HGET", words: ["hget", `h:${random}`, "field"], numbers: 100_000, requests: 400_000 },
+  { label: "HGETALL", words: ["hgetall", `ten:${random}`], numbers: 10_000, requests: 160_000 },
+  { label: "LPUSH", words: ["lpush", `l:${random}`, value], numbers: 100_000, requests: 320_000 },
+  { label: "LRANGE 0 99", words: ["lrange", "long", "0", "99"], numbers: 1, requests: 30_000 },
+  { label: "SADD", words: ["sadd", `s:${random}`, random], numbers: 100_000, requests: 320_000 },
   {
     label: "ZADD",
     words: ["zadd", "million", random, `member:${random}`],
-    numbers: 1_000_000,
-    requests: 800_000,
+    numbers: members,
+    requests: 160_000,
   },
   {
     label: "ZRANK",
     words: ["zrank", "million", `member:${random}`],
-    numbers: 1_000_000,
-    requests: 1_000_000,
+    numbers: members,
+    requests: 200_000,
   },
 ];
 
@@ -66,6 +65,7 @@ function collectionsRow(name: string, pipeline: number): Row {
     name,
     work: `one element of 100 k small hashes, lists and sets, a hash of ten fields, a range of a list, and a sorted set with a million members; ${connections} connections, ${batches}; one node in memory on one core`,
     peer: "Redis without persistence",
+    includesValkey: pipeline > 1,
     run: (bench) => measure(bench, pipeline),
   };
 }
@@ -79,6 +79,8 @@ async function measure(bench: Bench, pipeline: number): Promise<Findings> {
     bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", load))));
     for (const server of [ours, peer]) await redisBenchmark(server, load);
   }
+  bench.note("filling a sorted set");
+  for (const server of [ours, peer]) await fillSortedSet(server);
   const cases: Case[] = [];
   for (const { label, ...work } of works) {
     const divisor = (pipeline === 1 ? singleDivisor : 1) * (bench.isQuick ? quickDivisor : 1);
@@ -93,6 +95,18 @@ async function measure(bench: Bench, pipeline: number): Promise<Findings> {
     cases.push({ label, runs, throughput, ...(pipeline === 1 ? {} : { cpu }) });
   }
   return findingsOf(cases, [busyRemark(cases, bench.peerName)]);
+}
+
+/** Adds all members, in a scattered order and with random scores. They are named as redis-benchmark names them. */
+async function fillSortedSet({ port }: Server): Promise<void> {
+  using pipeline = await Pipeline.open(port);
+  const stride = 618_033;
+  for (let from = 0; from < members; from += membersPerCommand) {
+    const words = ["ZADD", "million"];
+    for (let i = from; i < from + membersPerCommand; i++)
+      words.push(String(randomInt(members)), `member:${String((i * stride) % members).padStart(12, "0")}`);
+    await pipeline.call([words]);
+  }
 }
 
 function loadOf({ words, numbers }: Omit<Work, "label">, pipeline: number, requests: number): Load {

@@ -13,12 +13,12 @@ type Command = "set" | "get";
 /** Costs of one command, by the number of keys in the table. */
 type Costs = ReadonlyMap<number, Pairs<number>>;
 
-const sizes: readonly number[] = [10_000, 100_000, 1_000_000, 5_000_000, 20_000_000];
+const sizes: readonly number[] = [10_000, 100_000, 1_000_000, 10_000_000];
 const quickSizes: readonly number[] = sizes.slice(0, 3);
 const connections = 50;
 const pipeline = 16;
-const requests = 1_000_000;
-const quickRequests = 400_000;
+const requests = 300_000;
+const quickRequests = 200_000;
 
 export const costCurve: Row = {
   name: "cost-curve",

@@ -8,12 +8,12 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
 const keys = 100_000;
 
-/** Each run takes about three seconds if an fsync takes 0.1 ms. */
+/** Each run takes about a second if an fsync takes 0.1 ms. */
 const loads: readonly Load[] = [
-  { connections: 50, pipeline: 1, requests: 200_000 },
-  { connections: 200, pipeline: 1, requests: 200_000 },
-  { connections: 50, pipeline: 16, requests: 1_200_000 },
-  { connections: 200, pipeline: 16, requests: 1_200_000 },
+  { connections: 50, pipeline: 1, requests: 30_000 },
+  { connections: 200, pipeline: 1, requests: 40_000 },
+  { connections: 50, pipeline: 16, requests: 400_000 },
+  { connections: 200, pipeline: 16, requests: 400_000 },
 ].map((each) => ({ command: "set", keys, valueBytes, ...each }));
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;

@@ -23,8 +23,8 @@ interface Batches {
 }
 
 const batches: readonly Batches[] = [
-  { pipeline: 1, requests: 150_000, ratio: 0.8 },
-  { pipeline: 16, requests: 1_000_000, ratio: 0.8 },
+  { pipeline: 1, requests: 50_000, ratio: 0.8 },
+  { pipeline: 16, requests: 400_000, ratio: 0.8 },
 ];
 
 export const encrypted: Row = {

@@ -18,16 +18,16 @@ const callers = 100;
 /** The operations, with the number of requests per run. A run takes a few seconds. */
 const calls: readonly { readonly command: EtcdCommand; readonly label: string; readonly requests: number }[] =
   [
-    { command: "put", label: "put", requests: 24_000 },
-    { command: "get", label: "range", requests: 32_000 },
-    { command: "txn", label: "transaction", requests: 24_000 },
+    { command: "put", label: "put", requests: 12_000 },
+    { command: "get", label: "range", requests: 16_000 },
+    { command: "txn", label: "transaction", requests: 12_000 },
   ];
 /**
  * Warm-up requests per operation. Until Node.js has compiled its code path, a request takes more than twice
  * as long.
  */
 const warmUpRequests = 60_000;
-const clientRequests = 20_000;
+const clientRequests = 6_000;
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 
@@ -37,6 +37,7 @@ export const etcdApi: Row = {
   peer: "etcd, three nodes, by gRPC; then by the npm package etcd3",
   writesData: true,
   isCluster: true,
+  supportsBare: true,
   run: measure,
 };
 
@@ -50,6 +51,7 @@ async function measure(bench: Bench): Promise<Findings> {
 
   const cases: Case[] = [];
   for (const { command, label, requests } of calls) {
+    if (bench.bare !== undefined && command !== "put") continue;
     const load = { protocol: "etcd", command, connections, keys, requests: sized(requests) } as const;
     bench.started(shown(pinned(sharedCores, closedLoadCommand("PORT,PORT,PORT", load))));
     const runPeer = etcd && (() => closedLoad(etcd, load));
@@ -57,6 +59,9 @@ async function measure(bench: Bench): Promise<Findings> {
     const runs = await bench.inPairs(label, () => closedLoad(target, load), runPeer);
     cases.push({ label, runs, throughput: { on: "ratio", limit: 3 }, p99: { on: "ratio", limit: 1 } });
   }
+
+  const findings = findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
+  if (bench.bare !== undefined) return findings;
 
   const figures: Figure[] = [];
   for (const command of ["set", "get", "range", "transaction"] as const) {
@@ -71,7 +76,6 @@ async function measure(bench: Bench): Promise<Findings> {
       ...figuresOf(label, await bench.inPairs(label, by("kvorum", ours), peer && by("etcd3", peer))),
     );
   }
-  const findings = findingsOf(cases, [sharedCoresRemark(cases, "etcd"), ...missingRemarks(peer)]);
   return { ...findings, figures: [...findings.figures, ...figures] };
 }
 

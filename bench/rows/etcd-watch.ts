@@ -9,11 +9,11 @@ import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 /** The number of watchers and of changes per run. A run takes a few seconds. */
 const levels: readonly WatchLoad[] = [
-  { watchers: 1, changes: 2_000 },
-  { watchers: 100, changes: 1_000 },
-  { watchers: 5_000, changes: 50 },
-  { watchers: 100, changes: 1_000, client: "kvorum" },
-  { watchers: 5_000, changes: 50, client: "kvorum" },
+  { watchers: 1, changes: 300 },
+  { watchers: 100, changes: 300 },
+  { watchers: 5_000, changes: 20 },
+  { watchers: 100, changes: 300, client: "kvorum" },
+  { watchers: 5_000, changes: 20, client: "kvorum" },
 ];
 const quickDivisor = 10;
 /** Puts that warm up the servers before the first run, as in etcd-api.ts. */

@@ -6,7 +6,7 @@ import type { Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { chartsOf, figuresOf, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
 
-const cuts = 20;
+const cuts = 10;
 const quickCuts = 3;
 /**
  * The other members have usually elected a leader by then. The measurement still waits for clients that take

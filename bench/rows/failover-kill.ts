@@ -4,7 +4,7 @@ import type { Bench, Row } from "../row.ts";
 import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
 import { chartsOf, type Fault, figuresOf, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
 
-const kills = { ours: 50, peer: 10 } as const;
+const kills = { ours: 30, peer: 5 } as const;
 const quickKills = { ours: 3, peer: 2 } as const;
 /**
  * Both systems have usually elected a leader by then. The measurement still waits for clients that take

@@ -10,8 +10,10 @@ import type { Bench, Row } from "../row.ts";
 import { type Case, findingsOf } from "./measured.ts";
 
 const keys = 100_000;
-const requests = 1_000_000;
+const requests = 800_000;
 const quickDivisor = 4;
+/** The number of runs that fill the history to `history-size`, so that the measured runs include its compaction. */
+const fillRuns = 3;
 
 /** Measures the overhead of key history, key ordering and leases for a client that writes to database 0. */
 export const history: Row = {
@@ -38,7 +40,7 @@ async function measure(bench: Bench): Promise<Findings> {
     const label = db === 0 ? "same database" : "another database";
     const bytes = { ours: [await bytesPerKey(server)], peer: [plainBytes] };
     memory.push({ name: `${label} memory`, unit: "B/key", better: "lower", ...bytes });
-    await redisBenchmark(server, load);
+    await redisBenchmark(server, db === 0 ? { ...load, requests: load.requests * fillRuns } : load);
     const runs = await bench.inPairs(
       label,
       () => redisBenchmark(server, load),

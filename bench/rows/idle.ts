@@ -10,7 +10,7 @@ import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
 /** The time in which Node.js compiles the periodic tasks, and releases the memory that it needed to start. */
 const settleMs = 30_000;
 /** Long enough to resolve 0.1 %, since /proc counts CPU time in units of 10 ms. */
-const sampleMs = 10_000;
+const sampleMs = 5_000;
 const samplesMax = 3;
 const quickDivisor = 4;
 
@@ -26,6 +26,7 @@ export const idle: Row = {
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,
+  supportsBare: true,
   run: measure,
 };
 

@@ -12,7 +12,6 @@ import { etcdApi } from "./etcd-api.ts";
 import { etcdWatch } from "./etcd-watch.ts";
 import { failoverCut } from "./failover-cut.ts";
 import { failoverKill } from "./failover-kill.ts";
-import { floor } from "./floor.ts";
 import { history } from "./history.ts";
 import { idle } from "./idle.ts";
 import { jobs } from "./jobs.ts";
@@ -71,7 +70,6 @@ export const rows: readonly Row[] = [
   etcdApi,
   etcdWatch,
   kubernetes,
-  floor,
   failoverKill,
   failoverCut,
   transfer,

@@ -40,7 +40,7 @@ export const memoryPerElement: Row = {
 };
 
 async function measure(bench: Bench): Promise<Findings> {
-  const [elements, largest] = bench.isQuick ? [200_000, 200_000] : [1_000_000, 10_000_000];
+  const [elements, largest] = bench.isQuick ? [200_000, 200_000] : [1_000_000, 2_000_000];
   const cases = kinds.flatMap((kind): Case[] => {
     const size = kind === sortedSet ? largest : elements;
     return [

@@ -20,24 +20,21 @@ interface Growth {
 interface Kind {
   readonly label: string;
   readonly withDeadlines: boolean;
+  /** The numbers of keys at which memory is measured. A quick run stops at the first. */
+  readonly sizes: readonly number[];
 }
 
 const goal: Goal = { on: "value", limit: 120 };
-const smallKeys = 1_000_000;
 const overwrittenKeys = 2_000_000;
-const largeKeys = 20_000_000;
-/**
- * Memory usage hardly depends on other load on the machine, so a few fills are enough, and only the first
- * reaches the full size.
- */
-const fillsMax = 3;
+/** One pair is enough, since memory usage hardly depends on other load on the machine. */
+const pairs = 1;
 const samplesPerSize = 100;
 /** The curve starts at this many keys. Below it, the process's own memory dominates. */
 const sampledFromKeys = 200_000;
 
 const kinds: readonly Kind[] = [
-  { label: "", withDeadlines: false },
-  { label: ", half with TTL", withDeadlines: true },
+  { label: "", withDeadlines: false, sizes: [1_000_000, 10_000_000] },
+  { label: ", half with TTL", withDeadlines: true, sizes: [1_000_000] },
 ];
 
 export const memoryPerKey: Row = {
@@ -54,7 +51,8 @@ async function measure(bench: Bench): Promise<Findings> {
   const lines: Line[] = [];
   for (const kind of kinds) {
     const grown = await growBoth(bench, kind);
-    for (const [size, values] of bySize(grown)) {
+    for (const size of grown.ours[0]!.bytesPerKey.keys()) {
+      const values = pick(grown, (growth) => growth.bytesPerKey.get(size)!);
       const label = `${format.count(size)} keys${kind.label}`;
       figures.push({ name: label, unit: "B/key", better: "lower", ...values, goal });
       groups.push({ label, ...values });
@@ -65,7 +63,7 @@ async function measure(bench: Bench): Promise<Findings> {
     "overwriting",
     () => overwrite(bench.startKvorum),
     () => overwrite(bench.startPeer),
-    Math.min(bench.pairs, fillsMax),
+    pairs,
   );
   for (const [i, how] of ["in turn", "and at random"].entries()) {
     const label = `${format.count(overwrittenKeys)} keys, overwritten ${how}`;
@@ -91,18 +89,15 @@ async function measure(bench: Bench): Promise<Findings> {
   };
 }
 
-/** The first pair grows to the full size, the others repeat the small one. */
 async function growBoth(bench: Bench, kind: Kind): Promise<Pairs<Growth>> {
-  const count = Math.min(bench.pairs, fillsMax);
-  const sizesOf = (pair: number): number[] =>
-    bench.isQuick || pair > 0 ? [smallKeys] : [smallKeys, largeKeys];
-  const options = { from: 0, to: Math.max(...sizesOf(0)), withDeadlines: kind.withDeadlines };
+  const sizes = bench.isQuick ? kind.sizes.slice(0, 1) : kind.sizes;
+  const options = { from: 0, to: Math.max(...sizes), withDeadlines: kind.withDeadlines };
   bench.started(shown(pinned(loadCore, fillCommand("PORT", options))));
   return bench.inPairs(
     `filling${kind.label}`,
-    (pair) => grow(bench.startKvorum, sizesOf(pair), kind),
-    (pair) => grow(bench.startPeer, sizesOf(pair), kind),
-    count,
+    () => grow(bench.startKvorum, sizes, kind),
+    () => grow(bench.startPeer, sizes, kind),
+    pairs,
   );
 }
 
@@ -167,19 +162,6 @@ async function restingBytes(pid: number): Promise<number> {
     before = now;
   }
   return before;
-}
-
-/** For each size, the values of the pairs that reached it. */
-function bySize({ ours, peer }: Pairs<Growth>): Map<number, Pairs<number>> {
-  const sizes = [...ours[0]!.bytesPerKey.keys()];
-  return new Map(
-    sizes.map((size) => {
-      const reached = (side: readonly Growth[]): Growth[] =>
-        side.filter((each) => each.bytesPerKey.has(size));
-      const both = { ours: reached(ours), peer: reached(peer) };
-      return [size, pick(both, (growth) => growth.bytesPerKey.get(size)!)];
-    }),
-  );
 }
 
 function linesOf({ ours, peer }: Pairs<Growth>, { label, withDeadlines }: Kind, peerName: string): Line[] {

@@ -9,7 +9,7 @@ import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 
 const keys = 10_000;
-const load = { requestsPerSecond: 2_000, connections: 20, keys, seconds: 4 };
+const load = { requestsPerSecond: 2_000, connections: 20, keys, seconds: 1.5 };
 const quickSeconds = 1;
 /** The retry interval of a client with a buggy script. */
 const againMs = 500;

@@ -8,7 +8,7 @@ import type { BarGroup, Chart, Figure, Line } from "../results.ts";
 /** A moderate rate, which uses a tenth to a third of a server's core. */
 export const requestsPerSecond = 10_000;
 export const connections = 50;
-const pauseMsMax = 20;
+const pauseMsMax = 10;
 
 /**
  * The same open-loop load in several phases. The first is the baseline, and the last runs during the activity

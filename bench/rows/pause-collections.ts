@@ -19,7 +19,9 @@ type Phase = (typeof phases)[number];
 type Runs = Readonly<Record<Phase, OpenRun<"load">>>;
 
 const pauseMsMax = 10;
-const full = { elements: 1_000_000, seconds: 8 };
+/** A pair takes almost two minutes. */
+const pairs = 1;
+const full = { elements: 1_000_000, seconds: 3 };
 const quick = { elements: 100_000, seconds: 2 };
 
 /**
@@ -49,6 +51,7 @@ async function measure(bench: Bench): Promise<Findings> {
     "collections",
     () => runPhases(ours, load, elements),
     () => runPhases(peer, load, elements),
+    pairs,
   );
   const figures = phases.flatMap((phase): Figure[] => [
     {

@@ -27,9 +27,11 @@ interface Sizes {
   readonly quietSeconds: number;
 }
 
-const full: Sizes = { keysFrom: 1_000_000, keysTo: 8_000_000, quietSeconds: 10 };
+const full: Sizes = { keysFrom: 1_000_000, keysTo: 4_500_000, quietSeconds: 3 };
 const quick: Sizes = { keysFrom: 1_000_000, keysTo: 3_000_000, quietSeconds: 3 };
 const warmUpSeconds = 2;
+/** A pair takes almost a minute. */
+const pairsMax = 2;
 /** A moderate rate, like that of the measured load. */
 const fillKeysPerSecond = 250_000;
 
@@ -41,6 +43,7 @@ export async function pauseGrowing(bench: Bench): Promise<Required<Findings>> {
     "growing",
     () => runPhases(bench.startKvorum, sizes),
     () => runPhases(bench.startPeer, sizes),
+    Math.min(bench.pairs, pairsMax),
   );
   const loads: OpenLoads<Phase> = {
     phases: ["quiet", "overwriting", "growing"],

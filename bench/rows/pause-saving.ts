@@ -25,7 +25,7 @@ interface Sizes {
   readonly quietSeconds: number;
 }
 
-const full: Sizes = { keys: 5_000_000, quietSeconds: 10 };
+const full: Sizes = { keys: 2_000_000, quietSeconds: 3 };
 const quick: Sizes = { keys: 500_000, quietSeconds: 3 };
 const warmUpSeconds = 2;
 

@@ -4,11 +4,11 @@ import type { Findings, Goal } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
-/** The number of subscribers and of batches per run. A run takes about three seconds. */
+/** The number of subscribers and of batches per run. A run takes about a second. */
 const levels: readonly PublishLoad[] = [
-  { subscribers: 1, batches: 20_000 },
-  { subscribers: 100, batches: 2_000 },
-  { subscribers: 1_000, batches: 200 },
+  { subscribers: 1, batches: 8_000 },
+  { subscribers: 100, batches: 800 },
+  { subscribers: 1_000, batches: 80 },
 ];
 const quickDivisor = 10;
 const throughput: Goal = { on: "ratio", limit: 1 };

@@ -6,8 +6,8 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 
 /** The number of blocked clients. Each consumes one element per batch. */
 const workers = 50;
-/** Batches per run. A run takes a few seconds. */
-const batches = 1_000;
+/** Batches per run. A run takes about a second. */
+const batches = 400;
 const quickDivisor = 10;
 const goal: Goal = { on: "ratio", limit: 0.8, moonshot: 1 };
 
@@ -16,6 +16,7 @@ export const queues: Row = {
   name: "queues",
   work: `elements of 64 B to ${workers} blocked clients, one each per batch: LPUSH with BRPOP, XADD with XREADGROUP and XACK; one node in memory on one core`,
   peer: "Redis without persistence",
+  includesValkey: true,
   run: measure,
 };
 

@@ -7,7 +7,7 @@ import { leaderOf, startVoters } from "./cluster-peers.ts";
 import { measureSets } from "./cluster-sets.ts";
 
 const loads: readonly Load[] = [50, 200].map((connections) => {
-  return { command: "set", keys: 100_000, valueBytes, connections, pipeline: 16, requests: 1_200_000 };
+  return { command: "set", keys: 100_000, valueBytes, connections, pipeline: 16, requests: 400_000 };
 });
 
 export const quorumP16: Row = {
@@ -16,6 +16,7 @@ export const quorumP16: Row = {
   peer: "Redis with appendfsync always, one node",
   writesData: true,
   isCluster: true,
+  supportsBare: true,
   run: async (bench) => {
     await using ours = await startVoters(bench);
     await using peer = await Cluster.start(durableRedis, 1, bench.dataFolder);

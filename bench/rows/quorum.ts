@@ -19,9 +19,9 @@ interface Level {
 }
 
 const levels: readonly Level[] = [
-  { connections: 50, requests: { ours: 80_000, peer: 15_000 }, goal: 10 },
-  { connections: 200, requests: { ours: 120_000, peer: 15_000 }, goal: 10 },
-  { connections: 1_000, requests: { ours: 120_000, peer: 20_000 }, goal: 10 },
+  { connections: 50, requests: { ours: 50_000, peer: 10_000 }, goal: 10 },
+  { connections: 200, requests: { ours: 70_000, peer: 10_000 }, goal: 10 },
+  { connections: 1_000, requests: { ours: 70_000, peer: 15_000 }, goal: 10 },
 ];
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
@@ -32,6 +32,7 @@ export const quorum: Row = {
   peer: "etcd, three nodes",
   writesData: true,
   isCluster: true,
+  supportsBare: true,
   run: measure,
 };
 

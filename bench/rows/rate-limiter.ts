@@ -19,7 +19,7 @@ const loads: readonly Load[] = [1, 16].map((pipeline) => ({
   pipeline,
   keys: 10_000,
   valueBytes: 3,
-  requests: pipeline === 1 ? 60_000 : 400_000,
+  requests: pipeline === 1 ? 40_000 : 160_000,
 }));
 const quickDivisor = 10;
 const cpu: Goal = { on: "ratio", limit: 1 };

@@ -11,8 +11,8 @@ import { type Case, findingsOf, sharedCoresRemark } from "./measured.ts";
 
 const keys = 10_000;
 const levels = [51, 201] as const;
-/** Requests per run, chosen so that each side takes a few seconds. */
-const requests = { ours: 150_000, peer: 24_000 } as const;
+/** Requests per run, chosen so that each side takes a second or two. */
+const requests = { ours: 60_000, peer: 12_000 } as const;
 /** A quick run divides the number of requests by this factor. */
 const quickDivisor = 4;
 

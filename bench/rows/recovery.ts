@@ -23,7 +23,7 @@ interface Restart {
   readonly peakBytesPerKey: number;
 }
 
-const full: Sizes = { snapshotKeys: 5_000_000, logEntries: 1_000_000 };
+const full: Sizes = { snapshotKeys: 5_000_000, logEntries: 200_000 };
 const quick: Sizes = { snapshotKeys: 200_000, logEntries: 50_000 };
 /** How long to wait for a server that syncs every second to have all writes on disk. */
 const syncedMs = 2_000;

@@ -16,11 +16,11 @@ interface Level extends Pick<Case, "throughput" | "p50" | "p99"> {
 const levels: readonly Level[] = [
   {
     connections: 50,
-    requests: 30_000,
+    requests: 16_000,
     throughput: { on: "ratio", limit: 2 },
     p99: { on: "ratio", limit: 1 },
   },
-  { connections: 1, requests: 3_000, p50: { on: "ratio", limit: 1 } },
+  { connections: 1, requests: 800, p50: { on: "ratio", limit: 1 } },
 ];
 const keys = 100_000;
 const quickDivisor = 4;
@@ -31,6 +31,7 @@ export const sameGuarantee: Row = {
   peer: "Redis with two replicas and appendfsync always; WAITAOF 1 1 follows each write",
   writesData: true,
   isCluster: true,
+  supportsBare: true,
   run: measure,
 };
 

@@ -9,8 +9,8 @@ import type { Figure, Findings } from "../results.ts";
 import type { Bench, Row } from "../row.ts";
 import { missingRemarks, startEtcd, startVoters } from "./cluster-peers.ts";
 
-const durationMs = 60_000;
-const quickDurationMs = 10_000;
+const durationMs = 15_000;
+const quickDurationMs = 5_000;
 const busyProcesses = 64;
 /** The longest time for which an emulated CPU quota stops a process, and the time that it then runs. */
 const stoppedMsMax = 900;

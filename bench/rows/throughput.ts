@@ -10,7 +10,7 @@ import { busyRemark, type Case, findingsOf } from "./measured.ts";
 export interface ThroughputRow {
   readonly name: string;
   readonly pipeline: number;
-  /** Requests per run. A run takes about three seconds. */
+  /** Requests per run. A run takes about a second. */
   readonly requests: number;
   readonly throughput: Goal;
   readonly cpu: Goal;
@@ -31,6 +31,7 @@ export function throughputRow(row: ThroughputRow): Row {
     work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, ${batches}; one node in memory on one core`,
     peer: "Redis without persistence",
     includesValkey: true,
+    supportsBare: true,
     run: (bench) => measure(bench, row),
   };
 }

@@ -5,7 +5,7 @@ import type { Bench, Row } from "../row.ts";
 import { startVoters } from "./cluster-peers.ts";
 import { chartsOf, figuresOf, seenRemark, writesInWords, writesUnder } from "./writes-under.ts";
 
-const transfers = 50;
+const transfers = 30;
 const quickTransfers = 5;
 /** Requests that a transfer delays have completed by then. */
 const settledMs = 300;
