@@ -188,6 +188,7 @@ export class Supervisor implements SnapshotInstaller {
     await this.snapshotter.abort();
     const state = await this.#parts.loader.loadReceived(index);
     if (this.isCorrupt) await this.guard.repair.finish(index);
+    this.#parts.logger.info(`loaded the leader's snapshot up to entry ${index}`);
     this.member.installed(state);
   }
 

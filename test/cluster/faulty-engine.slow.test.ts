@@ -61,9 +61,11 @@ test("a cluster that a command has crashed loses only that command after kvorum 
 
   for (const id of ids) cluster.start(id);
   assert.match(String(await cluster.call(follower, ...poison.split(" "))), /^-ERR an operator skipped/);
+  // The late member either replays the entry and takes a snapshot, or receives the leader's.
   for (const id of ids) await cluster.logs(id, /snapshot up to entry/);
   // This member has no skipped.json, and the leader's log still begins with entry 1.
   cluster.start("n4", "--join", cluster.clientsOf(leader));
+  await cluster.logs("n4", /loaded the leader's snapshot up to entry/);
   for (const id of [...ids, "n4"]) {
     const values = (await cluster.call(id, "MGET", "early", "before", "poison", "after")) as unknown[];
     assert.deepEqual(values.map(String), ["1", "1", "null", "1"], id);
