@@ -5,6 +5,7 @@ import { missingPrivilegePrefix } from "../../scripts/test-report.ts";
 
 /** The external programs that tests use, each with the Debian package that provides it. */
 const debianPackages = {
+  taskset: "util-linux",
   "redis-server": "redis-server",
   "redis-cli": "redis-tools",
   "redis-benchmark": "redis-tools",

@@ -63,7 +63,9 @@ async function start(command: Command): Promise<void> {
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
   const { startNode } = await import("../../node/node.ts");
+  const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
   ignoreOutputErrors();
+  tuneGarbageCollector();
   const logger = createLogger(config.loglevel, config.id);
   // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);

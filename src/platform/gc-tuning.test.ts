@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { collectorFlags } from "./gc-tuning.ts";
+
+test("helper threads are turned off only on a single core", () => {
+  assert.ok(collectorFlags(20, 1, []).includes("--no-concurrent-marking"));
+  assert.deepEqual(collectorFlags(20, 2, []), ["--heap-growing-percent=300"]);
+});
+
+test("an operator's flag for the collector turns the tuning off, in any spelling", () => {
+  for (const flag of ["--heap_growing_percent=50", "--no-parallel-marking", "--single-threaded-gc"])
+    assert.deepEqual(collectorFlags(22, 1, ["--enable-source-maps", flag]), [], flag);
+  assert.notDeepEqual(collectorFlags(22, 1, ["--max-old-space-size=1536", "--trace-gc"]), []);
+});
+
+test("an untested release of Node.js keeps its defaults", () => {
+  assert.deepEqual(collectorFlags(25, 1, []), []);
+});

@@ -1,0 +1,39 @@
+import { availableParallelism } from "node:os";
+import { setFlagsFromString } from "node:v8";
+import { systemProcess } from "./process.ts";
+
+/**
+ * V8 starts a full collection when objects and buffers have grown by a share of the heap. A node's heap is small,
+ * because its data is in buffers, so that would happen after every 10 MiB of writes. This is the share that V8
+ * itself chooses for programs that allocate objects quickly.
+ */
+const rareCollections = "--heap-growing-percent=300";
+
+/**
+ * On a single core, the collector's four helper threads preempt the main thread for tens of milliseconds.
+ * Without them, the main thread does the same work in steps of less than a millisecond. Parallel marking
+ * must stay on: V8 aborts if both kinds of marking are turned off after it has started.
+ */
+const noHelperThreads: readonly string[] = ["--no-concurrent-marking", "--no-parallel-scavenge"];
+
+/** V8's flags are not a stable interface, so later releases of Node.js keep their defaults. */
+const nodeMajorMax = 24;
+
+/** Configures V8's garbage collector for a process that runs nothing but a node. Call it once, at startup. */
+export function tuneGarbageCollector(): void {
+  const flags = collectorFlags(
+    Number.parseInt(process.versions.node, 10),
+    availableParallelism(),
+    process.execArgv,
+  );
+  // A collection that began with helper threads must end before they are turned off.
+  if (flags.some((flag) => noHelperThreads.includes(flag))) systemProcess.heap?.collect();
+  for (const flag of flags) setFlagsFromString(flag);
+}
+
+/** Returns the V8 flags to set. There are none if the operator has configured the collector in `execArgv`. */
+export function collectorFlags(nodeMajor: number, cores: number, execArgv: readonly string[]): string[] {
+  const isConfigured = execArgv.some((flag) => /^--[\w-]*(growing|marking|scavenge|threaded)/.test(flag));
+  if (isConfigured || nodeMajor > nodeMajorMax) return [];
+  return [rareCollections, ...(cores === 1 ? noHelperThreads : [])];
+}
