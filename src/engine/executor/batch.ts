@@ -98,12 +98,11 @@ export class BatchReader {
     return true;
   }
 
-  /** Prefetches the keys of the current command and the next few, unless that is done. Call this after `next`. */
-  prefetch(keyspaces: readonly Keyspace[]): void {
-    const payload = this.#payload;
-    const { from } = this.args;
-    if (from < this.#prefetchedTo || this.#at >= payload.length) return;
-    this.#prefetchedTo = keyspaces[this.db]!.store.finder.prefetch(payload, from, payload.length, 1);
+  /** Prefetches the keys of the command in `args` and of the next few in its payload, unless that is done. */
+  prefetch(keyspace: Keyspace): void {
+    const { bytes: payload, from, to } = this.args;
+    if (from < this.#prefetchedTo || to >= payload.length) return;
+    this.#prefetchedTo = keyspace.store.finder.prefetch(payload, from, payload.length, 1);
   }
 
   #readNumber(): void {

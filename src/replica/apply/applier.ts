@@ -219,6 +219,7 @@ export class Applier {
     const offset = batch.offsetOf(item);
     const { args } = this.#reader;
     readWholeCommand(bytes, offset + 1, args);
+    if (!isRead) this.#reader.prefetch(this.#engine.keyspaces[bytes[offset]!]!);
     const command = isRead ? asRead(commandOf(args), args) : commandOf(args);
     // A read-only command in the log, such as the EVAL_RO that stores its script, must run on every member.
     if (isRead && command.route === "read" && origin.isGone) {
@@ -265,7 +266,7 @@ export class Applier {
   #readNext(): boolean {
     try {
       if (!this.#reader.next()) return false;
-      this.#reader.prefetch(this.#engine.keyspaces);
+      this.#reader.prefetch(this.#engine.keyspaces[this.#reader.db]!);
       return true;
     } catch (error) {
       throw new ApplyError(error);

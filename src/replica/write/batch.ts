@@ -93,7 +93,7 @@ export class Batch {
   /** The payload of the log entry, once the batch is sealed. */
   payload: Buffer = none;
 
-  #offsets = new Int32Array(64);
+  readonly #offsets: number[] = [];
   readonly #slab: Slab;
   #reads: Buffer = none;
   #readBytes = 0;
@@ -213,11 +213,6 @@ export class Batch {
   }
 
   #add(origin: Origin, place: number): void {
-    if (this.count === this.#offsets.length) {
-      const grown = new Int32Array(this.count * 2);
-      grown.set(this.#offsets);
-      this.#offsets = grown;
-    }
     this.#offsets[this.count++] = place;
     this.origins.push(origin);
   }
