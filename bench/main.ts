@@ -17,6 +17,9 @@ import { runRow } from "./run-row.ts";
 /** `npm run bench` measures kvorum side by side with its peers. See bench/README.md. */
 const resultsFolder = join(import.meta.dirname, "../../bench-results");
 
+// No benchmark needs these certificates, which every Node.js process would load at startup and keep in memory.
+delete process.env.NODE_EXTRA_CA_CERTS;
+
 try {
   const options = readOptions(
     process.argv.slice(2),

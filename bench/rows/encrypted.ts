@@ -4,7 +4,9 @@ import { type Load, redisBenchmark, redisBenchmarkCommand } from "../load/redis-
 import { run } from "../load/run.ts";
 import { valueBytes } from "../load/set-batch.ts";
 import { ask } from "../peers/ask.ts";
+import { startBareWithTls } from "../peers/bare-servers.ts";
 import { kvorumProgram } from "../peers/kvorum.ts";
+import { lastingPort } from "../peers/program.ts";
 import { startServer } from "../peers/server.ts";
 import { loadCore, pinned, shown } from "../programs.ts";
 import type { Findings } from "../results.ts";
@@ -31,6 +33,7 @@ export const encrypted: Row = {
   name: "encrypted",
   work: `SET and GET of ${valueBytes} B over 100 k random keys, ${connections} connections, over TLS and as a user with permissions for some keys; one node in memory on one core`,
   peer: "the same node, without TLS or authentication",
+  supportsBare: true,
   run: measure,
 };
 
@@ -39,7 +42,11 @@ async function measure(bench: Bench): Promise<Findings> {
   await run([process.execPath, kvorumProgram, "cert", folder]);
   const files = ["--tls-cert-file", join(folder, "node.crt"), "--tls-key-file", join(folder, "node.key")];
   const command = [process.execPath, kvorumProgram, "start", "--memory", "--loglevel", "error", ...files];
-  await using server = await startServer("kvorum", [...command, "--listen", "127.0.0.1:PORT"], undefined);
+  const bareTlsPort = await lastingPort();
+  await using server = await (bench.bare === undefined
+    ? startServer("kvorum", [...command, "--listen", "127.0.0.1:PORT"], undefined)
+    : startBareWithTls(bench.bare, bareTlsPort, folder));
+  const withTls = bench.bare === undefined ? server : { pids: server.pids, port: bareTlsPort };
   await ask(server.port, "ACL", "SETUSER", user, "on", `>${password}`, "~key:*", "~memtier*", "+@all");
   await fill(server, { from: 0, to: keys });
   const cases: Case[] = [];
@@ -54,7 +61,7 @@ async function measure(bench: Bench): Promise<Findings> {
       bench.started(shown(pinned(loadCore, redisBenchmarkCommand("PORT", secured))));
       const runs = await bench.inPairs(
         label,
-        () => redisBenchmark(server, secured),
+        () => redisBenchmark(withTls, secured),
         () => redisBenchmark(server, plain),
       );
       cases.push({ label, runs, throughput: { on: "ratio", limit: ratio } });
