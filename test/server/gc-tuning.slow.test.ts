@@ -10,8 +10,6 @@ const { skip } = requireProgram("taskset");
 const mebibytes = 512;
 
 test("a node on one core stores data with few full garbage collections", { skip }, async (t) => {
-  if (collectorFlags(Number.parseInt(process.versions.node, 10), 1, []).length === 0)
-    return t.skip("the collector is not tuned for this release of Node.js");
   const core = /^Cpus_allowed_list:\s+(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))![1]!;
   const start = [program, "start", "--memory", "--listen", "127.0.0.1:0"];
   const node = new Running("taskset", ["-c", core, process.execPath, "--trace-gc", ...start], {});
@@ -29,6 +27,7 @@ test("a node on one core stores data with few full garbage collections", { skip 
 
   assert.equal(code, 0, stderr);
   assert.doesNotMatch(stderr, /unrecognized flag/);
+  const isTuned = collectorFlags(Number.parseInt(process.versions.node, 10), 1, []).length > 0;
   const collections = stdout.match(/Mark-Compact/g)!.length;
-  assert.ok(collections < mebibytes / 24, `${collections} collections for ${mebibytes} MiB`);
+  assert.ok(collections < mebibytes / (isTuned ? 24 : 8), `${collections} collections for ${mebibytes} MiB`);
 });
