@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { KvClient, type KvClientError } from "../../src/client/index.ts";
 import { commandNamed } from "../../src/protocol/commands/table.ts";
 import { LiveServer } from "../support/server/live-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
 import { until } from "../support/until.ts";
 
 test("a subscription to channels or patterns yields text or bytes until the loop exits", async () => {
@@ -67,10 +68,14 @@ test("a subscription retries while the server has reached maxclients, but not a 
   await assert.rejects(other.subscribe("news").ready, { code: "WRONGPASS" });
 
   await using client = new KvClient({ addresses, password: "secret" });
-  await client.call("CONFIG", "SET", "maxclients", 1);
+  await client.ping();
+  // A pooled client may need a new connection to raise the limit again, which the server would reject.
+  using admin = await RawClient.connect(node.port);
+  await admin.call("AUTH", "secret");
+  await admin.call("CONFIG", "SET", "maxclients", "1");
   await using news = client.subscribe("news");
   await Promise.race([news.ready, until(() => node.server.stats.rejectedClients >= 3)]);
-  await client.call("CONFIG", "SET", "maxclients", 100);
+  await admin.call("CONFIG", "SET", "maxclients", "100");
   await news.ready;
   assert.equal(await client.publish("news", "hello"), 1);
   assert.deepEqual((await news.next()).value, { channel: "news", message: "hello" });
