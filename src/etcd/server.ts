@@ -47,6 +47,11 @@ const standaloneCluster: EtcdClusterOptions = { secret: "", changes: () => undef
 
 /** The interval for refreshing the IDs and term in response headers, and for enforcing login timeouts. */
 const pollIntervalMs = 100;
+/**
+ * How long after losing the leader a node still accepts calls that require one. etcd needs its election timeout to
+ * notice the loss, so the watches of a dead leader's clients can reconnect. Rejecting a watch ends it permanently.
+ */
+const failoverGraceMs = 1_000;
 
 /**
  * Matches the methods that change keys. They need the key history (past revisions of keys, recorded only on
@@ -85,6 +90,8 @@ export class EtcdServer implements CallHost {
   readonly #pollTimer: Timer;
   #listener: Listener | undefined;
   #isClosing = false;
+  /** When a leader was last known, in monotonic ms. */
+  #sawLeaderMs = Number.NEGATIVE_INFINITY;
   #isStartingHistory = false;
   /** The ACL change counter (`users.changes`) at the last permission recheck of all long-running calls. */
   #reviewedAt = -1;
@@ -175,7 +182,7 @@ export class EtcdServer implements CallHost {
     pass.checkedAt = this.#server.replica.store.users.changes;
     const method = permissions === undefined ? found : withPermissionCheck(found, permissions);
     if (!this.#hasHistory() && writesKeys.test(path) && !client.isUnauthenticated) this.#startHistory();
-    if (needsLeader && topologyOf(this.#server)?.leader === undefined) throw noLeader;
+    if (needsLeader && this.#isLeaderless()) throw noLeader;
     return path === "/etcdserverpb.KV/Range" ? this.#firstRanges.afterHistoryStarts(method) : method;
   }
 
@@ -201,6 +208,12 @@ export class EtcdServer implements CallHost {
       if (!(error instanceof EtcdError)) throw error;
     }
     call.refused(permissionsChanged);
+  }
+
+  /** Whether this node has been without a leader for longer than a failover takes. */
+  #isLeaderless(): boolean {
+    const isOverdue = this.clock.monotonicMs() - this.#sawLeaderMs > failoverGraceMs;
+    return isOverdue && topologyOf(this.#server)?.leader === undefined;
   }
 
   /** Whether key history is recorded for the etcd database, or this node has already requested that. */
@@ -290,7 +303,10 @@ export class EtcdServer implements CallHost {
   #poll(): void {
     const topology = topologyOf(this.#server);
     this.answers.identify(identityOf(this.#server, topology));
-    if (topology?.leader !== undefined) this.stats.sawLeader(topology.term);
+    if (topology?.leader !== undefined) {
+      this.stats.sawLeader(topology.term);
+      this.#sawLeaderMs = this.clock.monotonicMs();
+    }
     this.#gate.poll();
     this.#services.health.poll();
     this.#guard.enforce();
