@@ -6,6 +6,7 @@ import { lockLimits } from "./limits/locks.ts";
 import { memberLimits } from "./limits/members.ts";
 import { programLimits } from "./limits/programs.ts";
 import { scriptLimits } from "./limits/scripts.ts";
+import { shardLimits } from "./limits/shards.ts";
 import { storageLimits } from "./limits/storage.ts";
 import { writeLimits } from "./limits/writes.ts";
 
@@ -18,6 +19,7 @@ export const limits: typeof commandLimits &
   typeof lockLimits &
   typeof memberLimits &
   typeof scriptLimits &
+  typeof shardLimits &
   typeof programLimits = {
   ...commandLimits,
   ...dataLimits,
@@ -27,6 +29,7 @@ export const limits: typeof commandLimits &
   ...lockLimits,
   ...memberLimits,
   ...scriptLimits,
+  ...shardLimits,
   ...programLimits,
 };
 

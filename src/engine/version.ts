@@ -50,6 +50,8 @@ export const introducedIn = {
   historyJournal: 8,
   /** A member needs no reply to a forwarded batch that it receives back in an append. Release 0.2.0. */
   implicitForwardReplies: 8,
+  /** Database 0 can be split into shards. Release 0.2.0. */
+  shards: 8,
 } as const;
 
 /** The highest engine version that this release supports. */

@@ -41,8 +41,8 @@ export function call(
  * linearizable read. Resolves with "" on success, or with that read's error message.
  */
 export async function catchUp(target: CallTarget): Promise<string> {
-  // DBSIZE is never time-sliced, and it has no key, so it causes no keymiss event.
-  const reply = await call(target, ["DBSIZE"]);
+  // DBSIZE has no key, so it causes no keymiss event. Outside database 0, it is never time-sliced.
+  const reply = await call(target, ["DBSIZE"], { db: 1 });
   return reply instanceof ReplyError ? reply.message : "";
 }
 

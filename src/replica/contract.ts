@@ -2,6 +2,7 @@ import type { Histogram } from "../base/histogram.ts";
 import type { Changes } from "../engine/state/changes.ts";
 import type { Eviction } from "../engine/state/eviction/eviction.ts";
 import type { ChangeReader } from "../engine/state/history/change-reader.ts";
+import type { ShardView } from "../engine/state/shard/shard-state.ts";
 import type { StoredSettings } from "../engine/state/stored-settings.ts";
 import type { Users } from "../engine/state/users/users.ts";
 import type { FormLimits } from "../engine/structures/collections/encodings.ts";
@@ -320,6 +321,8 @@ export interface Store {
   readonly version: number;
   /** The ACL users of the cluster. */
   readonly users: Users;
+  /** The slots of this shard, and the last known addresses of the others. */
+  readonly shard: ShardView;
   /** Whether memory is exhausted. Commands that may need more are then rejected with OOM. */
   readonly isFull: boolean;
   /** Maximum size of an element or Pub/Sub message that all members accept, given the engine version. */
@@ -345,6 +348,8 @@ export interface Store {
   readonly evictedKeys: number;
   /** Whether the client session with this id is open. */
   hasSession(id: number): boolean;
+  /** Returns the idle timeout of an open session in ms; undefined if it is not open. */
+  sessionTtlMs(id: number): number | undefined;
   /**
    * The numbers of stored scripts, functions and libraries. `limitMs` is the `busy-reply-threshold` setting.
    */

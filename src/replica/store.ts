@@ -22,6 +22,7 @@ export class EngineStore implements Store {
   readonly events: Changes;
   readonly history: ChangeReader;
   readonly users: Users;
+  readonly shard: Store["shard"];
   readonly settings: Store["settings"];
   isFull = false;
   readonly #engine: Engine;
@@ -36,6 +37,7 @@ export class EngineStore implements Store {
     this.events = engine.changes;
     this.history = new ChangeReader(engine);
     this.users = engine.users;
+    this.shard = engine.shard;
     this.settings = engine.settings;
     this.#engine = engine;
     this.#removeExpired = removeExpired;
@@ -141,6 +143,10 @@ export class EngineStore implements Store {
 
   hasSession(id: number): boolean {
     return this.#engine.sessions.find(id) !== undefined;
+  }
+
+  sessionTtlMs(id: number): number | undefined {
+    return this.#engine.sessions.find(id)?.ttlMs;
   }
 
   stateHash(): string {

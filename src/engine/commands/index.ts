@@ -50,6 +50,8 @@ import { scriptCommands } from "./scripting/scripts.ts";
 import { setAlgebraCommands } from "./set/algebra.ts";
 import { setDrawCommands } from "./set/random-members.ts";
 import { memberSetCommands } from "./set/sets.ts";
+import { shardCommands } from "./shard/shard.ts";
+import { slotKeyCommands } from "./shard/slot-keys.ts";
 import { sortedSetUnionCommands } from "./sorted-set/algebra.ts";
 import { sortedSetWaitCommands } from "./sorted-set/blocking.ts";
 import { sortedSetListingCommands } from "./sorted-set/listing.ts";
@@ -96,6 +98,8 @@ const engineCommands: EngineCommands = {
   ...longArgumentCommands,
   ...userCommands,
   ...settingCommands,
+  ...shardCommands,
+  ...slotKeyCommands,
   ...etcdDatabaseCommands,
   ...etcdImportCommands,
   ...bitCommands,

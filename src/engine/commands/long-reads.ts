@@ -33,7 +33,7 @@ export function waitsForLongWrite({ partlyWritten }: State, command: Command, db
  */
 export function isLongRead(state: State, command: Command, args: Arguments, db: number): boolean {
   const known = commandsById[command.id];
-  if (known?.isLongRequest !== undefined) return known.isLongRequest(state, args);
+  if (known?.isLongRequest !== undefined) return known.isLongRequest(state, args, db);
   const isLong = known?.isLong;
   if (typeof isLong !== "function") return readsAllKeys(state, command, db);
   const keyspace = state.keyspaces[db]!;

@@ -1,5 +1,6 @@
 import type { Arguments } from "../../protocol/arguments.ts";
 import type { Command } from "../../protocol/commands/definition.ts";
+import { execCommand } from "../../protocol/commands/table.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { legacyTransactionError } from "../state/scripts/transaction-budget.ts";
 import type { State } from "../state/state.ts";
@@ -18,6 +19,7 @@ export function applyTransaction(
   perform: (command: Command, args: Arguments) => void,
 ): boolean {
   const { state } = executor;
+  if (state.shard.isActive && executor.refusesSlots(execCommand, item, 0, out)) return true;
   out.beginsTransaction();
   let isDone = true;
   if (isUnchanged(state, item)) isDone = applyCommands(executor, item, out, perform);

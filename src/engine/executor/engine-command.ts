@@ -48,7 +48,7 @@ interface Registration {
    */
   readonly needsOrder?: true;
   /** Like `isLong`, for a read whose size depends on a request in its arguments. */
-  readonly isLongRequest?: (state: State, args: Arguments) => boolean;
+  readonly isLongRequest?: (state: State, args: Arguments, db: number) => boolean;
 }
 
 /** Additional registration fields that a blocking command requires. */

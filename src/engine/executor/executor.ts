@@ -16,6 +16,7 @@ import { applyTransaction } from "./apply-transaction.ts";
 import { Branch } from "./branch.ts";
 import type { CommandTable, Execution, NestedExecutor, Slice } from "./execution.ts";
 import { serveWaiters } from "./serving.ts";
+import { slotRefusal } from "./slot-check.ts";
 import { forEachWithin } from "./within.ts";
 import { heldWork, requestWork } from "./work.ts";
 
@@ -55,6 +56,7 @@ export class Executor implements NestedExecutor {
   execute(command: Command, args: Arguments, db: number, out: ReplyWriter): Slice | undefined {
     const x = this.#execution;
     const { state } = this;
+    if (state.shard.isActive && this.refusesSlots(command, args, db, out)) return undefined;
     if (this.table.isTransactionById[command.id]) {
       const before = out.length;
       if (!this.transaction(out, (step) => step(command, args, db))) {
@@ -85,6 +87,7 @@ export class Executor implements NestedExecutor {
   read(command: Command, args: Arguments, db: number, out: ReplyWriter, estimate: number): boolean | Slice {
     const x = this.#execution;
     const context = this.#context;
+    if (this.state.shard.isActive && this.refusesSlots(command, args, db, out)) return true;
     if (estimate > context.now) context.estimate = estimate;
     context.metOverdue = false;
     x.maySlice = true;
@@ -95,6 +98,13 @@ export class Executor implements NestedExecutor {
       this.#reportMisses(false);
     context.estimate = context.now;
     return context.metOverdue ? false : (x.slice ?? true);
+  }
+
+  /** Replies with an error, and returns true, if this shard does not serve the keys of a command or transaction. */
+  refusesSlots(command: Command, args: Arguments, db: number, out: ReplyWriter): boolean {
+    const refusal = slotRefusal(this.state, command, args, db);
+    if (refusal !== "") out.error(refusal);
+    return refusal !== "";
   }
 
   /**

@@ -10,6 +10,7 @@ import { ReplyWriter } from "../../protocol/reply-writer.ts";
 import { writeNumber, writeText } from "../../protocol/text-bytes.ts";
 import { stepsPerArgument, stepsPerCommand, stepsSavedByScript } from "../costs.ts";
 import type { Execution, NestedExecutor } from "../executor/execution.ts";
+import { slotRefusal } from "../executor/slot-check.ts";
 import { requestWork } from "../executor/work.ts";
 import type { State } from "../state/state.ts";
 import type { Denial } from "../state/users/permissions.ts";
@@ -213,7 +214,13 @@ export class ScriptClient {
     if ((command.isWrite || command.publishes !== undefined) && !this.mayWrite)
       return "ERR Write commands are not allowed from read-only scripts.";
     if (command.denyOom && this.isMemoryFull) return overMaxmemory;
-    return this.#refusalOfSize(command);
+    return (state.shard.isActive && this.#refusalOfSlots(command)) || this.#refusalOfSize(command);
+  }
+
+  /** Rejects keys of other shards. A client would follow MOVED or TRYAGAIN, and run the whole script again. */
+  #refusalOfSlots(command: Command): string {
+    const refusal = slotRefusal(this.state, command, this.args, this.db);
+    return refusal === "" || refusal.startsWith("ERR ") ? refusal : nonLocalKey;
   }
 
   /**
@@ -278,6 +285,8 @@ const denied: Readonly<Record<Denial["reason"], string>> = {
   key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
   channel: "ERR The user executing the script can't publish to the channel mentioned in the command",
 };
+
+const nonLocalKey = "ERR Script attempted to access a non local key in a cluster node";
 
 export const overMaxmemory = "OOM command not allowed when used memory > 'maxmemory'.";
 

@@ -249,7 +249,7 @@ function forEachIn(
     }
   } else if (chunk[0] === sessionsKind) {
     for (let at = 1; at < chunk.length; ) {
-      const { session, end } = readSession(chunk, at, revision);
+      const { session, end } = readSession(chunk, at);
       onSession(at, session);
       at = end;
     }

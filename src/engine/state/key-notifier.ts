@@ -7,6 +7,7 @@ import { Span } from "../storage/trees/item.ts";
 import type { Changes } from "./changes.ts";
 import type { History } from "./history/history.ts";
 import type { Leases } from "./leases.ts";
+import type { ShardState } from "./shard/shard-state.ts";
 import type { Waiters } from "./waiters/waiters.ts";
 
 /** The parts of the state that depend on changes of keys. */
@@ -15,6 +16,7 @@ export interface KeyDependents {
   readonly history: History;
   readonly leases: Leases;
   readonly waiters: Waiters;
+  readonly shard: ShardState;
 }
 
 /** Forwards the changes of one keyspace to listeners, the history, leases and blocked commands, if in use. */
@@ -24,13 +26,15 @@ export class KeyNotifier implements KeyObserver {
   readonly #history: History;
   readonly #leases: Leases;
   readonly #waiters: Waiters;
+  readonly #shard: ShardState;
 
-  constructor(keyspace: Keyspace, { changes, history, leases, waiters }: KeyDependents) {
+  constructor(keyspace: Keyspace, { changes, history, leases, waiters, shard }: KeyDependents) {
     this.#keyspace = keyspace;
     this.#changes = changes;
     this.#history = history;
     this.#leases = leases;
     this.#waiters = waiters;
+    this.#shard = shard;
   }
 
   get isActive(): boolean {
@@ -46,7 +50,7 @@ export class KeyNotifier implements KeyObserver {
   }
 
   updating(handle: number): void {
-    if (this.#changes.isHeard) this.#changes.set(this.#keyspace, handle, false);
+    if (this.#isReported(handle)) this.#changes.set(this.#keyspace, handle, false);
     this.#keyspace.candidates?.add(this.#keyspace.hashOf(handle));
     if (this.#hasHistory()) this.#history.replaces(this.#keyspace, handle, this.#mayHaveLease(handle));
   }
@@ -61,7 +65,7 @@ export class KeyNotifier implements KeyObserver {
   }
 
   removing(handle: number): void {
-    if (this.#changes.isHeard) this.#changes.removed(this.#keyspace, handle);
+    if (this.#isReported(handle)) this.#changes.removed(this.#keyspace, handle);
     if (this.#hasHistory()) this.#history.removes(this.#keyspace, handle);
     this.#detachFromLease(handle);
     this.droppingCollection(handle);
@@ -71,6 +75,11 @@ export class KeyNotifier implements KeyObserver {
     if (this.#waiters.count === 0) return;
     const { db, arena } = this.#keyspace;
     this.#waiters.changed(db, readKeyOf(arena, handle, key));
+  }
+
+  /** Whether listeners are told of a change. The new owner reports on a key that a split has moved. */
+  #isReported(handle: number): boolean {
+    return this.#changes.isHeard && !this.#shard.isForeign(this.#keyspace, handle);
   }
 
   #detachFromLease(handle: number): void {

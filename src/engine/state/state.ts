@@ -24,6 +24,7 @@ import { ScriptTime } from "./scripts/script-time.ts";
 import { Scripts } from "./scripts/scripts.ts";
 import { TransactionBudget } from "./scripts/transaction-budget.ts";
 import { Sessions } from "./sessions/session.ts";
+import { ShardState } from "./shard/shard-state.ts";
 import { StoredSettings } from "./stored-settings.ts";
 import { Tables } from "./tables/tables.ts";
 import { Users } from "./users/users.ts";
@@ -96,6 +97,8 @@ export class State {
   /** Function libraries, for FCALL. */
   readonly functions: Functions;
   readonly users: Users;
+  /** The slots that this shard owns. */
+  readonly shard: ShardState;
   /** Large command arguments that are split across log entries and have not fully arrived yet. */
   readonly longArguments: LongArguments;
 
@@ -144,7 +147,11 @@ export class State {
     this.settings = new StoredSettings(this.tables, this);
     this.functions = new Functions(this.tables);
     this.users = new Users(this.tables);
-    this.sessions = new Sessions(context, this.users.sessionOwners);
+    this.shard = new ShardState(this.tables);
+    this.sessions = new Sessions(context, (id) => {
+      this.users.sessionOwners.remove(id);
+      this.shard.sessionEnded(id);
+    });
     this.longArguments = new LongArguments(context);
     this.databases = new Databases(this, hashKey);
     this.keyspaces = this.databases.keyspaces;
@@ -379,7 +386,7 @@ export class State {
    */
   openSession(ttlMs: number): number {
     if (this.sessions.openRefusal !== "") return 0;
-    this.revision++;
+    this.revision = this.shard.nextSessionId(this.revision);
     this.sessions.open(this.revision, ttlMs);
     return this.revision;
   }
@@ -436,6 +443,7 @@ export class State {
     this.functions.reload();
     for (const keyspace of this.keyspaces) if (this.history.isKept(keyspace.db)) keyspace.orderKeys();
     this.settings.reload();
+    this.shard.reload();
   }
 
   /** Empties the state, after a snapshot that was being loaded turned out to be damaged. */

@@ -181,9 +181,11 @@ export class Reads {
   }
 }
 
-const barrierRead: Pick<Request, "command" | "args"> = {
+const barrierRead: Pick<Request, "command" | "args" | "db"> = {
   command: commandNamed("dbsize")!,
   args: encodeArguments([Buffer.from("DBSIZE")]),
+  // After a split, DBSIZE may have to count the keys of database 0.
+  db: 1,
 };
 
 /**

@@ -90,7 +90,7 @@ export class SnapshotImageHash {
 
   #addSessions(chunk: Buffer): void {
     for (let at = 1; at < chunk.length; ) {
-      const { session, end } = readSession(chunk, at, Number.POSITIVE_INFINITY);
+      const { session, end } = readSession(chunk, at);
       const seed = crcOfText(`${session.id} ${session.ttlMs} ${session.deadline} ${session.low}`);
       this.#add(seed);
       for (const [sequence, reply] of session.replies) this.#add(crcOfText(`${sequence} ${reply}`, seed));

@@ -39,7 +39,8 @@ function open(x: Execution): void {
     x.out.error(refusal);
     return;
   }
-  const id = state.revision + 1;
+  const id = state.shard.nextSessionId(state.revision);
+  state.revision = id - 1;
   state.sessions.open(id, Number(ttlMs));
   if (x.args.count > 3) state.users.sessionOwners.set(id, x.args.copyOf(3));
   // The session ID is the revision of this write, so the write must advance the revision.

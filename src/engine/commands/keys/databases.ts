@@ -11,6 +11,7 @@ import { Span } from "../../storage/trees/item.ts";
 import { addWork } from "../../structures/added-work.ts";
 import { treeBytesOf } from "../../structures/collections/size.ts";
 import { TreeCopy } from "../../structures/collections/tree-copy.ts";
+import { countOwnKeys } from "../shard/slot-keys.ts";
 import { readArgument, readDatabase, sameArguments } from "../shared/arguments.ts";
 import { databaseOutOfRange, reject, sameObjects, syntaxError } from "../shared/errors.ts";
 import { findKey, readKey } from "../shared/lookup.ts";
@@ -28,7 +29,13 @@ export const databaseCommands: EngineCommands = {
     removalEvent: ["generic", "move_from"],
   },
   swapdb: { run: swapdb, since: 1, allocates: "none", event: ["silent", "swapdb"] },
-  dbsize: { run: dbsize, since: 1, allocates: "none", event: "none" },
+  dbsize: {
+    run: dbsize,
+    since: 1,
+    allocates: "none",
+    event: "none",
+    isLongRequest: ({ shard }, _args, db) => db === 0 && shard.hasForeignKeys,
+  },
   flushall: { run: flushall, since: 1, allocates: "none", event: ["silent", "flushdb"] },
   flushdb: { run: flushdb, since: 1, allocates: "none", event: ["silent", "flushdb"] },
 };
@@ -154,6 +161,10 @@ function readIndex(x: Execution, index: number, which: string): number | undefin
 }
 
 function dbsize(x: Execution): void {
+  if (x.db === 0 && x.state.shard.hasForeignKeys) {
+    countOwnKeys(x);
+    return;
+  }
   const count = x.keyspace.count(x.state.limits.countedExpiredMax);
   addWork(x, (x.keyspace.records - count) * stepsPerElement);
   x.out.integer(count);

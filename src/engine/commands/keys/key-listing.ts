@@ -20,12 +20,13 @@ function keys(x: Execution): void {
   const glob = readPattern(x, 1);
   if (glob === undefined) return;
   if (glob.isPlain) {
-    const found = findKey(x, 1) !== 0;
+    const handle = findKey(x, 1);
+    const found = handle !== 0 && !x.state.shard.isForeign(x.keyspace, handle);
     x.out.array(found ? 1 : 0);
     if (found) x.out.bulk(x.args.bytes, x.args.start[1]!, x.args.end[1]!);
     return;
   }
-  const walk = new KeyWalk(x.keyspace, 0, glob, new ReplyWriter());
+  const walk = new KeyWalk(x, 0, glob, new ReplyWriter());
   runWalk(x, walk, listKeys(walk, glob, x.out));
 }
 
@@ -71,15 +72,16 @@ function randomRecord(x: Execution): number {
   const random = draw(x);
   x.work += stepsPerRandomKey;
   const found: number[] = [];
+  const isOwn = (handle: number): boolean => !x.state.shard.isForeign(keyspace, handle);
   const take = (handle: number): void => {
-    if (!found.includes(handle)) found.push(handle);
+    if (isOwn(handle) && !found.includes(handle)) found.push(handle);
   };
   const next = keyspace.scan(random >>> 1, sampleKeys, take);
   if (next === 0) keyspace.scan(0, sampleKeys, take);
   // All sampled keys may have expired, so scan more.
   if (found.length === 0) {
     x.work += Math.min(keyspace.records, limits.keysPerSlice) * stepsPerWalkedKey;
-    keyspace.scan(0, limits.keysPerSlice, (handle) => found.push(handle));
+    keyspace.scan(0, limits.keysPerSlice, (handle) => isOwn(handle) && found.push(handle));
   }
   return found.length === 0 ? 0 : found[mix(random) % found.length]!;
 }

@@ -6,6 +6,7 @@ import { hasProductionSizes } from "../../executor/command-work.ts";
 import type { Execution } from "../../executor/execution.ts";
 import type { Steps } from "../../executor/long/budget.ts";
 import { runJob } from "../../executor/long/runner.ts";
+import type { ShardState } from "../../state/shard/shard-state.ts";
 import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { bytesOf, keyLength, keyStart, viewOfPage } from "../../storage/memory/record.ts";
 import { kindOf } from "../../storage/trees/head.ts";
@@ -28,6 +29,7 @@ export class KeyWalk {
   kind: number | undefined;
 
   readonly #keyspace: Keyspace;
+  readonly #shard: ShardState;
   readonly #glob: Glob | undefined;
   readonly #writer: ReplyWriter;
   readonly #chunks: Buffer[] = [];
@@ -38,8 +40,9 @@ export class KeyWalk {
    * If `glob` is undefined, every key matches. Keys are buffered in `writer`, which nothing else may use
    * until the iteration ends.
    */
-  constructor(keyspace: Keyspace, cursor: number, glob: Glob | undefined, writer: ReplyWriter) {
+  constructor({ keyspace, state }: Execution, cursor: number, glob: Glob | undefined, writer: ReplyWriter) {
     this.#keyspace = keyspace;
+    this.#shard = state.shard;
     this.cursor = cursor;
     this.#glob = glob;
     this.#writer = writer;
@@ -91,6 +94,7 @@ export class KeyWalk {
 
   #visit(handle: number): void {
     const { arena } = this.#keyspace;
+    if (this.#shard.isForeign(this.#keyspace, handle)) return;
     if (this.kind !== undefined && kindOf(arena, handle) !== this.kind) return;
     const start = keyStart(arena, handle);
     const end = start + keyLength(arena, handle);

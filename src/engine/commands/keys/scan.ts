@@ -18,7 +18,7 @@ function scan(x: Execution): void {
   if (wanted === undefined) return;
   // A scan of several batches needs its own writer, because other commands reuse `x.scratch` in between.
   const isOneBatch = wanted.count <= fewKeys || !hasProductionSizes(x);
-  const walk = new KeyWalk(x.keyspace, cursor, wanted.glob, isOneBatch ? x.scratch : new ReplyWriter());
+  const walk = new KeyWalk(x, cursor, wanted.glob, isOneBatch ? x.scratch : new ReplyWriter());
   walk.kind = wanted.kind;
   if (isOneBatch) {
     walk.advance(wanted.count);

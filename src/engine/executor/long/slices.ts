@@ -7,6 +7,7 @@ import type { Keyspace } from "../../storage/keys/keyspace.ts";
 import { refusesWork } from "../command-work.ts";
 import { setEvent } from "../events.ts";
 import type { Execution, Handler, NestedExecutor, Slice } from "../execution.ts";
+import { slotRefusal } from "../slot-check.ts";
 import { Budget } from "./budget.ts";
 import type { Collection, Job, RetryJob } from "./job.ts";
 
@@ -91,6 +92,9 @@ function sliceRetry<Opened extends Collection | undefined>(x: Execution, job: Re
 function restart(own: SlicedExecution, handler: Handler): boolean {
   const { out } = own;
   const { hits, misses } = out;
+  // The keys may have changed because a split has moved them, and this shard is deleting its copies.
+  const refusal = own.state.shard.isActive ? slotRefusal(own.state, own.command, own.args, own.db) : "";
+  if (refusal !== "") return own.fail(refusal);
   own.elementsPerSlice *= 4;
   own.work = 0;
   own.followDatabase();
@@ -128,6 +132,7 @@ class SlicedExecution implements Execution {
   slice: Slice | undefined;
   elementsPerSlice: number = limits.elementsPerSlice;
   readonly #buffered: BufferedReply | undefined;
+  readonly #client: ReplyWriter;
 
   constructor(x: Execution, job: Job<Collection | undefined>) {
     this.state = x.state;
@@ -137,6 +142,7 @@ class SlicedExecution implements Execution {
     this.scratch = x.scratch;
     this.db = x.db;
     this.keyspace = x.keyspace;
+    this.#client = x.out;
     this.#buffered = job.buffersReply || job.collection ? new BufferedReply(x.out) : undefined;
     this.out = this.#buffered?.out ?? x.out;
   }
@@ -155,6 +161,12 @@ class SlicedExecution implements Execution {
       else this.#buffered?.endSlice();
       return isDone;
     };
+  }
+
+  /** Ends a job that has written nothing yet with an error. Returns true. */
+  fail(error: string): boolean {
+    this.#client.error(error);
+    return true;
   }
 
   /** Switches to the current keyspace of the database, which FLUSHDB and SWAPDB replace. */

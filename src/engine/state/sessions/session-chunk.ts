@@ -35,19 +35,14 @@ export function writeSession(into: Buffer, at: number, session: Session): number
 }
 
 /**
- * Reads a session at offset `at`, and returns it with its end offset. `revision` is the snapshot's revision.
- * Throws KvorumError if the session is corrupt or inconsistent.
+ * Reads a session at offset `at`, and returns it with its end offset. Throws KvorumError if the session is corrupt or inconsistent.
  */
-export function readSession(
-  chunk: Buffer,
-  at: number,
-  revision: number,
-): { readonly session: Session; readonly end: number } {
+export function readSession(chunk: Buffer, at: number): { readonly session: Session; readonly end: number } {
   if (at + headBytes > chunk.length) refuseChunk(at, "the chunk ends within a session");
   const deadline = readU32(chunk, at + 14) * 2 ** 32 + readU32(chunk, at + 10);
   const session = new Session(readU48(chunk, at), readU32(chunk, at + 6), deadline);
   session.low = readU48(chunk, at + 18);
-  checkSession(session, at, revision);
+  checkSession(session, at);
   const count = readU32(chunk, at + 24);
   if (count > limits.sessionRepliesMax) refuseChunk(at, `a session of ${count} replies`);
   let end = at + headBytes;
@@ -55,8 +50,8 @@ export function readSession(
   return { session, end };
 }
 
-function checkSession({ id, ttlMs, deadline, low }: Session, at: number, revision: number): void {
-  if (id < 1 || id > revision) refuseChunk(at, `session ${id} in a state of revision ${revision}`);
+function checkSession({ id, ttlMs, deadline, low }: Session, at: number): void {
+  if (id < 1) refuseChunk(at, `a session with the id ${id}`);
   if (ttlMs < 1 || ttlMs > limits.sessionTtlMsMax) refuseChunk(at, `a session of ${ttlMs} ms`);
   if (deadline > Number.MAX_SAFE_INTEGER) refuseChunk(at, `a deadline at ${deadline}`);
   if (low < 1) refuseChunk(at, `a session whose lowest sequence is ${low}`);

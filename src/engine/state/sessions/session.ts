@@ -2,7 +2,6 @@ import { assert } from "../../../base/assert.ts";
 import { limits } from "../../../base/limits.ts";
 import { reached } from "../../../base/reached.ts";
 import { type ApplyContext, endsAt } from "../../storage/keys/apply-context.ts";
-import type { SessionOwners } from "./owners.ts";
 import { SessionQueue } from "./session-queue.ts";
 
 /**
@@ -16,7 +15,7 @@ import { SessionQueue } from "./session-queue.ts";
 export class Session {
   /**
    * The revision of the write that opened the session. No other session ever gets this ID, even after a
-   * restore.
+   * restore or in another shard.
    */
   readonly id: number;
   readonly ttlMs: number;
@@ -67,14 +66,15 @@ export class Sessions {
   saver: SessionSaver | undefined = undefined;
 
   readonly #context: ApplyContext;
-  readonly #owners: SessionOwners;
+  readonly #onEnded: (id: number) => void;
   readonly #byId = new Map<number, Session>();
   readonly #queue = new SessionQueue();
   #replyBytes = 0;
 
-  constructor(context: ApplyContext, owners: SessionOwners) {
+  /** `onEnded` is called when a session is closed or has expired. */
+  constructor(context: ApplyContext, onEnded: (id: number) => void) {
     this.#context = context;
-    this.#owners = owners;
+    this.#onEnded = onEnded;
   }
 
   get size(): number {
@@ -103,6 +103,11 @@ export class Sessions {
 
   open(id: number, ttlMs: number): void {
     this.#add(new Session(id, ttlMs, this.#context.now + ttlMs));
+  }
+
+  /** Whether a session is open, or has expired and awaits removal. */
+  has(id: number): boolean {
+    return this.#byId.has(id);
   }
 
   /** Finds an open session. Undefined if it was never opened, is closed, or has expired. */
@@ -211,7 +216,7 @@ export class Sessions {
 
   #remove(session: Session): void {
     this.#byId.delete(session.id);
-    this.#owners.remove(session.id);
+    this.#onEnded(session.id);
     this.#queue.remove(session);
     this.#replyBytes -= session.replyBytes;
   }

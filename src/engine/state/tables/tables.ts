@@ -49,6 +49,10 @@ export const tables = {
   etcdMarks: 20,
   /** Cluster-wide settings: ../stored-settings.ts. */
   settings: 21,
+  /** The slots of this shard, and the addresses of all shards: ../shard/shard-state.ts. */
+  shard: 22,
+  /** Values that the members of a sharded cluster store for each other, such as the split in progress. */
+  shardRecords: 23,
 } as const;
 export type Table = (typeof tables)[keyof typeof tables];
 

@@ -3,6 +3,12 @@ import { container, family, help } from "../family.ts";
 
 const query = { flags: ["stale"] } as const;
 const own = { complexity: "O(1)", since: "kvorum", flags: ["stale", "fast"] } as const;
+const slotKeys = {
+  ...query,
+  route: "read",
+  reaches: "nothing",
+  complexity: "O(N) where N is the number of keys in the shard",
+} as const;
 const linearInMembers = "O(N) where N is the number of members";
 
 /**
@@ -17,6 +23,20 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
     summary: "Describes the cluster to clients that route by slots",
     subcommands: [
       help("CLUSTER", { since: "5.0.0" }),
+      {
+        ...slotKeys,
+        name: "countkeysinslot",
+        arity: 3,
+        summary: "Returns the number of this shard's keys in a slot",
+        syntax: "slot",
+      },
+      {
+        ...slotKeys,
+        name: "getkeysinslot",
+        arity: 4,
+        summary: "Returns this shard's keys in a slot",
+        syntax: "slot count",
+      },
       {
         ...query,
         name: "info",

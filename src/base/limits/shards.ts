@@ -1,0 +1,26 @@
+/** Limits for sharded clusters. */
+export const shardLimits = {
+  /**
+   * Maximum number of shards. Each member polls the other shards in turn and relays PUBLISH to all of them.
+   * Session IDs encode their shard modulo this number, so a change needs a new engine version.
+   */
+  shardsMax: 256,
+  /** Maximum number of splits, including canceled ones. Frames between members have 16 bits for it. */
+  splitsMax: 65_535,
+  /**
+   * The number of keys, and of their bytes, that one log entry examines while a shard deletes the keys that a
+   * split has moved. That takes about 1 ms. A change needs a new engine version.
+   */
+  sweptKeysPerEntry: 2_000,
+  sweptBytesPerEntry: 1_048_576,
+  /**
+   * How long the slots of a split may stay frozen before the parent shard cancels it and serves them again. It
+   * allows for one failed election in the new shard, and is below the default write timeout.
+   */
+  splitFrozenMsMax: 3_000,
+  /**
+   * How long a split may stay prepared, during which commands for its slots take a slower path. The last check
+   * of the database reads about 10 million keys per second.
+   */
+  splitPreparedMsMax: 60_000,
+} as const;

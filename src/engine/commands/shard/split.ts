@@ -1,0 +1,135 @@
+import { limits } from "../../../base/limits.ts";
+import { SlotSpan } from "../../../protocol/commands/slot-span.ts";
+import type { Execution } from "../../executor/execution.ts";
+import { slotsMoving } from "../../executor/slot-check.ts";
+import { isFreeze, parseJson, type Split } from "../../state/shard/ownership.ts";
+import type { State } from "../../state/state.ts";
+import type { Waiter } from "../../state/waiters/waiter.ts";
+import { syntaxError } from "../shared/errors.ts";
+
+/**
+ * The steps of a split, each executed as KVORUM SHARD <step> ticket …. The parent alone decides, with RELEASE
+ * or CANCEL. Each step replies 1 if it has taken effect, now or earlier, and 0 if it never will.
+ *
+ *     parent   PREPARE ─► FREEZE ─┬─► RELEASE or CANCEL
+ *     child                       └─► FORK ─► ADOPT, once the parent has released the slots
+ */
+export const splitSteps: Readonly<Record<string, (x: Execution, ticket: number) => boolean | string>> = {
+  prepare,
+  freeze,
+  release,
+  cancel,
+  fork,
+  adopt,
+};
+
+/** Returns why database 0 cannot be split now, or "". */
+export function splitObstacle({ history, leases }: State): string {
+  if (history.isKept(0))
+    return "ERR database 0 has a history for watches or etcd clients, which needs all of its keys in one shard: move those clients to another database, then run ETCD STOPHISTORY";
+  if (leases.hasKeysIn(0))
+    return "ERR database 0 has keys with leases or locks, which cannot span shards: move their clients to another database";
+  return "";
+}
+
+/** PREPARE ticket shard first: announces the split, so that members stop submitting its slots' commands directly. */
+function prepare({ state, args }: Execution, ticket: number): boolean | string {
+  const { ownership } = state.shard;
+  if (args.count !== 6) return syntaxError;
+  const [shard, first] = [Number(args.integer(4)), Number(args.integer(5))];
+  if (ticket > limits.splitsMax) return `ERR a cluster may attempt ${limits.splitsMax} splits`;
+  if (ticket <= ownership.lastTicket) return ticket === ownership.split?.ticket;
+  if ((ownership.split ?? ownership.parent) !== undefined)
+    return "BUSY another split of this shard is in progress";
+  const isNew = shard > 0 && !state.shard.locations.some((known) => known.shard === shard);
+  if (!isNew || shard >= limits.shardsMax) return `ERR ${shard} is not available as the number of a shard`;
+  if (!(first > ownership.first && first <= ownership.last))
+    return `ERR shard ${ownership.shard} has the slots ${ownership.first} to ${ownership.last}: split it at a slot after the first`;
+  const obstacle = splitObstacle(state);
+  if (obstacle !== "") return obstacle;
+  state.shard.update({ lastTicket: ticket, split: { ticket, shard, first } });
+  return true;
+}
+
+/** FREEZE ticket json: stops serving the split's slots. The named learners form the new shard from this entry. */
+function freeze({ state, args }: Execution, ticket: number): boolean | string {
+  const { shard } = state;
+  const { split, sessionFloor = state.revision } = shard.ownership;
+  const plan = args.count === 5 ? parseJson(args.copyOf(4).toString(), isFreeze) : undefined;
+  if (plan === undefined) return syntaxError;
+  if (split?.ticket !== ticket) return false;
+  if (split.founders !== undefined) return true;
+  const frozen: Split = { ...split, founders: plan.founders, location: plan.child };
+  shard.locate(plan.parent);
+  shard.update({ split: frozen, sessionFloor });
+  shard.justFrozen = frozen;
+  for (const waiter of state.waiters.all()) if (waitsForMovedKey(waiter, split)) dismiss(state, waiter);
+  return true;
+}
+
+/** RELEASE ticket: gives up the frozen slots permanently. */
+function release({ state: { shard } }: Execution, ticket: number): boolean | string {
+  const { split } = shard.ownership;
+  if (ticket === shard.ownership.ticket) return "ERR only the parent of a shard can release its slots";
+  if (split?.ticket !== ticket) return shard.locations.some((known) => known.ticket === ticket);
+  if (split.location === undefined) return false;
+  shard.locate(split.location);
+  shard.update({ last: split.first - 1, split: undefined, sweepAt: 0 });
+  return true;
+}
+
+/** CANCEL ticket: serves the split's slots again. A split that has not begun yet never will. */
+function cancel({ state: { shard } }: Execution, ticket: number): boolean {
+  const { split, lastTicket } = shard.ownership;
+  if (shard.locations.some((known) => known.ticket === ticket)) return false;
+  if (ticket > lastTicket) shard.update({ lastTicket: ticket });
+  if (split?.ticket !== ticket) return true;
+  if (!shard.isSharded) shard.setLocations([]);
+  shard.update({ split: undefined, ...(!shard.isSharded && { sessionFloor: undefined }) });
+  return true;
+}
+
+/** FORK ticket: turns a copy of the parent into the new shard, which serves nothing until ADOPT. */
+function fork({ state }: Execution, ticket: number): boolean {
+  const { shard, history, databases, waiters, longArguments } = state;
+  const { split, shard: parent, endedSessions } = shard.ownership;
+  if (split?.ticket !== ticket || split.location === undefined) return false;
+  shard.locate(split.location);
+  shard.update({
+    shard: split.shard,
+    first: split.first,
+    ticket,
+    split: undefined,
+    parent,
+    sweepAt: 0,
+    // A session that has ended in the parent may have written to these slots, so it cannot return as a guest.
+    endedSessions: { ...endedSessions, [parent]: state.revision },
+  });
+  for (const waiter of waiters.all()) dismiss(state, waiter);
+  for (const { id } of longArguments.all()) longArguments.discard(id);
+  for (let db = 1; db < limits.databases; db++) {
+    if (history.isKept(db)) history.stop(db);
+    databases.clear(db, state.version);
+  }
+  return true;
+}
+
+/** ADOPT ticket: starts serving the slots that the parent has released. */
+function adopt({ state: { shard } }: Execution, ticket: number): boolean {
+  if (shard.ownership.ticket !== ticket) return false;
+  shard.update({ parent: undefined });
+  return true;
+}
+
+function waitsForMovedKey({ db, args, firstKey, endKey }: Waiter, { first }: Split): boolean {
+  const span = new SlotSpan();
+  for (let at = firstKey; db === 0 && at < endKey; at++) span.addKey(args, at);
+  return span.max >= first;
+}
+
+/** Ends a blocked command with an error. Its session stores no reply, so that it can be retried with its number. */
+function dismiss({ waiters }: State, waiter: Waiter): void {
+  waiters.remove(waiter);
+  waiters.callers.outOf(waiter).error(slotsMoving);
+  waiters.callers.answered(waiter);
+}

@@ -1,0 +1,138 @@
+import { limits } from "../../../base/limits.ts";
+import { keySlot } from "../../../protocol/key-slot.ts";
+import type { ShardLocation } from "../../../protocol/shard-map.ts";
+import type { Keyspace } from "../../storage/keys/keyspace.ts";
+import { bytesOf, keyLength, keyStart } from "../../storage/memory/record.ts";
+import { type Tables, tables } from "../tables/tables.ts";
+import { TextRows } from "../tables/text-rows.ts";
+import { type Ownership, type Split, unsplit } from "./ownership.ts";
+
+/** What the layers above the engine may read of a shard's state. */
+export type ShardView = Pick<
+  ShardState,
+  "ownership" | "locations" | "isSharded" | "isActive" | "record" | "listen" | "shardOfSession"
+>;
+
+/**
+ * The slots of this shard, and the last known addresses of the others. A cluster that was never split has no
+ * rows here. See docs/internals/sharding.md.
+ */
+export class ShardState {
+  ownership: Ownership = unsplit;
+  /** All shards that this one knows of, including itself, sorted by first slot. Empty until the first split. */
+  locations: readonly ShardLocation[] = [];
+  /** Whether the cluster has several shards. */
+  isSharded = false;
+  /** Whether the cluster has several shards or its first split is in progress, so that slots must be checked. */
+  isActive = false;
+  /** Whether database 0 may still contain keys that a split has moved to another shard. */
+  hasForeignKeys = false;
+  /** Local: the split whose slots a command has just frozen, until `takeFrozen` is called. */
+  justFrozen: Split | undefined;
+  readonly #rows: TextRows;
+  readonly #records: TextRows;
+  readonly #listeners: (() => void)[] = [];
+  /** The texts from which `ownership` and `locations` were parsed. */
+  #loaded: readonly [ownership: string, locations: string] = ["", ""];
+
+  constructor(store: Tables) {
+    this.#rows = new TextRows(store, tables.shard);
+    this.#records = new TextRows(store, tables.shardRecords);
+  }
+
+  /**
+   * Adds a listener for changes of `ownership`, `locations` and records. It is called while an entry is being
+   * applied, so it must not throw or submit commands.
+   */
+  listen(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  update(changes: Partial<Ownership>): void {
+    this.#rows.set("ownership", JSON.stringify({ ...this.ownership, ...changes }));
+    this.reload();
+  }
+
+  setLocations(locations: readonly ShardLocation[]): void {
+    this.#rows.set("locations", JSON.stringify(locations.toSorted((a, b) => a.first - b.first)));
+    this.reload();
+  }
+
+  /** Adds a shard to `locations`, or updates its members. */
+  locate(location: ShardLocation): void {
+    this.setLocations([...this.locations.filter(({ shard }) => shard !== location.shard), location]);
+  }
+
+  /** Returns a value that members have stored with KVORUM SHARD RECORD; "" if there is none. */
+  record(name: string): string {
+    return this.#records.get(name);
+  }
+
+  setRecord(name: string, value: string): void {
+    this.#records.set(name, value);
+    this.#notify();
+  }
+
+  /** Returns the split that was frozen since the last call, unless it has already ended. */
+  takeFrozen(): Split | undefined {
+    const split = this.justFrozen;
+    this.justFrozen = undefined;
+    const { parent, split: current } = this.ownership;
+    return parent === undefined && current?.ticket === split?.ticket ? split : undefined;
+  }
+
+  /** Whether a record is a copy of a key that now belongs to another shard. Readers must ignore it. */
+  isForeign({ db, arena }: Keyspace, handle: number): boolean {
+    if (!this.hasForeignKeys || db !== 0) return false;
+    const start = keyStart(arena, handle);
+    const slot = keySlot(bytesOf(arena, handle), start, start + keyLength(arena, handle));
+    return slot < this.ownership.first || slot > this.ownership.last;
+  }
+
+  /** Returns the ID for a new session: the lowest after `revision` that no other shard can issue. */
+  nextSessionId(revision: number): number {
+    const { shard, sessionFloor } = this.ownership;
+    if (sessionFloor === undefined) return revision + 1;
+    const id = revision - (revision % limits.shardsMax) + shard;
+    return id > revision ? id : id + limits.shardsMax;
+  }
+
+  /** Returns the shard that has issued a session ID; undefined if that was before the cluster's first split. */
+  shardOfSession(id: number): number | undefined {
+    const { sessionFloor } = this.ownership;
+    return sessionFloor === undefined || id <= sessionFloor ? undefined : id % limits.shardsMax;
+  }
+
+  /**
+   * Whether a session of another shard may be opened here as a guest. It may not if it could have been here
+   * before, because a write that it made then would be applied again.
+   */
+  mayHostSession(id: number): boolean {
+    const { shard, endedSessions } = this.ownership;
+    const origin = this.shardOfSession(id);
+    return origin !== undefined && origin !== shard && id > (endedSessions?.[origin] ?? 0);
+  }
+
+  sessionEnded(id: number): void {
+    if (!this.mayHostSession(id)) return;
+    this.update({ endedSessions: { ...this.ownership.endedSessions, [id % limits.shardsMax]: id } });
+  }
+
+  /** Updates the cached values, after rows were written, loaded or restored by an undo. */
+  reload(): void {
+    const texts = [this.#rows.get("ownership"), this.#rows.get("locations")] as const;
+    if (texts[0] === this.#loaded[0] && texts[1] === this.#loaded[1]) return;
+    if (texts[1] !== this.#loaded[1]) this.locations = texts[1] === "" ? [] : JSON.parse(texts[1]);
+    this.ownership = texts[0] === "" ? unsplit : JSON.parse(texts[0]);
+    this.#loaded = texts;
+    const { first, last, split, sweepAt } = this.ownership;
+    this.isSharded = first !== unsplit.first || last !== unsplit.last;
+    this.isActive = this.isSharded || split !== undefined;
+    this.hasForeignKeys = sweepAt !== undefined;
+    this.#notify();
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
