@@ -13,7 +13,7 @@ const moduleLayers: Layers = [
   ["replica"],
   ["watches", "pubsub", "client"],
   ["server", "adapters"],
-  ["etcd", "http", "sentinel"],
+  ["etcd", "http", "sentinel", "shards"],
   ["node"],
   ["cli"],
 ];

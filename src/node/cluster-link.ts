@@ -5,13 +5,14 @@ import type { DataDirectory } from "../log/directory/data-directory.ts";
 import { type Binding, outdatedCopyText } from "../log/directory/identity.ts";
 import { outdatedStartText, type PeerBoots } from "../log/directory/peer-boots.ts";
 import type { AdvertisedAddresses, MemberMetadata } from "../peers/about.ts";
-import { type NetworkParts, PeerNetwork } from "../peers/network.ts";
+import { type NetworkParts, PeerNetwork, type RequestHandler } from "../peers/network.ts";
 import { ClusterSecrets } from "../peers/secrets.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { HostProcess } from "../platform/process.ts";
 import type { Random } from "../platform/random.ts";
 import { SummedLogger } from "../platform/summed-logger.ts";
+import type { ShardMember } from "../protocol/shard-map.ts";
 import type { NodeId } from "../raft/types.ts";
 import type { MemberChanges } from "../replica/contract.ts";
 import { bufferLimit } from "../replica/durable-options.ts";
@@ -37,6 +38,12 @@ export interface ClusterLinkConfig {
    * it vote.
    */
   readonly syncsLate: boolean;
+  /** The number of the split for which the node joins. It then stays a learner until it founds the new shard. */
+  readonly split?: number;
+  /** Peer addresses of members of the first shard, for when the stored addresses of all other shards fail. */
+  readonly shardSeeds?: readonly Address[];
+  /** With --memory, the nodes of all shards in order, including this one. */
+  readonly memoryShards?: readonly ShardMember[];
   readonly secret: string;
   /** A second secret that is accepted while `secret` is being rotated. Empty or absent if there is none. */
   readonly previousSecret?: string;
@@ -59,6 +66,8 @@ export interface OpenPorts {
 
 export interface ClusterLinkParts extends Omit<NetworkParts, "secrets" | "boots" | "hints"> {
   readonly health: HealthMonitor;
+  /** Handles the requests that concern shards. */
+  readonly answerShards: RequestHandler;
   readonly directory: DataDirectory;
   readonly boots: PeerBoots;
   readonly clock: Clock;
@@ -97,13 +106,14 @@ export class ClusterLink {
     const containerBytes = containerBytesOf(config, parts.process);
     this.network = new PeerNetwork(
       () => {
-        const { nodeId, clusterId, incarnation, boot, isUnbound } = directory.identity;
+        const { nodeId, clusterId, incarnation, boot, isUnbound, group } = directory.identity;
         const clusterInfo = { cluster: isUnbound ? "" : clusterId, ...this.#addresses };
         return {
           id: nodeId,
           incarnation,
           boot,
           ...clusterInfo,
+          ...(group && { group }),
           ...(config.syncsLate && { syncsLate: true }),
         };
       },
@@ -118,6 +128,7 @@ export class ClusterLink {
     );
     this.network.answer(async (request, from) => {
       if (request.type === "who") return { ...this.#who() };
+      if (request.type === "shard") return parts.answerShards(request, from);
       if (request.type === "alarms") return parts.health.receive(request, from.id);
       if (this.#membership !== undefined) return this.#membership.answer(request, from);
       throw new KvorumError("LOADING", `${directory.identity.nodeId} is starting`);
@@ -197,8 +208,10 @@ export class ClusterLink {
     }
   }
 
-  /** Starts handling join requests. Call this once the node has loaded its data. */
+  /** Starts handling join requests. Call this once the node has loaded its data, and when its member is replaced. */
   serve(member: Member): void {
+    this.#membership?.close();
+    if (!this.#isRunning) return;
     this.#membership = new MembershipManager({
       ...this.#parts,
       member,
@@ -231,7 +244,8 @@ export class ClusterLink {
 
   #about(): MemberMetadata {
     const { incarnation } = this.#parts.directory.identity;
-    const wantsVote = this.#config.wantsVote ? { wantsVote: true as const } : {};
-    return { ...this.#addresses, incarnation, ...wantsVote };
+    const { wantsVote, split } = this.#config;
+    const role = split === undefined ? wantsVote && { wantsVote } : { split };
+    return { ...this.#addresses, incarnation, ...role };
   }
 }

@@ -72,7 +72,14 @@ async function tryAt({ ask, about }: JoiningParts, address: Address): Promise<Bi
   try {
     const { from, answer } = await ask(address, { type: "join", about: about() });
     const { hashKey, joinedAt = 0, leader } = answer as Joined;
-    if (hashKey !== undefined) return { clusterId: from.cluster, hashKey, founders: [], joinedAt };
+    if (hashKey !== undefined)
+      return {
+        clusterId: from.cluster,
+        hashKey,
+        founders: [],
+        joinedAt,
+        ...(from.group && { group: from.group }),
+      };
     return parseAddress(leader ?? "") ?? `${formatAddress(address)} knows no leader at the moment`;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);

@@ -240,7 +240,8 @@ export class MembershipManager {
       const address = parseAddress(network.addressOf(id) ?? "");
       if (id === nodeId || address === undefined) continue;
       const answered = await network.ask(address, { type: "who" }).catch(ignore);
-      if (answered === undefined) continue;
+      // During a split, a former member of this shard reports the members of its new one.
+      if (answered === undefined || answered.from.group !== directory.identity.group) continue;
       const who = answered.answer as Who;
       // The membership in this node's own log counts as a confirmation if the other member reports it too.
       const fate = this.#fateIn(who, ownFate === undefined ? from : from - 1);

@@ -9,7 +9,7 @@ import { DataDirectory } from "../log/directory/data-directory.ts";
 import { outdatedCopyText } from "../log/directory/identity.ts";
 import { PeerBoots } from "../log/directory/peer-boots.ts";
 import { LivenessThread } from "../peers/liveness/liveness-thread.ts";
-import type { PeerNetwork } from "../peers/network.ts";
+import type { PeerNetwork, RequestHandler } from "../peers/network.ts";
 import { stayAwake } from "../platform/awake.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import { type Logger, nonThrowing } from "../platform/logger.ts";
@@ -23,11 +23,14 @@ import { tickMs } from "../replica/tick.ts";
 import { SentinelServer } from "../sentinel/server.ts";
 import { containerBytesOf } from "../server/memory/container.ts";
 import { Server } from "../server/server.ts";
+import type { Shards } from "../server/shards.ts";
+import { ShardService } from "../shards/service.ts";
 import { ClusterLink, type OpenPorts } from "./cluster-link.ts";
 import { needsMemberTls } from "./config-checks.ts";
 import { DefaultUser } from "./default-user.ts";
 import { HealthMonitor } from "./health-monitor.ts";
 import type { Removal } from "./membership.ts";
+import { becomeMemoryShard } from "./memory-shard.ts";
 import { type NodeConfig, serverSettingsOf } from "./node-config.ts";
 import { type PublicReplica, publicReplica } from "./public-replica.ts";
 import { checkHeap, checkStack } from "./runtime-checks.ts";
@@ -58,6 +61,8 @@ export interface Node {
 export interface RunningNode extends Node {
   /** The ports that the node opened at startup. */
   readonly ports: Ports;
+  /** The shards of the cluster; undefined for a node without a peer port. */
+  readonly shards: Shards | undefined;
   /** Whether the cluster can raise its engine version, but this node has not applied that yet. */
   awaitsEngineVersion(): boolean;
   /** Stops without a leadership transfer or a snapshot, and without waiting for the accepted commands. */
@@ -113,9 +118,10 @@ export async function startNode(
   const opening = stayAwake();
   const health = new HealthMonitor(config.id, platform.clock);
   const disk = embedding?.dataDisk ?? platform.disk;
-  const opened = config.memory
-    ? inMemory(platform, logger)
-    : durable(config, logger, { ...platform, disk }, tls, health, (ending) => void stop(false, ending));
+  const answerShards: RequestHandler = (request) => shards!.requests.answer(request);
+  const endedBy = (ending: Ending): void => void stop(false, ending);
+  const storageParts = { logger, platform: { ...platform, disk }, tls, health, answerShards, endedBy };
+  const opened = config.memory ? inMemory(config, storageParts) : durable(config, storageParts);
   const storage = await Promise.resolve(opened)
     .catch((error: unknown) => {
       tls?.close();
@@ -136,7 +142,7 @@ export async function startNode(
       clock: platform.clock,
       net: tls?.net ?? platform.net,
       logger,
-      relay: storage.network,
+      relay: config.memory ? undefined : storage.network,
       nodeId: config.id,
       clusterId: storage.clusterId,
       writeQuorum: config.writeQuorum,
@@ -156,6 +162,15 @@ export async function startNode(
   server.stats.emptyProcessBytes =
     Math.ceil(emptyProcessBytes / limits.programStepBytes) * limits.programStepBytes;
   server.budget.isCache = config.isCache;
+  const shards: ShardService | undefined =
+    storage.network &&
+    new ShardService({
+      server,
+      network: storage.network,
+      random: platform.random,
+      seeds: config.place.shardSeeds ?? [],
+      onCanceled: (reason) => endedBy({ reason, startsAgain: false, removal: "confirmed" }),
+    });
   const etcd =
     config.etcdListen &&
     new EtcdServer(server, platform.random, {
@@ -186,6 +201,7 @@ export async function startNode(
       }),
     };
   } catch (error) {
+    shards?.close();
     await http?.close();
     await etcd?.close();
     await sentinel?.close();
@@ -216,6 +232,7 @@ export async function startNode(
       await sentinel?.close();
       await backups?.close();
       await server.close();
+      shards?.close();
       await storage.close(saves);
       // The HTTP port closes last, so that health checks report the shutdown until it is complete.
       await http?.close();
@@ -247,6 +264,7 @@ export async function startNode(
     stopped: stopped.promise,
     stop: () => stop(true),
     ports,
+    shards: shards?.directory,
     awaitsEngineVersion: storage.awaitsEngineVersion,
     abort() {
       storage.abort();
@@ -283,13 +301,31 @@ interface Storage {
 /** The addresses for clients of other protocols, if this node serves them. */
 type OtherPorts = Pick<OpenPorts, "etcd" | "sentinel" | "http">;
 
-function inMemory({ random, clock }: Platform, logger: Logger): Storage {
+interface StorageParts {
+  readonly logger: Logger;
+  readonly platform: Platform;
+  readonly tls: NodeTls | undefined;
+  readonly health: HealthMonitor;
+  readonly answerShards: RequestHandler;
+  /** Stops the node for a reason of its own. */
+  readonly endedBy: (ending: Ending) => void;
+}
+
+function inMemory(config: NodeConfig, { platform, logger, tls, answerShards }: StorageParts): Storage {
+  const { random, clock } = platform;
   const hashKey = [random.uint32() | 0, random.uint32() | 0] as const;
   const engine = new Engine(hashKey);
   logScripts(engine, logger);
   const replica = new MemoryReplica(engine, clock);
-  const ports = {
-    listen: async () => undefined,
+  const { memoryShards } = config.place;
+  const network =
+    memoryShards &&
+    becomeMemoryShard(config, memoryShards, replica, { ...platform, ...tls?.members, logger, answerShards });
+  return {
+    replica,
+    network,
+    clusterId: () => network?.self.cluster ?? "",
+    listen: async () => network?.open(config.peerListen),
     advertise: () => {},
     reaches: () => true,
     changes: () => undefined,
@@ -297,17 +333,16 @@ function inMemory({ random, clock }: Platform, logger: Logger): Storage {
     start: async () => {},
     abort: () => {},
     handOver: async () => {},
+    async close() {
+      await network?.close();
+      await replica.close();
+    },
   };
-  return { replica, network: undefined, clusterId: () => "", ...ports, close: () => replica.close() };
 }
 
 async function durable(
   config: NodeConfig,
-  logger: Logger,
-  platform: Platform,
-  tls: NodeTls | undefined,
-  health: HealthMonitor,
-  endedBy: (ending: Ending) => void,
+  { logger, platform, tls, health, answerShards, endedBy }: StorageParts,
 ): Promise<Storage> {
   const { listed, join } = config.place;
   const { disk, clock, random } = platform;
@@ -347,6 +382,7 @@ async function durable(
     boots,
     logger,
     health,
+    answerShards,
     removed,
   });
   const engine = new Engine(directory.identity.hashKey);
@@ -354,7 +390,7 @@ async function durable(
     config.otlpEndpoint === ""
       ? undefined
       : new WriteTraces(config.otlpEndpoint, { clock, random, logger, nodeId: config.id });
-  const durable = new DurableMember(engine, directory, clock, logger, {
+  const durable: DurableMember = new DurableMember(engine, directory, clock, logger, {
     fsync: config.fsync,
     snapshotLogBytes: config.snapshotLogBytes,
     writeTimeoutMs: config.writeTimeoutMs,
@@ -368,6 +404,7 @@ async function durable(
     cluster: {
       peers: link.network,
       bind: () => link.bind(),
+      memberReplaced: () => link.serve(durable.member),
       startAgain: () => endedBy({ reason: "the master has lost what this replica has", startsAgain: true }),
       exit: (reason) => endedBy({ reason, startsAgain: false }),
       raft,

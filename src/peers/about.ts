@@ -47,11 +47,13 @@ export interface MemberMetadata extends AdvertisedAddresses {
   readonly incarnation: string;
   /** Set on a learner that should be promoted to voter once it has caught up. */
   readonly wantsVote?: true;
+  /** Set on a learner that copies the data for the split with this number. Clients are not told of it. */
+  readonly split?: number;
 }
 
 /** Encodes member metadata as JSON, so that operators can read it in a log dump. */
 export function encodeAbout(about: MemberMetadata): string {
-  const { peer, client, etcd, sentinel, http, incarnation, wantsVote } = about;
+  const { peer, client, etcd, sentinel, http, incarnation, wantsVote, split } = about;
   return JSON.stringify({
     peer,
     client,
@@ -60,6 +62,7 @@ export function encodeAbout(about: MemberMetadata): string {
     ...(http && { http }),
     incarnation,
     ...(wantsVote && { wantsVote }),
+    ...(split && { split }),
   });
 }
 
@@ -79,7 +82,10 @@ export function decodeAbout(text: string): MemberMetadata | undefined {
 
 export function isAbout(value: unknown): value is MemberMetadata {
   if (typeof value !== "object" || value === null) return false;
-  const { peer, client, etcd, sentinel, http, incarnation, wantsVote } = value as Record<string, unknown>;
+  const { peer, client, etcd, sentinel, http, incarnation, wantsVote, split } = value as Record<
+    string,
+    unknown
+  >;
   return (
     isAddress(peer) &&
     isAddress(client) &&
@@ -88,6 +94,7 @@ export function isAbout(value: unknown): value is MemberMetadata {
     (http === undefined || isAddress(http)) &&
     typeof incarnation === "string" &&
     /^([0-9a-f]{16})?$/.test(incarnation) &&
+    (split === undefined || Number.isSafeInteger(split)) &&
     (wantsVote === undefined || wantsVote === true)
   );
 }

@@ -76,11 +76,12 @@ test("members use the newest format that both support, and messages arrive uncha
   }
 });
 
-test("a frame for any shard but the only existing one ends the stream", () => {
-  const frame = sent(fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!);
-  frame[13] = 1;
-  writeU32(frame, 0, crc32(frame, 4, headBytes));
-  assert.match(decoded(frame).damage ?? "", /only shard 0/);
+test("a frame names the Raft group of its sender", () => {
+  const message = fc.sample(anyMessage, { numRuns: 1, seed: 3 })[0]!;
+  const tags: number[] = [];
+  const decoder = new PeerDecoder(ends, () => tags.push(decoder.groupTag));
+  for (const group of [0, 1, 300, 65_535]) decoder.push(Buffer.concat(encodeFrame(message, 2, group)));
+  assert.deepEqual(tags, [0, 1, 300, 65_535]);
 });
 
 test("every single-bit flip is detected", () => {

@@ -7,9 +7,17 @@ import { frameFormatMax } from "./hello.ts";
 import { type Ends, hostLayouts, raftLayouts } from "./layouts.ts";
 import type { Consensus, PeerMessage } from "./message.ts";
 
-/** Size of a frame header in bytes. From frame format 2 on, the header ends with a two-byte shard number. */
+/** Size of a frame header in bytes. From frame format 2 on, the header ends with a two-byte group tag. */
 export function headBytesOf(format: number): number {
   return format === 1 ? 13 : 15;
+}
+
+/**
+ * Returns the tag by which frames name their sender's Raft group. The members of a new shard keep their
+ * connections when they leave the parent one by one, so the tag tells which group a message belongs to.
+ */
+export function groupTagOf(group: number = 0): number {
+  return group % 0x1_0000;
 }
 
 /** Size of the two fields that start every Raft message: the sender's timestamp and its term. */
@@ -32,9 +40,13 @@ export interface FrameKind {
 /**
  * Encodes a message as a frame, returned as buffers to send in order. The caller owns the first buffer; the
  * others are the message's payloads, not copied. `from` and `to` are not encoded. `format` is the frame
- * format negotiated in the handshake (see hello.ts).
+ * format negotiated in the handshake (see hello.ts), and `group` the sender's Raft group.
  */
-export function encodeFrame(message: PeerMessage, format: number = frameFormatMax): Buffer[] {
+export function encodeFrame(
+  message: PeerMessage,
+  format: number = frameFormatMax,
+  group: number = 0,
+): Buffer[] {
   const headBytes = headBytesOf(format);
   writer.begin(headBytes);
   const kind = writeBody(message, format);
@@ -42,7 +54,7 @@ export function encodeFrame(message: PeerMessage, format: number = frameFormatMa
   const { name, bytesMin, bytesMax } = frameKinds[kind]!;
   assert(length >= bytesMin && length <= bytesMax, `a ${name} of ${length} bytes must be within its bounds`);
   const parts = writer.parts();
-  writeHead(parts, kind, length, headBytes);
+  writeHead(parts, kind, length, headBytes, group);
   return parts;
 }
 
@@ -66,15 +78,20 @@ function writeConsensus({ message, timeMs, wallMs, from, to }: Consensus, format
   return kind;
 }
 
-function writeHead(parts: readonly Buffer[], kind: number, length: number, headBytes: number): void {
+function writeHead(
+  parts: readonly Buffer[],
+  kind: number,
+  length: number,
+  headBytes: number,
+  group: number,
+): void {
   const head = parts[0]!;
   let crc = crc32(head, headBytes, head.length);
   for (let i = 1; i < parts.length; i++) crc = crc32(parts[i]!, 0, parts[i]!.length, crc);
   writeU32(head, 4, length);
   writeU32(head, 8, crc);
   head[12] = kind;
-  // The shard number is always 0, since there is only one shard.
-  head.fill(0, 13, headBytes);
+  if (headBytes > 13) head.writeUInt16LE(groupTagOf(group), 13);
   writeU32(head, 0, crc32(head, 4, headBytes));
 }
 

@@ -27,6 +27,11 @@ export interface Peers {
    * timeouts.
    */
   report?(status: MemberStatus): void;
+  /**
+   * Called when `Identity.group` has changed. From then on, no message may be exchanged with a member of
+   * another Raft group, including those in transit, because their logs have diverged.
+   */
+  groupChanged?(): void;
   /** Sets the listener. Messages that arrive earlier are dropped. */
   listen(listener: PeerListener): void;
 }

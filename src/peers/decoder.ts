@@ -18,6 +18,8 @@ export class PeerDecoder {
    * it is intact.
    */
   damage: string | undefined;
+  /** The group tag of the current frame. See `groupTagOf`. */
+  groupTag = 0;
   readonly #ends: Ends;
   readonly #onMessage: (message: PeerMessage) => void;
   /** Buffer for a partially received frame header. */
@@ -90,9 +92,7 @@ export class PeerDecoder {
     const end = at + this.#head.length;
     if (crc32(bytes, at + 4, end) !== readU32(bytes, at))
       throw new CorruptFrameError("the frame header has a wrong checksum");
-    for (let i = at + 13; i < end; i++)
-      if (bytes[i] !== 0)
-        throw new CorruptFrameError("there is only shard 0, and the frame is about another one");
+    this.groupTag = end > at + 13 ? bytes[at + 13]! | (bytes[at + 14]! << 8) : 0;
     const number = bytes[at + 12]!;
     const kind = frameKinds[number];
     if (kind === undefined) throw new CorruptFrameError(`frames of kind ${number} are unknown`);

@@ -23,9 +23,12 @@ export interface HandshakeConnectionParts {
 /** The end of the reason for rejecting a node that is still founding or joining a cluster. */
 export const noClusterYet = "belongs to no cluster yet";
 
-/** Returns the log level for a failed handshake. Failures are normal while a cluster is being founded. */
+/** The end of the reason for rejecting a member of another Raft group. */
+export const otherShard = "are members of different shards";
+
+/** Returns the log level for a failed handshake. Failures are normal while a cluster or shard is being founded. */
 export function logLevelOf(reason: string): "debug" | "info" {
-  return reason.endsWith(noClusterYet) ? "debug" : "info";
+  return reason.endsWith(noClusterYet) || reason.endsWith(otherShard) ? "debug" : "info";
 }
 
 export interface HandshakeFailure {

@@ -18,14 +18,19 @@ export const relayFormatMax = 2;
 /** The first relay format in which a member accepts messages that were buffered while it was disconnected. */
 export const relayFormatOfHeld = 2;
 
-/** What a connection is for: a message channel, or a single request and reply ("ask"). */
-export type Purpose = Channel | "ask";
+/**
+ * What a connection is for: a message channel, a single request and reply ("ask"), or a stream of bytes
+ * between members of any two shards ("tunnel").
+ */
+export type Purpose = Channel | "ask" | "tunnel";
 
 /** The first message that each side sends in the peer handshake. */
 export interface Hello {
   readonly protocol: number;
   /** The cluster ID as 32 hexadecimal digits; empty if the node has no cluster yet. */
   readonly cluster: string;
+  /** The node's Raft group among the shards of its cluster; absent for the first shard. */
+  readonly group?: number;
   readonly id: string;
   /** Identifies the node's data directory (16 hexadecimal digits). */
   readonly incarnation: string;
@@ -37,6 +42,8 @@ export interface Hello {
    */
   readonly run: string;
   readonly purpose: Purpose;
+  /** For a tunnel, the name of the service that it connects to. */
+  readonly service?: string;
   /** HOST:PORT on which the node accepts peer connections. */
   readonly peer: string;
   /** HOST:PORT on which the node accepts client connections. */
@@ -109,7 +116,8 @@ function isHello(value: Record<string, unknown>): value is Record<string, unknow
     isHex(incarnation, 16) &&
     Number.isSafeInteger(boot) &&
     isHex(run, 16) &&
-    (purpose === "ask" || channels.includes(purpose as Channel)) &&
+    (value.group === undefined || Number.isSafeInteger(value.group)) &&
+    (purpose === "ask" || purpose === "tunnel" || channels.includes(purpose as Channel)) &&
     isAddress(peer) &&
     isAddress(client) &&
     (etcd === undefined || isAddress(etcd)) &&

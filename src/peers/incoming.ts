@@ -30,7 +30,7 @@ export class Incoming implements StreamHandler {
     hello: Hello,
     ends: Ends,
     traffic: PeerTraffic,
-    take: (message: PeerMessage) => void,
+    take: (message: PeerMessage, groupTag: number) => void,
     onClosed: (incoming: Incoming, reason: string) => void,
     entryBlockBytesMax: number | undefined,
   ) {
@@ -41,7 +41,7 @@ export class Incoming implements StreamHandler {
     const receive = (message: PeerMessage): void => {
       if (this.#isClosed || message.type === "alive") return;
       if (!isRoutine(message)) activity.announce();
-      take(message);
+      take(message, this.#decoder.groupTag);
     };
     this.#decoder = new PeerDecoder(ends, receive, frameFormatWith(hello), entryBlockBytesMax);
   }

@@ -14,6 +14,8 @@ export interface LinkParts
   extends Pick<LaneParts, "ends" | "secrets" | "dialer" | "clock" | "random" | "addresses" | "authorize"> {
   readonly logger: Logger;
   readonly traffic: PeerTraffic;
+  /** Returns this node's Raft group. */
+  readonly group: () => number;
   readonly hello: (channel: Channel) => ReturnType<LaneParts["hello"]>;
   readonly liveness?: Pick<LivenessThread, "connect" | "disconnect"> | undefined;
   unreachable(id: NodeId): void;
@@ -140,7 +142,7 @@ export class Link {
 
   /** Encodes and sends a message. Returns false if it was dropped because the send buffer is full. */
   #sendThrough(lane: PeerLane, message: PeerMessage): boolean {
-    const frame = encodeFrame(message, lane.frameFormat);
+    const frame = encodeFrame(message, lane.frameFormat, this.#parts.group());
     let bytes = 0;
     for (const part of frame) bytes += part.length;
     const isSent = lane.send(frame, bytes);

@@ -9,8 +9,9 @@ import type { Random } from "../platform/random.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import type { NodeId } from "../raft/types.ts";
 import { type AdvertisedAddresses, decodeAbout, type MemberMetadata } from "./about.ts";
+import { groupTagOf } from "./codec.ts";
 import type { MemberStatus, PeerListener, Peers, Relay, RelayListener } from "./contract.ts";
-import { HandshakeConnection, logLevelOf, noClusterYet } from "./greeting.ts";
+import { HandshakeConnection, logLevelOf, noClusterYet, otherShard } from "./greeting.ts";
 import type { AuthorizationResult } from "./handshake.ts";
 import { type AgedPayload, HeldMessages } from "./held-messages.ts";
 import type { Hello, Purpose } from "./hello.ts";
@@ -22,6 +23,7 @@ import type { PeerMessage } from "./message.ts";
 import { ask, type PeerReply, type PeerRequest, type ReceivedReply, serveRequest } from "./requests.ts";
 import type { ClusterSecrets } from "./secrets.ts";
 import { PeerTraffic, probeOf } from "./traffic.ts";
+import { openTunnel, type TunnelAcceptor, type TunnelHandlers } from "./tunnel.ts";
 
 /**
  * The identity that this node presents to peers. A node without a cluster can only exchange one-off requests,
@@ -29,6 +31,7 @@ import { PeerTraffic, probeOf } from "./traffic.ts";
  */
 export interface Self extends AdvertisedAddresses {
   readonly cluster: string;
+  readonly group?: number;
   readonly id: NodeId;
   readonly incarnation: string;
   readonly boot: number;
@@ -75,6 +78,9 @@ export type RequestHandler = (request: PeerRequest, from: Hello) => Promise<Peer
 /** Round-trip times are measured in every tenth keepalive interval, once there is a first result. */
 const ticksPerProbe = 10;
 
+/** How long the founder of a new shard keeps its connections to the members of its parent. */
+const formerMembersMs = 1_000;
+
 /** Connects this node with the other members of its cluster. */
 export class PeerNetwork implements Peers, Relay {
   readonly #parts: NetworkParts;
@@ -96,6 +102,8 @@ export class PeerNetwork implements Peers, Relay {
   readonly #held = new HeldMessages();
   /** The traffic with each node in `#links`. */
   readonly #traffic = new Map<NodeId, PeerTraffic>();
+  /** Caches `self.group`. It is known by the time that a connection with a member is authorized. */
+  #group = 0;
   #sendsProbes = false;
   #tickCount = 0;
   readonly #ticks: Timer;
@@ -103,6 +111,8 @@ export class PeerNetwork implements Peers, Relay {
   #listener: PeerListener | undefined;
   #relayListener: RelayListener | undefined;
   #requestHandler: RequestHandler | undefined;
+  /** The handlers of incoming tunnels, by service name. */
+  readonly #tunnelAcceptors = new Map<string | undefined, TunnelAcceptor>();
   readonly #ports = new Set<Listener>();
 
   /** `self` is a callback because the node's cluster and ports are only known after construction. */
@@ -161,6 +171,15 @@ export class PeerNetwork implements Peers, Relay {
     for (const link of this.#links.values()) link.reconnect(reason);
   }
 
+  groupChanged(): void {
+    this.#group = this.self.group ?? 0;
+    // Closing the connections with the parent's members now would make them all reconnect while the new shard
+    // holds its first election. By the end of the delay, the parent has normally removed this node.
+    this.#parts.clock.after(formerMembersMs, () => {
+      for (const id of this.#links.keys()) if (!this.#members.has(id)) this.#unlink(id);
+    });
+  }
+
   send(message: PeerMessage): void {
     this.#links.get(message.to)?.send(message);
   }
@@ -202,6 +221,16 @@ export class PeerNetwork implements Peers, Relay {
 
   ask(address: Address, request: PeerRequest): Promise<ReceivedReply> {
     return ask(address, request, { ...this.#parts, own: this.#hello("ask") });
+  }
+
+  /** Opens an authenticated stream to a service of any shard's member. Returns a function that cancels the attempt. */
+  tunnel(address: Address, service: string, handlers: TunnelHandlers): () => void {
+    return openTunnel(address, handlers, { ...this.#parts, own: { ...this.#hello("tunnel"), service } });
+  }
+
+  /** Sets the handler for the streams that other members open with `tunnel`. */
+  onTunnel(service: string, acceptor: TunnelAcceptor): void {
+    this.#tunnelAcceptors.set(service, acceptor);
   }
 
   /** Whether the connection to the member for urgent messages (votes and heartbeats) is open. */
@@ -291,6 +320,7 @@ export class PeerNetwork implements Peers, Relay {
     return new Link({
       ...this.#parts,
       traffic: this.#trafficWith(id),
+      group: () => this.#group,
       ends: { from: this.self.id, to: id },
       hello: (channel) => this.#hello(channel),
       addresses: () => this.#addressesOf(id),
@@ -328,9 +358,13 @@ export class PeerNetwork implements Peers, Relay {
     const handshake: HandshakeConnection = new HandshakeConnection("acceptor", {
       ...this.#parts,
       own: this.#hello("ask"),
-      authorize: (theirs) => this.#authorize(theirs, theirs.purpose === "ask"),
+      authorize: (theirs) =>
+        theirs.purpose === "tunnel"
+          ? this.#authorizeTunnel(theirs)
+          : this.#authorize(theirs, theirs.purpose === "ask"),
       opened: (_stream, theirs) => {
         this.#handshakes.delete(handshake);
+        if (theirs.purpose === "tunnel") return this.#tunnelAcceptors.get(theirs.service)!(stream, theirs);
         return theirs.purpose === "ask"
           ? this.#serveRequest(stream, theirs)
           : this.#incomingOf(stream, theirs);
@@ -354,11 +388,19 @@ export class PeerNetwork implements Peers, Relay {
     if (theirs.cluster !== cluster && !(isRequest && (theirs.cluster === "" || cluster === "")))
       return `${theirs.id} belongs to another cluster than ${id}`;
     if (isRequest) return undefined;
+    this.#group = this.self.group ?? 0;
+    if ((theirs.group ?? 0) !== this.#group) return `${theirs.id} and ${id} ${otherShard}`;
     if (theirs.id === id) return `two nodes have the id ${id}: give one of them another --id`;
     const known = this.#members.get(theirs.id);
     if (known !== undefined && known.incarnation !== "" && known.incarnation !== theirs.incarnation)
       return `${theirs.id} has another data directory than the ${theirs.id} that the members know`;
     return this.#parts.boots.checkAndRecord(theirs);
+  }
+
+  #authorizeTunnel(theirs: Hello): string | undefined {
+    const { cluster, id } = this.self;
+    if (cluster === "" || !this.#tunnelAcceptors.has(theirs.service)) return `${id} is starting`;
+    return theirs.cluster === cluster ? undefined : `${theirs.id} belongs to another cluster than ${id}`;
   }
 
   #serveRequest(stream: Stream, from: Hello): StreamHandler {
@@ -380,8 +422,10 @@ export class PeerNetwork implements Peers, Relay {
       hello,
       { from: id, to: this.self.id },
       traffic,
-      (message) => {
+      (message, groupTag) => {
+        // The liveness thread does not tag its messages, which confirm nothing.
         if (message.type === "busy") this.#resetSilence(id);
+        else if (groupTag !== groupTagOf(this.#group)) return;
         if (message.type === "relayed") this.#relayListener?.relayed(id, message.payload);
         else if (message.type === "held") this.#relayListener?.relayed(id, message.payload, message.ageMs);
         else if (!traffic.recordProbeReply(message, nowMs)) this.#listener?.received(message);
@@ -408,21 +452,25 @@ export class PeerNetwork implements Peers, Relay {
   }
 
   /**
-   * Records an inbound handshake, and immediately connects back if the node is new, has restarted or has
-   * moved. A new member knows no peers until the leader connects to it.
+   * Records an inbound handshake, and immediately connects back if the node is new, has restarted, has
+   * moved or has joined this shard. A new member knows no peers until the leader connects to it.
    */
   #onInboundHello(hello: Hello): void {
     const { id, run } = hello;
     const before = this.#lastHello.get(id);
     this.#lastHello.set(id, hello);
     if (!this.#links.has(id)) this.#links.set(id, this.#link(id));
-    else if (before?.run !== run)
+    else if (before?.run !== run || before.group !== hello.group)
       this.#links.get(id)!.reconnectNow(before !== undefined && before.peer !== hello.peer);
   }
 
   /** Closes the link to a non-member, unless it still has an inbound connection to this node. */
   #unlinkNonMember(id: NodeId): void {
     if (this.#members.has(id) || [...this.#incoming].some(({ hello }) => hello.id === id)) return;
+    this.#unlink(id);
+  }
+
+  #unlink(id: NodeId): void {
     this.#links.get(id)?.close();
     this.#links.delete(id);
     this.#lastHello.delete(id);

@@ -66,6 +66,11 @@ export class Condition {
     this.#stage = "serving";
   }
 
+  /** Records that the member is being replaced by one of a new shard, which starts as after recovery. */
+  reloads(): void {
+    this.#stage = "loading";
+  }
+
   installs(): void {
     this.#stage = "installing";
   }

@@ -9,6 +9,7 @@ import type { Clock } from "../platform/clock.ts";
 import { DiskError } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
 import type { LogIndex } from "../raft/types.ts";
+import type { AppliedState } from "./apply/progress.ts";
 import { Condition } from "./condition.ts";
 import type { FailureHandler } from "./consensus/host.ts";
 import type { HeldSnapshot, Persistence, StateCheckView } from "./contract.ts";
@@ -26,6 +27,7 @@ import {
 } from "./errors.ts";
 import { Loader } from "./loader.ts";
 import type { Member } from "./member.ts";
+import { electSoon, type Fork } from "./members/fork.ts";
 import { noChecks } from "./state-check/guard.ts";
 import { EngineStore } from "./store.ts";
 import { Supervisor, type SupervisorParts } from "./supervisor.ts";
@@ -48,6 +50,8 @@ export class DurableMember implements Persistence, FailureHandler {
   #supervisor: Supervisor | undefined;
   #isShortOfSpace = false;
   #started: Promise<void> = Promise.resolve();
+  /** Resolves when the move to a new shard, if one has begun, is complete. */
+  #forked: Promise<void> = Promise.resolve();
   /** Aborts a `start` that is waiting for disk space. */
   #abortStart: () => void = () => {};
 
@@ -75,6 +79,9 @@ export class DurableMember implements Persistence, FailureHandler {
       loader,
       persistence: this,
       failures: this,
+      onFork: (fork, state) => {
+        this.#forked = this.#fork(fork, state).catch((error: unknown) => this.failed(error));
+      },
     };
   }
 
@@ -119,6 +126,21 @@ export class DurableMember implements Persistence, FailureHandler {
     );
   }
 
+  /** Replaces the member, which has left its shard, with one of the new shard. The engine and the log are kept. */
+  async #fork(fork: Fork, state: AppliedState): Promise<void> {
+    const { clock, options } = this.#parts;
+    const { member, snapshotter } = this.supervisor;
+    this.#condition.reloads();
+    this.replica.detach();
+    await Promise.all([member.consensus.settled, snapshotter.abort()]);
+    const supervisor = new Supervisor(this.#parts, await this.#loader.fork(fork, state));
+    this.#supervisor = supervisor;
+    this.replica.attach(supervisor.member);
+    void supervisor.start();
+    electSoon(supervisor.member.consensus, clock);
+    options.cluster?.memberReplaced?.();
+  }
+
   /**
    * Answers all accepted commands, then stops. With `takesSnapshot`, takes a final snapshot if that speeds up
    * the next start.
@@ -129,7 +151,11 @@ export class DurableMember implements Persistence, FailureHandler {
     this.#abortStart();
     directory.limitRetries();
     await this.#started.catch(() => {});
-    await this.#supervisor?.close(takesSnapshot);
+    // The member may leave for a new shard while it closes. Its successor is then closed too.
+    for (let closed: Supervisor | undefined; closed !== this.#supervisor; await this.#forked) {
+      closed = this.#supervisor;
+      await closed?.close(takesSnapshot);
+    }
     await this.#loader.log?.close();
     await directory.close();
   }

@@ -50,6 +50,8 @@ export interface ClusterOptions {
   startAgain?(): void;
   /** Called when an entry cannot be applied: the node must exit with this message. Without this callback the error is thrown. */
   exit?(reason: string): void;
+  /** Called when this node has become a member of a new shard, and `DurableMember.member` is a new object. */
+  memberReplaced?(): void;
   /** Discovers the cluster to join if the data directory has none yet. May wait indefinitely. */
   bind?(): Promise<Binding>;
   /** Raft settings that differ from the defaults. */

@@ -52,11 +52,16 @@ export class DurableReplica implements Replica {
   }
 
   attach(member: Member): void {
-    assert(this.member === undefined, "a process recovers its member once");
+    assert(this.member === undefined, "one member runs at a time");
     this.member = member;
     this.waiting = member.waiting;
     this.writeTimes = member.writeTimes;
     this.administration = member;
+  }
+
+  /** Rejects commands with LOADING again, until the next `attach`. */
+  detach(): void {
+    this.member = undefined;
   }
 
   submit(request: Request): Verdict {

@@ -12,6 +12,7 @@ import type { EntryId, LogIndex, PlacedConfiguration } from "../raft/types.ts";
 import { Applier } from "./apply/applier.ts";
 import type { AppliedState } from "./apply/progress.ts";
 import { bufferLimit, type DurableOptions } from "./durable-options.ts";
+import { type Fork, takeFork, writeFork } from "./members/fork.ts";
 import {
   bootstrap,
   configurationAt,
@@ -29,6 +30,8 @@ export interface Recovered {
   readonly hardState: StoredHardState;
   /** The initial cluster membership, used until the log or a snapshot contains a configuration. */
   readonly first: Configuration;
+  /** The configurations in the log, in order. */
+  readonly configurations: readonly PlacedConfiguration[];
   readonly state: AppliedState;
   /** Index of the snapshot that was loaded; 0 if there was none. */
   readonly snapshotIndex: LogIndex;
@@ -87,8 +90,21 @@ export class Loader {
     await directory.snapshots.fallBackTo(base);
     this.log = log;
     await bootstrap(directory, log, first);
-    const state = await this.#replay(log, base, first);
-    return { log, hardState: await directory.hardState(), first, state, snapshotIndex: base.index };
+    const { state, fork } = await this.#replay(log, base, first);
+    if (fork !== undefined) return this.fork(fork, state);
+    const hardState = await directory.hardState();
+    return { log, hardState, first, configurations: configurationsOf(log), state, snapshotIndex: base.index };
+  }
+
+  /** Turns the directory into that of a new shard's member. `state` ends with the entry that froze its slots. */
+  async fork(fork: Fork, state: AppliedState): Promise<Recovered> {
+    const directory = this.#directory;
+    const log = this.log!;
+    const { hardState, placed } = await writeFork(directory, log, fork, state, this.#engine.now);
+    this.#options.cluster?.peers.groupChanged?.();
+    this.#logger.info(`this node is a member of the new shard ${fork.shard} from entry ${placed.index} on`);
+    const snapshotIndex = directory.snapshots.newest()?.index ?? 0;
+    return { log, hardState, first: emptyConfiguration, configurations: [placed], state, snapshotIndex };
   }
 
   /** Replaces the engine's state with the snapshot that has just been received, which ends at `index`. */
@@ -136,8 +152,15 @@ export class Loader {
     }
   }
 
-  /** Applies the entries known to be committed. Later ones wait for the leader's commit index. */
-  async #replay(log: Wal, base: Base, first: Configuration): Promise<AppliedState> {
+  /**
+   * Applies the entries known to be committed. Later ones wait for the leader's commit index. Stops early at
+   * an entry that makes this node a founder of a new shard.
+   */
+  async #replay(
+    log: Wal,
+    base: Base,
+    first: Configuration,
+  ): Promise<{ state: AppliedState; fork: Fork | undefined }> {
     const configurations = configurationsOf(log);
     const inForce = configurations.at(-1)?.configuration ?? base.configuration ?? first;
     const hardState = await this.#directory.hardState();
@@ -146,10 +169,14 @@ export class Loader {
     const syncsLate = this.#options.fsync === "interval";
     if (isAlone && isMissingEntries(hardState, log, base)) throw onlyVoterLostEntries(nodeId);
     if (syncsLate && !isAlone && isVoterIn(inForce, nodeId)) throw voterMustSync();
-    const index = isAlone ? log.lastIndex : committedIndex(hardState, log, base);
+    const committed = isAlone ? log.lastIndex : committedIndex(hardState, log, base);
     const onProgress = this.#phase("replaying the log", 0.6, 1);
     const applier = new Applier(this.#engine, this.#clock, this.#directory.skipped);
-    await replay(log, base, index, applier, this.#clock, onProgress);
+    let fork: Fork | undefined;
+    const index = await replay(log, base, committed, applier, this.#clock, onProgress, () => {
+      fork = takeFork(this.#engine, this.#directory.identity);
+      return fork !== undefined;
+    });
     // Warn even if no entries follow the snapshot, because a crash may have lost all of them.
     if (syncsLate && log.lastIndex > 0) {
       this.#logger.info(
@@ -157,7 +184,7 @@ export class Loader {
       );
     }
     const placed = configurationAt(configurations, index) ?? placedOf(base, first);
-    return { index, term: log.termOf(index) ?? base.term, placed };
+    return { state: { index, term: log.termOf(index) ?? base.term, placed }, fork };
   }
 
   /**

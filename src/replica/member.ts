@@ -162,6 +162,12 @@ export class Member implements Replica, Administration {
     this.#ticker.stop();
   }
 
+  /** Stops immediately, because this node becomes a member of a new shard. */
+  leave(): void {
+    this.#pipeline.leave();
+    this.#ticker.stop();
+  }
+
   // Implementation of Administration
 
   changeMembers(change: Change): Promise<void> {

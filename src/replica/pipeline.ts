@@ -55,6 +55,8 @@ export interface PipelineParts {
   readonly consensus: ConsensusParts;
   /** Receives the peer messages with which members compare their state hashes. */
   readonly onMessage: (message: PeerMessage) => void;
+  /** See `ApplyListener.slotsFrozen`. */
+  readonly onFrozen: () => boolean;
 }
 
 /**
@@ -77,6 +79,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   readonly holders: Holders;
   readonly changes: MembershipChanges;
   readonly wake: () => void;
+  readonly slotsFrozen: () => boolean;
   /** Whether the node is shutting down. Commands then do not wait for a quorum that has exited. */
   isStopping = false;
 
@@ -114,6 +117,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     const { nodeId: id, incarnation, boot } = directory.identity;
     const label = `${id}:${incarnation}:${boot}`;
     this.wake = wake;
+    this.slotsFrozen = parts.onFrozen;
     this.#engine = engine;
     this.#clock = clock;
     this.#log = log;
@@ -213,6 +217,17 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
     this.#onIdle?.();
     // Resolve a pending `start` too, because reads are still served.
     this.#onServing?.();
+  }
+
+  /** Stops permanently and fails all pending commands, because this node becomes a member of a new shard. */
+  leave(): void {
+    this.#isOpen = false;
+    this.#halt();
+    this.queue.failAll(unknownInTime, notApplied);
+    this.waiting.failAll(unknownInTime);
+    this.changes.failAll();
+    this.reads.close();
+    this.#onIdle?.();
   }
 
   #halt(): void {
@@ -419,6 +434,7 @@ export class Pipeline implements ConsensusHost, ProposerHost, ApplyListener {
   }
 
   progressed(): void {
+    if (!this.#isOpen) return;
     const { consensus, reads } = this;
     const { applied } = this.progress;
     if (this.#kept.hasReplies)

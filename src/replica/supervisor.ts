@@ -8,6 +8,7 @@ import type { Logger } from "../platform/logger.ts";
 import { defaultConfig } from "../raft/config.ts";
 import type { Snapshot } from "../raft/types.ts";
 import { commandMsMaxOf } from "./apply/extension.ts";
+import type { AppliedState } from "./apply/progress.ts";
 import type { Condition } from "./condition.ts";
 import type { ConsensusParts } from "./consensus/consensus.ts";
 import type { FailureHandler, SnapshotInstaller } from "./consensus/host.ts";
@@ -15,7 +16,7 @@ import type { Persistence } from "./contract.ts";
 import { bufferLimit, type DurableOptions, settingsOf } from "./durable-options.ts";
 import type { Loader, Recovered } from "./loader.ts";
 import { Member } from "./member.ts";
-import { configurationsOf } from "./members/members.ts";
+import { type Fork, takeFork } from "./members/fork.ts";
 import { DiskMaintenance } from "./snapshots/disk-maintenance.ts";
 import { Snapshotter } from "./snapshots/snapshotter.ts";
 import { StateGuard } from "./state-check/guard.ts";
@@ -32,6 +33,8 @@ export interface SupervisorParts {
   readonly loader: Loader;
   readonly persistence: Persistence;
   readonly failures: FailureHandler;
+  /** Called when the member has left its shard to found a new one. `state` is what it has applied. */
+  readonly onFork: (fork: Fork, state: AppliedState) => void;
 }
 
 /** Interval at which disk maintenance and the state check (comparison of members' data) are polled. */
@@ -76,6 +79,7 @@ export class Supervisor implements SnapshotInstaller {
         settings: settingsOf(options),
         consensus: this.#consensusParts(recovered),
         onMessage: (message) => this.guard.received(message),
+        onFrozen: () => this.#leaveIfFounder(),
       },
     });
     const snapshotter = new Snapshotter({
@@ -106,7 +110,7 @@ export class Supervisor implements SnapshotInstaller {
     this.#timer = clock.every(maintenanceMs, () => this.tick());
   }
 
-  #consensusParts({ log, hardState, first, state }: Recovered): ConsensusParts {
+  #consensusParts({ log, hardState, first, configurations, state }: Recovered): ConsensusParts {
     const { engine, directory, clock, logger, failures } = this.#parts;
     const { cluster } = this.#parts.options;
     const { nodeId: id, boot } = directory.identity;
@@ -121,7 +125,7 @@ export class Supervisor implements SnapshotInstaller {
       },
       restored: {
         hardState: { ...(lostEntries && { lostEntries }), term, vote: vote === "" ? undefined : vote },
-        configurations: configurationsOf(log),
+        configurations,
         commitIndex: state.index,
         appliedIndex: state.index,
       },
@@ -178,6 +182,21 @@ export class Supervisor implements SnapshotInstaller {
     if (!takesSnapshot || !maySave || persistence.entriesSinceSave <= 0) return;
     reached("saved-at-end");
     await snapshotter.save(true).catch(() => {});
+  }
+
+  /** Ends the member and its background tasks, if the split that was just frozen names this node. */
+  #leaveIfFounder(): boolean {
+    const { engine, directory, onFork } = this.#parts;
+    const { member } = this;
+    const fork = takeFork(engine, directory.identity);
+    // A snapshot from the leader is about to replace the log. The new shard then forms without this node.
+    if (fork === undefined || member.consensus.isLoadingSnapshot) return false;
+    this.#timer.cancel();
+    this.guard.check.cancel();
+    this.snapshotter.refusal = "this node has joined a new shard";
+    member.leave();
+    onFork(fork, { index: member.appliedIndex, term: member.appliedTerm, placed: member.placed });
+    return true;
   }
 
   // Implementation of SnapshotInstaller

@@ -30,6 +30,7 @@ import type { Monitors } from "./monitors.ts";
 import type { Pause } from "./pause.ts";
 import type { EtcdDatabase } from "./settings/etcd-database.ts";
 import type { ReplicatedSettings } from "./settings/replicated-settings.ts";
+import type { Shards } from "./shards.ts";
 import type { CommandLogs } from "./stats/command-log.ts";
 import type { LatencyMonitor } from "./stats/latency.ts";
 import type { Stats } from "./stats/stats.ts";
@@ -106,6 +107,8 @@ export interface ServerContext {
   readonly messages: PubSubHub;
   readonly tracking: Tracking;
   readonly clientMemory: ClientMemory;
+  /** The shards of the cluster; undefined for a node without a peer port. */
+  readonly shards: Shards | undefined;
   /** Connected clients by id, in the order in which they connected. */
   readonly clients: ReadonlyMap<number, ClientContext>;
   /** A cached monotonic time in ms, refreshed every 100 ms. */

@@ -39,6 +39,7 @@ import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import { EtcdDatabase } from "./settings/etcd-database.ts";
 import { ReplicatedSettings } from "./settings/replicated-settings.ts";
+import type { Shards } from "./shards.ts";
 import { type CommandLogs, createCommandLogs, reachesThreshold } from "./stats/command-log.ts";
 import { LatencyMonitor } from "./stats/latency.ts";
 import { Stats } from "./stats/stats.ts";
@@ -67,6 +68,7 @@ export class Server implements ServerContext {
   /** A cached monotonic time in ms, refreshed every 100 ms. */
   coarseMs: number;
   readonly clientPort: ClientPort;
+  shards: Shards | undefined;
 
   /** Notifies clients of key changes. */
   readonly watches: WatchHub;

@@ -175,7 +175,7 @@ test("a running node stops applying at the first entry of a later engine version
     queue: new WriteQueue(systemClock, () => {}),
     quorums: { isHeld: () => true, isBeyond: () => false },
     numbering: { find: () => undefined, settled() {}, rejected() {}, drop: () => [], opened() {} },
-    listener: { batchApplied() {}, configurationApplied() {}, progressed() {} },
+    listener: { batchApplied() {}, configurationApplied() {}, slotsFrozen: () => false, progressed() {} },
     failures: { applyFailed: assert.fail, failed: (error) => failures.push(error) },
   });
   loop.mayApply(4);

@@ -131,6 +131,13 @@ export class DataDirectory {
     this.#identity = identity;
   }
 
+  /** Permanently moves the node to the Raft group of a new shard; durable when this resolves. */
+  async enterGroup(group: number): Promise<void> {
+    const identity = { ...this.#identity, group };
+    await saveIdentity(this.#logDisk, this.#parts.directory, identity);
+    this.#identity = identity;
+  }
+
   /**
    * Marks the log and snapshots as obsolete, because their entries are not part of the cluster's current
    * history. The next startup removes them. Durable when this resolves.

@@ -34,6 +34,11 @@ export interface Identity {
    * membership from a leader.
    */
   readonly founders?: readonly Founder[];
+  /**
+   * Identifies the node's Raft group among the shards of its cluster. It is the number of the split that
+   * created the shard, and absent for the first shard.
+   */
+  readonly group?: number;
   /** Index of the log entry that added this node, if it joined an existing cluster. */
   readonly joinedAt?: number;
   /**
@@ -58,7 +63,8 @@ export interface Founder {
 export type ClusterIdentity = Pick<Identity, "clusterId" | "hashKey">;
 
 /** The identity fields that a node receives when it joins a cluster. */
-export type Binding = ClusterIdentity & { readonly founders: readonly Founder[]; readonly joinedAt?: number };
+export type Binding = ClusterIdentity &
+  Pick<Identity, "joinedAt" | "group"> & { readonly founders: readonly Founder[] };
 
 const fileName = "identity.json";
 const format = 1;
@@ -87,7 +93,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
   if (!isIdentity(value))
     throw new KvorumError("ERR", `${directory}/${fileName} has invalid contents; restore a backup`);
   const { clusterId, nodeId, incarnation, boot, hashKey } = value;
-  const { isRestoring, isRecovering, isUnbound, founders, joinedAt, isVoid, isOutdatedCopy } = value;
+  const { isRestoring, isRecovering, isUnbound, founders, group, joinedAt, isVoid, isOutdatedCopy } = value;
   return {
     clusterId,
     nodeId,
@@ -98,6 +104,7 @@ export async function readIdentity(disk: Disk, directory: string): Promise<Ident
     ...(isRecovering && { isRecovering }),
     ...(isUnbound && { isUnbound }),
     ...(founders && { founders }),
+    ...(group !== undefined && { group }),
     ...(joinedAt !== undefined && { joinedAt }),
     ...(isVoid && { isVoid }),
     ...(isOutdatedCopy && { isOutdatedCopy }),
@@ -200,6 +207,7 @@ function isIdentity(value: SmallFile): value is SmallFile & Identity {
     (value.isUnbound === undefined || value.isUnbound === true) &&
     (value.isVoid === undefined || value.isVoid === true) &&
     (value.isOutdatedCopy === undefined || value.isOutdatedCopy === true) &&
+    (value.group === undefined || Number.isSafeInteger(value.group)) &&
     (value.joinedAt === undefined || Number.isSafeInteger(value.joinedAt)) &&
     (value.founders === undefined || (Array.isArray(value.founders) && value.founders.every(isFounder)))
   );

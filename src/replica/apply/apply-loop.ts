@@ -27,6 +27,11 @@ export interface ApplyListener {
   configurationApplied(entry: EntryId): void;
   /** Called when a batch of this node has been applied. */
   batchApplied(batch: Batch): void;
+  /**
+   * Called when the entry that was just applied has frozen slots for a split. Returns true if this member
+   * leaves for the new shard, and so must apply no more entries of this one.
+   */
+  slotsFrozen(): boolean;
   /** Called after each run of the loop, which may have applied entries or answered commands. */
   progressed(): void;
 }
@@ -201,6 +206,10 @@ export class ApplyLoop {
     changes.isRepeated = false;
     if (!isApplied) return false;
     this.#progress.applied = { term, index };
+    if (this.#parts.engine.shard.justFrozen !== undefined && this.#parts.listener.slotsFrozen()) {
+      this.pause();
+      return false;
+    }
     if (this.#awaited?.index === index) this.#notifyAwaited(true);
     return true;
   }

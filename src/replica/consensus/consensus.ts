@@ -181,6 +181,16 @@ export class Consensus {
     });
   }
 
+  /** Asks for pre-votes now instead of after the election timeout. */
+  campaign(): void {
+    this.#input(() => this.#node.campaign());
+  }
+
+  /** Resolves when no save of the hard state is in progress. After `stop`, none begins. */
+  get settled(): Promise<void> {
+    return this.#persister.prepared;
+  }
+
   /** Advances the core's clock. Must be called every `tickMs`, or after `idleMs` if that is not 0. */
   tick(): void {
     // Keep sampling the event loop after consensus has stopped. Otherwise all the time since then would count

@@ -34,6 +34,8 @@ interface Pending {
  * failure.
  */
 export class Persister {
+  /** Resolves when the hard state or snapshot that is being saved, if any, is no longer in progress. */
+  prepared: Promise<void> = Promise.resolve();
   readonly #parts: PersisterParts;
   readonly #pending: Pending[] = [];
   /** Number of writes in `#pending` that have been started. */
@@ -64,7 +66,7 @@ export class Persister {
       const pending = this.#pending[this.#begun++]!;
       const { hardState, snapshot } = pending.write;
       if (hardState === undefined && snapshot === undefined) this.#append(pending);
-      else void this.#prepare(pending);
+      else this.prepared = this.#prepare(pending);
     }
   }
 

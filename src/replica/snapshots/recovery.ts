@@ -117,7 +117,10 @@ class TimeSlices {
   }
 }
 
-/** Applies the entries after `base` up to `to`. Rejects with KvorumError if one of them cannot be applied. */
+/**
+ * Applies the entries after `base` up to `to`, or until `isLast` returns true after one of them. Resolves with
+ * the index of the last one. Rejects with KvorumError if an entry cannot be applied.
+ */
 export async function replay(
   log: Wal,
   base: EntryId,
@@ -125,7 +128,8 @@ export async function replay(
   applier: Applier,
   clock: Clock,
   onProgress: (fraction: number) => void,
-): Promise<void> {
+  isLast: () => boolean = () => false,
+): Promise<number> {
   async function nextTurn(): Promise<void> {
     await yieldToEventLoop(clock);
     applier.beginTurn();
@@ -142,11 +146,13 @@ export async function replay(
       } catch (error) {
         throw error instanceof ApplyError ? error.inEntry(entry) : error;
       }
+      if (isLast()) return entry.index;
       next = entry.index + 1;
       if (applier.isTurnOver) await nextTurn();
     }
     onProgress((next - base.index - 1) / Math.max(1, to - base.index));
   }
+  return to;
 }
 
 /**

@@ -1,0 +1,206 @@
+import type { Address } from "../base/address.ts";
+import { formatAddress } from "../base/address.ts";
+import type { PeerReply } from "../peers/requests.ts";
+import type { Clock } from "../platform/clock.ts";
+import {
+  homeShard,
+  isShardLocation,
+  lastSlotOf,
+  type ShardInfo,
+  type ShardLocation,
+} from "../protocol/shard-map.ts";
+import type { Shards } from "../server/shards.ts";
+import type { OwnShard } from "./own-shard.ts";
+import type { ShardRequests } from "./requests.ts";
+
+/** A member asks one other shard at this interval, so its cost does not grow with their number. */
+const pollMs = 1_000;
+
+/**
+ * Keeps the map of shards. Each member polls the others in turn, and a leader announces every change of its
+ * shard to all of their members. The leader stores their addresses in its log, for the next start.
+ */
+export class Directory implements Shards {
+  readonly #own: OwnShard;
+  readonly #requests: ShardRequests;
+  readonly #clock: Clock;
+  readonly #seeds: readonly string[];
+  /** The last known state of the other shards, by number. */
+  readonly #others = new Map<number, ShardInfo>();
+  readonly #refreshing = new Map<number, Promise<void>>();
+  readonly #listeners: (() => void)[] = [];
+  /** The cached `map`. It is dropped at every tick, because this shard's own entry changes. */
+  #map: readonly ShardInfo[] | undefined;
+  /** The layout of this shard when it was last announced, and of all shards when listeners were last called. */
+  #announced = "";
+  #reported = "";
+  #polls = 0;
+  #polledMs = Number.NEGATIVE_INFINITY;
+  #isStoring = false;
+
+  /** `seeds` are peer addresses of the first shard, for when its stored addresses fail. */
+  constructor(own: OwnShard, requests: ShardRequests, clock: Clock, seeds: readonly Address[]) {
+    this.#own = own;
+    this.#requests = requests;
+    this.#clock = clock;
+    this.#seeds = seeds.map(formatAddress);
+    own.state.listen(() => {
+      this.#map = undefined;
+    });
+    requests.onAction("exchange", (report) => {
+      this.#learn(report);
+      return this.#report();
+    });
+  }
+
+  get map(): readonly ShardInfo[] {
+    this.#map ??= this.#build();
+    return this.#map;
+  }
+
+  /** Adds a listener that is called soon after the slots, members or leader of any shard have changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  async refresh(shard?: number): Promise<void> {
+    if (shard !== undefined) return this.#refresh(shard);
+    const asked = new Set<number>();
+    // Replies may reveal further shards.
+    for (let rest = this.map; rest.length > 0; rest = this.map.filter((one) => !asked.has(one.shard))) {
+      for (const one of rest) asked.add(one.shard);
+      await Promise.all(rest.map((one) => this.#refresh(one.shard)));
+    }
+  }
+
+  ask(shard: number, action: string, fields: PeerReply = {}): Promise<PeerReply> {
+    if (shard === this.#own.number && this.#own.isCurrent) return this.#requests.askOwn(action, fields);
+    const members = this.map.find((one) => one.shard === shard)?.members ?? [];
+    const peers = [...members.map(({ peer }) => peer), ...(shard === homeShard ? this.#seeds : [])];
+    return this.#requests.ask([...new Set(peers)], shard, action, fields);
+  }
+
+  tick(): void {
+    const own = this.#own;
+    this.#map = undefined;
+    if (!own.state.isSharded || !own.isCurrent) return;
+    this.#notify();
+    const others = this.map.filter(({ shard }) => shard !== own.number);
+    if (this.#clock.monotonicMs() - this.#polledMs >= pollMs && others.length > 0) {
+      // The first poll after a start asks all shards, since stored addresses name no leaders.
+      void this.refresh(this.#polls === 0 ? undefined : others[this.#polls % others.length]!.shard);
+      this.#polls++;
+      this.#polledMs = this.#clock.monotonicMs();
+    }
+    if (!own.leads) return;
+    this.#announce(others);
+    this.#store();
+  }
+
+  #build(): ShardInfo[] {
+    const own = this.#own.info;
+    for (const location of this.#own.state.locations)
+      if (!this.#others.has(location.shard) && this.#own.state.isSharded)
+        this.#others.set(location.shard, { ...unknown, ...location });
+    const others = [...this.#others.values()].filter(({ shard }) => shard !== own.shard);
+    const shards = [own, ...others].sort((a, b) => a.first - b.first);
+    return shards.map((info, at) => ({ ...info, last: lastSlotOf(shards, at) }));
+  }
+
+  #refresh(shard: number): Promise<void> {
+    if (shard === this.#own.number) {
+      this.#map = undefined;
+      return Promise.resolve();
+    }
+    const running = this.#refreshing.get(shard) ?? this.#exchange(shard);
+    this.#refreshing.set(shard, running);
+    return running;
+  }
+
+  async #exchange(shard: number): Promise<void> {
+    try {
+      this.#learn(await this.ask(shard, "exchange", this.#report()));
+    } catch {
+      const known = this.#others.get(shard);
+      if (known !== undefined) this.#others.set(shard, { ...known, isReachable: false });
+      this.#map = undefined;
+    }
+    this.#refreshing.delete(shard);
+  }
+
+  /** What this member tells others. A new shard stays unknown until it has its slots. */
+  #report(): PeerReply {
+    const own = this.#own;
+    this.#map = undefined;
+    return own.isCurrent ? { from: own.number, id: own.id, shards: this.map } : {};
+  }
+
+  /** Takes a member's word on its own shard, and on those that this member does not know or cannot reach. */
+  #learn({ from, id, shards }: PeerReply): void {
+    for (const info of Array.isArray(shards) ? (shards.filter(isShardLocation) as ShardInfo[]) : []) {
+      const known = this.#others.get(info.shard);
+      const isBetter =
+        known === undefined ||
+        (info.shard === from ? isNewer(info, known, id) : info.isReachable && !known.isReachable);
+      if (!isBetter) continue;
+      // A report by a third shard supplies addresses, but does not prove that this member can reach them.
+      this.#others.set(info.shard, { ...info, isReachable: info.shard === from || known === undefined });
+    }
+    this.#map = undefined;
+    this.#notify();
+  }
+
+  #notify(): void {
+    const layout = this.map.map(layoutOf).join();
+    if (layout === this.#reported) return;
+    this.#reported = layout;
+    for (const listener of this.#listeners) listener();
+  }
+
+  #announce(others: readonly ShardInfo[]): void {
+    const layout = layoutOf(this.#own.info);
+    if (layout === this.#announced) return;
+    this.#announced = layout;
+    const report = this.#report();
+    // A member that misses this learns of the change with its next poll.
+    for (const { shard, members } of others)
+      for (const { peer } of members) this.#requests.ask([peer], shard, "exchange", report).catch(() => {});
+  }
+
+  /** Stores one shard whose members differ from the stored ones. */
+  #store(): void {
+    if (this.#isStoring) return;
+    const stored = new Set(this.#own.state.locations.map((location) => JSON.stringify(locationOf(location))));
+    const texts = this.map
+      .filter(({ leader }) => leader !== "")
+      .map((one) => JSON.stringify(locationOf(one)));
+    const changed = texts.find((text) => !stored.has(text));
+    if (changed === undefined) return;
+    this.#isStoring = true;
+    const finish = (): void => {
+      this.#isStoring = false;
+    };
+    this.#own.change("LOCATE", changed).then(finish, finish);
+  }
+}
+
+/** The state of a shard of which only the addresses are known. */
+const unknown = { last: 0, term: 0, leader: "", keys: 0, bytes: 0, commandsPerSecond: 0, isReachable: true };
+
+/** Whether member `id`'s report on its own shard replaces the known one. A leader's has precedence in its term. */
+function isNewer(info: ShardInfo, known: ShardInfo, id: unknown): boolean {
+  const isSameGroup = known.isReachable && known.members.some((member) => member.id === id);
+  return (
+    !isSameGroup ||
+    info.term > known.term ||
+    (info.term === known.term && (id === info.leader || info.leader !== known.leader))
+  );
+}
+
+function locationOf({ shard, first, ticket, members }: ShardLocation): ShardLocation {
+  return { shard, first, ticket, members: members.toSorted((a, b) => (a.id < b.id ? -1 : 1)) };
+}
+
+function layoutOf({ shard, last, term, leader, members, isReachable }: ShardInfo): string {
+  return JSON.stringify([shard, last, term, leader, members, isReachable]);
+}

@@ -1,0 +1,145 @@
+import { parseAddress } from "../base/address.ts";
+import { type ErrorCode, KvorumError } from "../base/errors.ts";
+import type { PeerNetwork } from "../peers/network.ts";
+import type { PeerReply, PeerRequest } from "../peers/requests.ts";
+import type { Clock, Timer } from "../platform/clock.ts";
+import type { OwnShard } from "./own-shard.ts";
+
+/** Executes an action for another node. A KvorumError reaches that node with its code. */
+export type ActionHandler = (fields: PeerReply) => PeerReply | Promise<PeerReply>;
+
+/** After this time without a reply, the next member of the shard is asked too. */
+const hedgeMs = 250;
+
+/** Refusals after which another member may succeed. */
+const transientCodes: ReadonlySet<string> = new Set([
+  "CLUSTERDOWN",
+  "LOADING",
+  "NOT_LEADER",
+  "UNKNOWN_OUTCOME",
+]);
+
+/** Serves the actions of this member, and sends actions to others, over the peer port. */
+export class ShardRequests {
+  readonly #own: OwnShard;
+  readonly #network: PeerNetwork;
+  readonly #clock: Clock;
+  readonly #handlers = new Map<string, { readonly run: ActionHandler; readonly needsLeader: boolean }>();
+
+  constructor(own: OwnShard, network: PeerNetwork, clock: Clock) {
+    this.#own = own;
+    this.#network = network;
+    this.#clock = clock;
+  }
+
+  /** Registers an action that any member executes. */
+  onAction(action: string, run: ActionHandler): void {
+    this.#handlers.set(action, { run, needsLeader: false });
+  }
+
+  /** Registers an action that only the leader executes. Other members refer the sender to it. */
+  onLeaderAction(action: string, run: ActionHandler): void {
+    this.#handlers.set(action, { run, needsLeader: true });
+  }
+
+  /** Handles a request `{ type: "shard", to, action, fields }`. Without `to`, it is meant for any shard. */
+  async answer({ to, action, fields }: PeerRequest): Promise<PeerReply> {
+    const own = this.#own;
+    const handler = this.#handlers.get(String(action));
+    if (handler === undefined) return { refusal: "ERR", message: `unknown action '${action}'` };
+    // A stale address may lead to a member of another shard, which must not answer in its place.
+    if (to !== undefined && !(own.isCurrent && to === own.number))
+      return { refusal: "LOADING", message: `${own.id} does not serve shard ${to} at the moment` };
+    if (handler.needsLeader && !own.leads)
+      return { refusal: "NOT_LEADER", message: `shard ${own.number} has no leader`, leader: own.leaderPeer };
+    try {
+      return { result: await handler.run(Object(fields)) };
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      return { refusal: error.code, message: error.message };
+    }
+  }
+
+  /** Executes an action at this member, or at its leader if the action needs that. */
+  async askOwn(action: string, fields: PeerReply): Promise<PeerReply> {
+    const request = { type: "shard", action, fields };
+    return resultOf(this.#network, await this.answer(request), request);
+  }
+
+  /** See `askShard`. */
+  ask(
+    peers: readonly string[],
+    to: number | undefined,
+    action: string,
+    fields: PeerReply,
+  ): Promise<PeerReply> {
+    return askShard({ network: this.#network, clock: this.#clock }, peers, { to, action, fields });
+  }
+}
+
+type Asker = Pick<PeerNetwork, "ask">;
+
+export interface ShardRequest {
+  /** The shard that must execute the action; undefined if any may. */
+  readonly to: number | undefined;
+  readonly action: string;
+  readonly fields: PeerReply;
+}
+
+/**
+ * Sends an action to the nodes at `peers` in turn, until one executes it or refuses it for good. Rejects with
+ * KvorumError otherwise.
+ */
+export function askShard(
+  { network, clock }: { readonly network: Asker; readonly clock: Clock },
+  peers: readonly string[],
+  shardRequest: ShardRequest,
+): Promise<PeerReply> {
+  const request = { type: "shard", ...shardRequest };
+  return new Promise((resolve, reject) => {
+    let [started, pending] = [0, 0];
+    let timer: Timer | undefined;
+    const stop = (): void => {
+      started = peers.length;
+      timer?.cancel();
+    };
+    const failed = (error: KvorumError): void => {
+      pending--;
+      const isFinal = !transientCodes.has(error.code);
+      if (isFinal) stop();
+      if (started < peers.length) next();
+      else if (isFinal || pending === 0) reject(error);
+    };
+    function next(): void {
+      timer?.cancel();
+      pending++;
+      const attempt = send(network, peers[started++] ?? "", request);
+      if (started < peers.length) timer = clock.after(hedgeMs, next);
+      attempt
+        .then((reply) => resultOf(network, reply, request))
+        .then((result) => {
+          stop();
+          resolve(result);
+        }, failed);
+    }
+    next();
+  });
+}
+
+/** Returns the result in a reply. If the reply names the leader, repeats the request there once. */
+async function resultOf(network: Asker, first: PeerReply, request: PeerRequest): Promise<PeerReply> {
+  const { result, refusal, message } =
+    typeof first.leader === "string" ? await send(network, first.leader, request) : first;
+  if (refusal !== undefined) throw new KvorumError(refusal as ErrorCode, String(message));
+  return Object(result);
+}
+
+async function send(network: Asker, peer: string, request: PeerRequest): Promise<PeerReply> {
+  const address = parseAddress(peer);
+  if (address === undefined) throw new KvorumError("CLUSTERDOWN", "no member of the shard is known");
+  try {
+    return (await network.ask(address, request)).answer;
+  } catch (error) {
+    throw new KvorumError("CLUSTERDOWN", (error as Error).message);
+  }
+}

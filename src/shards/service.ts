@@ -1,0 +1,68 @@
+import type { Address } from "../base/address.ts";
+import type { Timer } from "../platform/clock.ts";
+import { controlTasks } from "./control/tasks.ts";
+import { Directory } from "./directory.ts";
+import { OwnShard } from "./own-shard.ts";
+import type { ShardParts, ShardTask } from "./parts.ts";
+import { ShardRequests } from "./requests.ts";
+import { routingTasks } from "./routing/tasks.ts";
+import { sharedTasks } from "./shared/tasks.ts";
+import { SplitChild } from "./split-child.ts";
+import { SplitParent } from "./split-parent.ts";
+import { Sweeper } from "./sweeper.ts";
+
+const tickMs = 100;
+
+export interface ShardServiceParts extends Pick<ShardParts, "server" | "network" | "random"> {
+  /** Peer addresses of members of the first shard, for when its stored addresses fail. */
+  readonly seeds: readonly Address[];
+  /** Called if this node was started for a split that was canceled. It must stop. */
+  readonly onCanceled: (reason: string) => void;
+}
+
+/** Everything that a member does for shards. It is idle in a cluster that was never split. */
+export class ShardService {
+  readonly requests: ShardRequests;
+  readonly directory: Directory;
+  readonly #tasks: readonly ShardTask[];
+  readonly #timer: Timer;
+  #ticksSoon = false;
+  #isOpen = true;
+
+  constructor({ server, network, random, seeds, onCanceled }: ShardServiceParts) {
+    const { clock } = server;
+    const own = new OwnShard(server, network);
+    const requests = new ShardRequests(own, network, clock);
+    const directory = new Directory(own, requests, clock, seeds);
+    const parts = { server, network, random, own, requests, directory };
+    this.requests = requests;
+    this.directory = directory;
+    server.shards = directory;
+    this.#tasks = [
+      own,
+      new SplitChild(parts, onCanceled),
+      new SplitParent(parts),
+      directory,
+      new Sweeper(parts),
+      ...routingTasks(parts),
+      ...sharedTasks(parts),
+      ...controlTasks(parts),
+    ];
+    this.#timer = clock.every(tickMs, () => this.#tick());
+    own.state.listen(() => {
+      if (!this.#ticksSoon) clock.nextTurn(() => this.#tick());
+      this.#ticksSoon = true;
+    });
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.#timer.cancel();
+    for (const task of this.#tasks) task.close?.();
+  }
+
+  #tick(): void {
+    this.#ticksSoon = false;
+    if (this.#isOpen) for (const task of this.#tasks) task.tick?.();
+  }
+}

@@ -1,0 +1,184 @@
+import { KvorumError } from "../base/errors.ts";
+import { limits } from "../base/limits.ts";
+import type { Freeze } from "../engine/state/shard/ownership.ts";
+import { encodeAbout } from "../peers/about.ts";
+import { pause } from "../platform/clock.ts";
+import { catchUp } from "../replica/caller.ts";
+import type { OwnShard } from "./own-shard.ts";
+import type { ShardParts } from "./parts.ts";
+
+/** The fields of the action "split". */
+export type SplitPlan = {
+  /** The number of the split. Each attempt needs one that is higher than all before it in the cluster. */
+  readonly ticket: number;
+  /** The number and the first slot of the new shard. */
+  readonly shard: number;
+  readonly first: number;
+  /** The IDs of the new shard's members. They must join the parent with this ticket (`ClusterLinkConfig.split`). */
+  readonly members: readonly string[];
+};
+
+/** The result of the actions "split" and "cancel-split". "released" and "canceled" are final. */
+export type SplitProgress =
+  | { readonly phase: "joining"; readonly missing: readonly string[] }
+  | { readonly phase: "copying"; readonly percent: number }
+  | { readonly phase: "switching" | "released" }
+  /** `isRefused` means that another attempt would fail for the same reason. */
+  | { readonly phase: "canceled"; readonly reason: string; readonly isRefused: boolean };
+
+type Learner = OwnShard["splitLearners"][number];
+
+/** A learner is caught up if it applies everything that was committed within this time. */
+const caughtUpMs = 500;
+/** The time between PREPARE and FREEZE in which the commands that members had already submitted are applied. */
+const drainMs = 200;
+/** How long a slow learner gets to apply the freeze after the new shard has formed without it. */
+const learnerGraceMs = 300;
+
+/**
+ * The parent's side of a split. Its leader freezes the slots once the learners have caught up, releases them
+ * when the new shard asks, and cancels the split if that takes too long. All decisions are log entries, so any
+ * leader can continue.
+ */
+export class SplitParent {
+  readonly #parts: ShardParts;
+  #isAdvancing = false;
+  #isCleaning = false;
+  #copied = { ticket: 0, percent: 0 };
+  /** Why this member has canceled a split. */
+  #failure = { ticket: 0, reason: "", isRefused: false };
+  /** The phase of the last split that this member has seen, and since when, in monotonic ms. */
+  #seen = { phase: "", sinceMs: 0 };
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+    const { requests, own, server } = parts;
+    requests.onLeaderAction("split", (plan) => this.#split(plan as SplitPlan));
+    requests.onAction("check-split", async () => {
+      await own.call("KVORUM", "SPLITTABLE");
+      return {};
+    });
+    requests.onAction("cancel-split", async ({ ticket }) => {
+      await this.#cancel(Number(ticket), "it was canceled on request", true);
+      return this.#outcomeOf(Number(ticket))!;
+    });
+    requests.onAction("release", async ({ ticket }) => ({
+      isReleased: await own.change("RELEASE", Number(ticket)),
+    }));
+    requests.onAction("catch-up", async () => {
+      const isLoading =
+        server.replica.trouble?.everything !== undefined || server.replica.status?.leaderId === undefined;
+      const late = pause(server.clock, caughtUpMs).then(() => "late");
+      const isCaughtUp = !isLoading && (await Promise.race([catchUp(server.replica), late])) === "";
+      return { isCaughtUp, keys: own.info.keys };
+    });
+  }
+
+  tick(): void {
+    const { own, server } = this.#parts;
+    const { split, lastTicket } = own.state.ownership;
+    if (lastTicket === 0) return;
+    const nowMs = server.clock.monotonicMs();
+    const phase = `${lastTicket} ${split?.ticket} ${split?.founders !== undefined}`;
+    if (phase !== this.#seen.phase) this.#seen = { phase, sinceMs: nowMs };
+    if (!own.leads || !own.isCurrent || this.#isCleaning) return;
+    this.#isCleaning = true;
+    const finish = (): void => {
+      this.#isCleaning = false;
+    };
+    // The next tick repeats whatever has failed.
+    this.#clean(nowMs - this.#seen.sinceMs).then(finish, finish);
+  }
+
+  /** Cancels a split that is overdue, and removes the learners of those that have ended. */
+  async #clean(phaseMs: number): Promise<void> {
+    const { own, server } = this.#parts;
+    const { split, lastTicket } = own.state.ownership;
+    if (split?.founders !== undefined && phaseMs > limits.splitFrozenMsMax)
+      await this.#cancel(split.ticket, "the new shard did not elect a leader in time", false);
+    else if (split !== undefined && phaseMs > limits.splitPreparedMsMax)
+      await this.#cancel(split.ticket, "the members of the new shard did not keep up", false);
+    for (const { id, split: ticket } of own.splitLearners) {
+      if (ticket > lastTicket || ticket === split?.ticket) continue;
+      const mayFollow = this.#outcomeOf(ticket)?.phase === "released";
+      if (!mayFollow || phaseMs > learnerGraceMs)
+        await server.replica.administration?.changeMembers({ type: "remove", id });
+    }
+  }
+
+  #split(plan: SplitPlan): SplitProgress {
+    const { own, server } = this.#parts;
+    const { ticket, members } = plan;
+    const outcome = this.#outcomeOf(ticket);
+    if (outcome !== undefined) return outcome;
+    const { split } = own.state.ownership;
+    if (split?.ticket === ticket && split.founders !== undefined) return { phase: "switching" };
+    const learners = own.splitLearners.filter(({ id, split }) => split === ticket && members.includes(id));
+    const missing = members.filter((id) => !learners.some((learner) => learner.id === id));
+    if (missing.length > 0 || learners.length === 0) return { phase: "joining", missing };
+    if (!this.#isAdvancing) {
+      this.#isAdvancing = true;
+      this.#advance(plan, learners)
+        .catch((error: KvorumError) =>
+          error.code === "ERR" ? this.#cancel(ticket, error.message, true) : undefined,
+        )
+        .catch((error: Error) => server.parts.logger.debug(`split ${ticket}: ${error.message}`))
+        .finally(() => {
+          this.#isAdvancing = false;
+        });
+    }
+    if (split?.ticket === ticket) return { phase: "switching" };
+    return { phase: "copying", percent: this.#copied.ticket === ticket ? this.#copied.percent : 0 };
+  }
+
+  async #advance({ ticket, shard, first }: SplitPlan, learners: readonly Learner[]): Promise<void> {
+    const { own, server } = this.#parts;
+    if (!(await this.#areCaughtUp(ticket, learners))) return;
+    if (!(await own.change("PREPARE", ticket, shard, first))) return;
+    await Promise.all([own.call("KVORUM", "SPLITTABLE"), pause(server.clock, drainMs)]);
+    if (!(await this.#areCaughtUp(ticket, learners))) return;
+    const { info } = own;
+    const members = learners.map(({ id, client, peer, http }) => ({
+      id,
+      isVoter: true,
+      client,
+      peer,
+      ...(http && { http }),
+    }));
+    const freeze: Freeze = {
+      founders: learners.map(({ id, split: _, ...about }) => ({ id, about: encodeAbout(about) })),
+      parent: { shard: info.shard, first: info.first, ticket: info.ticket, members: info.members },
+      child: { shard, first, ticket, members },
+    };
+    await own.change("FREEZE", ticket, JSON.stringify(freeze));
+  }
+
+  async #areCaughtUp(ticket: number, learners: readonly Learner[]): Promise<boolean> {
+    const { own, requests } = this.#parts;
+    const replies = await Promise.all(
+      learners.map(({ peer }) => requests.ask([peer], undefined, "catch-up", {})),
+    );
+    const keys = Math.min(...replies.map((reply) => Number(reply.keys)));
+    this.#copied = { ticket, percent: Math.min(99, Math.floor((100 * keys) / Math.max(1, own.info.keys))) };
+    return replies.every(({ isCaughtUp }) => isCaughtUp === true);
+  }
+
+  async #cancel(ticket: number, reason: string, isRefused: boolean): Promise<void> {
+    const { own, server } = this.#parts;
+    if (this.#outcomeOf(ticket) !== undefined) return;
+    this.#failure = { ticket, reason, isRefused };
+    if (await own.change("CANCEL", ticket))
+      server.parts.logger.info(`split ${ticket} was canceled: ${reason}`);
+  }
+
+  /** Returns how a split has ended; undefined if it has not. Both outcomes are final, so any member may report them. */
+  #outcomeOf(ticket: number): SplitProgress | undefined {
+    const { locations, ownership } = this.#parts.own.state;
+    if (!(ticket > 0)) throw new KvorumError("ERR", "the number of a split must be positive");
+    if (locations.some((known) => known.ticket === ticket)) return { phase: "released" };
+    if (ticket > ownership.lastTicket || ticket === ownership.split?.ticket) return undefined;
+    const known = this.#failure.ticket === ticket ? this.#failure : undefined;
+    const { reason = "an earlier leader canceled it", isRefused = false } = known ?? {};
+    return { phase: "canceled", reason, isRefused };
+  }
+}

@@ -1,0 +1,34 @@
+import { pause } from "../platform/clock.ts";
+import type { ShardParts } from "./parts.ts";
+
+/** The time between two log entries that delete keys, which leaves most of the CPU to clients. */
+const intervalMs = 3;
+/** The first entry waits until the new shard serves its slots, since both often share a machine. */
+const delayMs = 300;
+
+/** Deletes the copies of keys that belong to the other shard of a split, while this member leads. */
+export class Sweeper {
+  readonly #parts: ShardParts;
+  #isRunning = false;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    const { own } = this.#parts;
+    if (own.state.ownership.sweepAt === undefined || !own.leads || !own.isCurrent || this.#isRunning) return;
+    this.#isRunning = true;
+    const finish = (): void => {
+      this.#isRunning = false;
+    };
+    // The next tick continues after a failure.
+    this.#sweep().then(finish, finish);
+  }
+
+  async #sweep(): Promise<void> {
+    const { own, server } = this.#parts;
+    await pause(server.clock, delayMs);
+    while (own.leads && (await own.change("SWEEP"))) await pause(server.clock, intervalMs);
+  }
+}

@@ -1,0 +1,158 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Address } from "../../src/base/address.ts";
+import { readConfig } from "../../src/node/config.ts";
+import { type RunningNode, startNode } from "../../src/node/node.ts";
+import { type Logger, silentLogger } from "../../src/platform/logger.ts";
+import { keySlot } from "../../src/protocol/key-slot.ts";
+import type { ShardInfo } from "../../src/protocol/shard-map.ts";
+import type { SplitPlan, SplitProgress } from "../../src/shards/split-parent.ts";
+import { RawClient } from "./server/raw-client.ts";
+import { reserveSubnet } from "./subnet.ts";
+import { TemporaryFolder } from "./temporary-folder.ts";
+import { until } from "./until.ts";
+
+type Flags = Readonly<Record<string, string>>;
+
+/**
+ * A sharded cluster whose nodes run in this process, with real sockets and disks. Member `m` of shard `s` has
+ * the ID `nm.s`, and in shard 0 `nm`. The test takes the place of the controller, and drives each split itself.
+ */
+export class ShardedCluster {
+  /** The running nodes by ID. */
+  readonly nodes: Map<string, RunningNode> = new Map();
+  readonly #folder = new TemporaryFolder();
+  readonly #net: string = reserveSubnet();
+  readonly #members: number;
+  readonly #flags: Flags;
+  #lastTicket = 0;
+  #lastShard = 0;
+
+  private constructor(members: number, flags: Flags) {
+    this.#members = members;
+    this.#flags = flags;
+  }
+
+  /** Starts a cluster of one shard. `flags` are settings for all nodes, by name. */
+  static async start(members: number = 3, flags: Flags = {}): Promise<ShardedCluster> {
+    const cluster = new ShardedCluster(members, flags);
+    const ids = cluster.idsOf(0);
+    const list = ids.map((id) => `${id}=${cluster.peerOf(id)}`).join(",");
+    await Promise.all(ids.map(async (id) => (await cluster.startNode(id, { cluster: list })).ready));
+    await until(() => [...cluster.nodes.values()].every((node) => node.shards!.map[0]!.leader !== ""));
+    return cluster;
+  }
+
+  idsOf(shard: number): string[] {
+    return Array.from({ length: this.#members }, (_, i) =>
+      shard === 0 ? `n${i + 1}` : `n${i + 1}.${shard}`,
+    );
+  }
+
+  addressOf(id: string): Address {
+    const [machine, shard = 0] = id.slice(1).split(".").map(Number);
+    return { host: `${this.#net}.${machine}`, port: 7000 + shard };
+  }
+
+  peerOf(id: string): string {
+    const { host, port } = this.addressOf(id);
+    return `${host}:${port + 10_000}`;
+  }
+
+  directoryOf(id: string): string {
+    return join(this.#folder.path, id);
+  }
+
+  /** Starts or restarts a node. With `split`, it joins as a learner for the split with that number. */
+  async startNode(id: string, flags: Flags = {}, split?: number): Promise<RunningNode> {
+    const { host, port } = this.addressOf(id);
+    const own = { id, listen: `${host}:${port}`, data: this.directoryOf(id) };
+    const { config } = readConfig({ flags: { ...own, ...this.#flags, ...flags }, environment: {} });
+    const place = { ...config.place, ...(split !== undefined && { split }) };
+    const node = await startNode({ ...config, place }, loggerOf(id));
+    this.nodes.set(id, node);
+    return node;
+  }
+
+  /** Stops a node without a leadership transfer or a snapshot. */
+  async kill(id: string): Promise<void> {
+    const node = this.nodes.get(id);
+    this.nodes.delete(id);
+    await node?.abort();
+  }
+
+  /** The map of shards, as a running node sees it after asking all of them. */
+  async map(id: string = [...this.nodes.keys()][0]!): Promise<readonly ShardInfo[]> {
+    const shards = this.nodes.get(id)!.shards!;
+    await shards.refresh();
+    return shards.map;
+  }
+
+  async leaderOf(shard: number): Promise<string> {
+    for (;;) {
+      const leader = this.idsOf(shard).find((id) => this.nodes.get(id)?.replica.leads);
+      if (leader !== undefined) return leader;
+      await sleep(5);
+    }
+  }
+
+  /** Starts the learners for a split of `parent`, by default in the middle of its slots. */
+  async planSplit(parent: number, first?: number): Promise<SplitPlan> {
+    const info = (await this.map()).find(({ shard }) => shard === parent)!;
+    const [ticket, shard] = [++this.#lastTicket, ++this.#lastShard];
+    const members = this.idsOf(shard);
+    const join = this.peerOf(await this.leaderOf(parent));
+    for (const id of members) await this.startNode(id, { join }, ticket);
+    return { ticket, shard, first: first ?? Math.ceil((info.first + info.last) / 2), members };
+  }
+
+  /** Drives a split until the parent has released the slots or canceled it. */
+  async runSplit(parent: number, plan: SplitPlan): Promise<SplitProgress> {
+    for (; ; await sleep(20)) {
+      const shards = this.nodes.get(await this.leaderOf(parent))?.shards;
+      const progress = (await shards?.ask(parent, "split", plan).catch(() => undefined)) as
+        | SplitProgress
+        | undefined;
+      if (progress?.phase === "released" || progress?.phase === "canceled") return progress;
+    }
+  }
+
+  /** Splits a shard, and resolves with the new one's number once all of its members serve. */
+  async split(parent: number = 0, first?: number): Promise<number> {
+    const plan = await this.planSplit(parent, first);
+    assert.deepEqual(await this.runSplit(parent, plan), { phase: "released" });
+    await until(async () => {
+      const maps = await Promise.all([...this.nodes.keys()].map((id) => this.map(id)));
+      return maps.every((map) => map.some(({ shard, leader }) => shard === plan.shard && leader !== ""));
+    }, 20);
+    return plan.shard;
+  }
+
+  client(id: string): Promise<RawClient> {
+    const { host, port } = this.addressOf(id);
+    return RawClient.connect(port, host);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.nodes.keys()].map((id) => this.kill(id)));
+    this.#folder[Symbol.dispose]();
+  }
+}
+
+/** Returns `count` keys that begin with `prefix` and whose slots are in [first, last]. */
+export function keysInSlots(first: number, last: number, count: number = 1, prefix: string = "k"): string[] {
+  const keys: string[] = [];
+  for (let i = 0; keys.length < count; i++) {
+    const slot = keySlot(Buffer.from(`${prefix}${i}`));
+    if (slot >= first && slot <= last) keys.push(`${prefix}${i}`);
+  }
+  return keys;
+}
+
+/** Nodes log only if KVORUM_TESTS_LOG is set. */
+function loggerOf(id: string): Logger {
+  if (process.env.KVORUM_TESTS_LOG === undefined) return silentLogger;
+  const log = (text: string): void => console.error(`${performance.now().toFixed(0)} ${id} ${text}`);
+  return { error: log, info: log, debug() {} };
+}
