@@ -96,13 +96,13 @@ export const coordination: readonly Mutant[] = [
     run: { programs: 5 },
     file: "replica/apply/apply-loop.js",
     right: `this.#progress.applied = { term, index };
-        if (this.#awaited`,
+        if (this.#parts.engine.shard`,
     wrong: `const { leases } = this.#parts.engine;
         if (term !== this.#progress.applied.term)
             for (const id of leases.all())
                 leases.grant(id, leases.read(id)?.ttlMs ?? 0);
         this.#progress.applied = { term, index };
-        if (this.#awaited`,
+        if (this.#parts.engine.shard`,
   },
   {
     name: "outage-expires-leases",
