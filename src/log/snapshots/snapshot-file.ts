@@ -1,6 +1,7 @@
 import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { readU32, writeU32, writeU48 } from "../../base/numbers.ts";
+import type { ShardRows } from "../../engine/snapshot/shard-rows.ts";
 import { engineVersionMax, introducedIn } from "../../engine/version.ts";
 import type { Clock } from "../../platform/clock.ts";
 import { crc32 } from "../../platform/crc32.ts";
@@ -40,6 +41,8 @@ export interface SnapshotMeta {
   /** Index of the log entry that set `configuration`; 0 or absent if there is none. */
   readonly configurationIndex?: number;
   readonly sessions: number;
+  /** The slots of the shard and the addresses of the others. Absent before a cluster's first split begins. */
+  readonly sharding?: ShardRows;
   /**
    * The engine version (the cluster-wide version of the command semantics) for applying subsequent entries.
    */
