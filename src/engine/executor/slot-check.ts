@@ -21,7 +21,7 @@ export const slotsMoving = "TRYAGAIN a split is moving slots to another shard: r
  */
 export function slotRefusal(state: State, command: Command, args: Arguments, db: number): string {
   const { shard } = state;
-  if (command.isPlain && db === 0 && command.reaches === undefined) {
+  if (db === 0 && isSimpleById[command.id]) {
     const slot = keySlot(args.bytes, args.start[1]!, args.end[1]!);
     return refusalOfSlots(shard, slot, slot);
   }
@@ -119,6 +119,11 @@ const isExemptById: readonly boolean[] = commands.map(
 /** Commands that depend on one order of all keys and revisions in a database. */
 const isOrderedById: readonly boolean[] = commands.map(({ fullName }) =>
   /^(range$|(lease|lock|etcd)\|)/.test(fullName),
+);
+
+/** Commands that use one key in the selected database, and nothing else. */
+const isSimpleById: readonly boolean[] = commands.map(
+  ({ id, isPlain, name }) => isPlain && !isOrderedById[id] && name !== "move",
 );
 
 const changesWholeShardById: readonly boolean[] = commands.map(

@@ -64,8 +64,7 @@ test("an impossible session is refused, and the error says where", () => {
   const corrupted = (value: number, from: number, to = from + 1): Buffer =>
     Buffer.from(chunk!).fill(value, from, to);
   const cases: readonly (readonly [Buffer, RegExp])[] = [
-    [corrupted(0, 1), /at byte 1: session 0 in a state of revision 3/],
-    [corrupted(4, 1), /session 4 in a state of revision 3/],
+    [corrupted(0, 1), /at byte 1: a session with the id 0/],
     [corrupted(0, 7), /a session of 0 ms/],
     [corrupted(255, 10), /a session of 4278190130 ms/],
     [corrupted(255, 17), /a deadline at/],

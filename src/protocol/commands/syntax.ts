@@ -171,7 +171,7 @@ const types: ReadonlyMap<string, SyntaxType> = new Map([
   ),
   ...typed("integer", "session-id sequence lowest-sequence revision bits"),
   ...typed("integer", "stop count numkeys rank num-matches limit"),
-  ...typed("integer", "numfields ttl frequency entries_added entries_read"),
+  ...typed("integer", "slot numfields ttl frequency entries_added entries_read"),
   ...typed("double", "timeout float-increment duration score weight longitude latitude radius width height"),
   ...typed("pattern", "pattern"),
 ]);

@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { test } from "node:test";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+const keys = keysInSlots(0, 16_383, 5_000);
+const flags = { redirect: "moved" };
+
+async function fill(cluster: ShardedCluster): Promise<void> {
+  const reply = await callLeader(cluster, 0, "MSET", ...keys.flatMap((key) => [key, key]));
+  assert.equal(reply, "OK");
+}
+
+/** Sends a command to a shard's leader, and retries while the shard does not serve. */
+async function callLeader(
+  cluster: ShardedCluster,
+  shard: number,
+  ...words: readonly string[]
+): Promise<unknown> {
+  let reply: unknown;
+  await until(async () => {
+    const client = await cluster.client(await cluster.leaderOf(shard));
+    reply = await client.call(...words);
+    client.socket.destroy();
+    return !/^-(TRYAGAIN|CLUSTERDOWN|LOADING)/.test(String(reply));
+  }, 20);
+  return reply;
+}
+
+/** Checks that the shards have each key once, and waits until they have deleted their copies of the others. */
+async function assertDivided(cluster: ShardedCluster, shards: readonly number[]): Promise<void> {
+  const found: string[] = [];
+  for (const shard of shards)
+    found.push(...((await callLeader(cluster, shard, "KEYS", "*")) as Buffer[]).map(String));
+  assert.deepEqual(found.sort(), keys.toSorted());
+  await until(
+    async () => (await cluster.map()).reduce((sum, shard) => sum + shard.keys, 0) === keys.length,
+    50,
+  );
+}
+
+test("a shard and its child are split, and all three survive a restart of every member", async () => {
+  await using cluster = await ShardedCluster.start(3, flags);
+  await fill(cluster);
+  await cluster.split(await cluster.split(0));
+  await assertDivided(cluster, [0, 1, 2]);
+  assert.equal(await callLeader(cluster, 2, "SAVE"), "OK");
+  const ids = [...cluster.nodes.keys()];
+  for (const id of ids) await cluster.kill(id);
+  await Promise.all(ids.map((id) => cluster.startNode(id)));
+  await assertDivided(cluster, [0, 1, 2]);
+  const layout = (await cluster.map("n2.2")).map(({ shard, first, last, members }) => [
+    shard,
+    first,
+    last,
+    members.length,
+  ]);
+  assert.deepEqual(layout, [
+    [0, 0, 8191, 3],
+    [1, 8192, 12_287, 3],
+    [2, 12_288, 16_383, 3],
+  ]);
+});
+
+test("a new shard replaces a member that has lost its disk", async () => {
+  await using cluster = await ShardedCluster.start(3, flags);
+  await fill(cluster);
+  await cluster.split(0);
+  await cluster.kill("n3.1");
+  rmSync(cluster.directoryOf("n3.1"), { recursive: true });
+  const node = await cluster.startNode("n3.1", { join: cluster.peerOf("n1.1") });
+  await until(
+    () =>
+      node.replica.status?.configuration.members.filter(({ isVoter }) => isVoter).length === 3 &&
+      node.shards!.map.length === 2,
+  );
+  await cluster.kill("n1.1");
+  await assertDivided(cluster, [0, 1]);
+});
+
+test("the parent takes its slots back if the new shard cannot elect a leader", async () => {
+  await using cluster = await ShardedCluster.start(3, flags);
+  await fill(cluster);
+  const plan = await cluster.planSplit(0);
+  // Two learners fail at the moment at which they would fork.
+  for (const id of plan.members.slice(1)) {
+    const node = cluster.nodes.get(id)!;
+    const { shard } = node.replica.store;
+    shard.listen(() => {
+      if (shard.ownership.split?.founders !== undefined) queueMicrotask(() => void cluster.kill(id));
+    });
+  }
+  assert.deepEqual(await cluster.runSplit(0, plan), {
+    phase: "canceled",
+    reason: "the new shard did not elect a leader in time",
+    isRefused: false,
+  });
+  await assertDivided(cluster, [0]);
+  // The shard forms after all, but is refused its slots.
+  await cluster.startNode(plan.members[1]!);
+  const ending = await Promise.race(plan.members.slice(0, 2).map((id) => cluster.nodes.get(id)!.stopped));
+  assert.match(ending!.reason, /has canceled split 1|was removed/);
+  await assertDivided(cluster, [0]);
+});
+
+test("a split of a database with a history is refused with the reason", async () => {
+  await using cluster = await ShardedCluster.start(1);
+  await callLeader(cluster, 0, "ETCD", "KEEP", "");
+  const progress = await cluster.runSplit(0, await cluster.planSplit(0));
+  assert.ok(progress.phase === "canceled" && progress.isRefused);
+  assert.match(progress.reason, /database 0 has a history/);
+});
