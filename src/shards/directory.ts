@@ -83,7 +83,7 @@ export class Directory implements Shards {
   tick(): void {
     const own = this.#own;
     this.#map = undefined;
-    if (!own.state.isSharded || !own.isCurrent) return;
+    if ((!own.state.isSharded && this.#others.size === 0) || !own.isCurrent) return;
     this.#notify();
     const others = this.map.filter(({ shard }) => shard !== own.number);
     if (this.#clock.monotonicMs() - this.#polledMs >= pollMs && others.length > 0) {

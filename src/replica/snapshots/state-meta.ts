@@ -3,7 +3,7 @@ import { type SnapshotMeta, snapshotFormatOf } from "../../log/snapshots/snapsho
 
 type StateMeta = Pick<
   SnapshotMeta,
-  "format" | "revision" | "timeMs" | "wallAheadMs" | "keys" | "sessions" | "engineVersion"
+  "format" | "revision" | "timeMs" | "wallAheadMs" | "keys" | "sessions" | "engineVersion" | "sharding"
 >;
 
 /**
@@ -20,6 +20,9 @@ export function stateMetaOf(engine: Engine): StateMeta {
     sessions: engine.sessions.size,
     engineVersion: engine.version,
     ...(snapshotFormatOf(engine.version) >= 3 && { wallAheadMs: engine.wallAheadMs }),
+    ...(engine.shard.isActive && {
+      sharding: { ownership: engine.shard.ownership, locations: engine.shard.locations },
+    }),
   };
 }
 

@@ -101,6 +101,15 @@ test("the first of RELEASE and CANCEL decides a split, and a ticket is accepted 
   assert.match(step(child, "RELEASE", 1), /only the parent/);
 });
 
+test("a parent that was recovered from before the release gives up the slots of a serving child", () => {
+  const parent = newestClient();
+  parent.run("SET", moved, "old");
+  const recovered = new EngineClient(loadedCopy(parent.engine));
+  const location = split(parent).engine.shard.locations[1];
+  assert.equal(step(recovered, "LOCATE", JSON.stringify(location)), "1");
+  assert.deepEqual([recovered.run("GET", moved), recovered.run("DBSIZE")], [movedError, "0"]);
+});
+
 test("commands and transactions that span shards change nothing", () => {
   const parent = newestClient();
   split(parent);
@@ -171,8 +180,10 @@ test("moved keys are invisible until they are deleted, without events", () => {
 
 test("a sliced read whose keys are swept fails instead of seeing them as missing", () => {
   const parent = newestClient();
-  const members = Array.from({ length: 20_000 }, (_, i) => i);
-  for (const key of ["{a}1", "{a}2"]) parent.run("SADD", key, ...members);
+  for (let part = 0; part < 10; part++) {
+    const members = Array.from({ length: 10_000 }, (_, i) => `${part}:${i}`);
+    for (const key of ["{a}1", "{a}2"]) parent.run("SADD", key, ...members);
+  }
   const args = argumentsOf(["SINTER", "{a}1", "{a}2"]);
   const out = new ReplyWriter();
   const slice = parent.engine.executor.execute(commandOf(args), args, 0, out)!;

@@ -75,14 +75,22 @@ function sweep(x: Execution): void {
 /** The number of keys that SWEEP examines before it checks its limits. */
 const keysPerStep = 16;
 
-/** LOCATE json: stores the members of a shard, so that it can be found after a restart. */
+/**
+ * LOCATE json: stores the members of a shard that serves its slots, so that it can be found after a restart.
+ * If this shard still claims those slots, it was recovered from a member that had missed their release, and
+ * gives them up now.
+ */
 function locate(x: Execution): void {
-  const { shard } = x.state;
+  const { shard, revision } = x.state;
+  const { first, last, parent, lastTicket, sessionFloor = revision } = shard.ownership;
   const location = parseJson(x.args.copyOf(3).toString(), isShardLocation);
-  // Only RELEASE may add the shard of a pending split, because `locations` records the outcome of splits.
-  const isValid =
-    location !== undefined && shard.isSharded && location.shard !== shard.ownership.split?.shard;
+  const isReleased = location !== undefined && location.first > first && location.first <= last;
+  const isValid = location !== undefined && parent === undefined && (shard.isSharded || isReleased);
   if (isValid) shard.locate(location);
+  if (isValid && isReleased) {
+    const known = { lastTicket: Math.max(lastTicket, location.ticket), sessionFloor };
+    shard.update({ ...known, last: location.first - 1, split: undefined, sweepAt: 0 });
+  }
   finish(x, isValid);
 }
 
