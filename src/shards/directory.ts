@@ -53,6 +53,11 @@ export class Directory implements Shards {
     });
   }
 
+  /** See `OwnShard.isCurrent`. */
+  get isCurrent(): boolean {
+    return this.#own.isCurrent;
+  }
+
   get map(): readonly ShardInfo[] {
     this.#map ??= this.#build();
     return this.#map;
