@@ -18,7 +18,10 @@ export interface Topology {
   readonly self: MemberInfo;
   /** The leader; undefined while none is known. */
   readonly leader: MemberInfo | undefined;
-  /** All members, sorted by ID. Empty until a joining node has received the member list. */
+  /**
+   * The members of this shard, sorted by ID, without the learners of a split. Empty until a joining node has
+   * received the member list.
+   */
   readonly members: readonly MemberInfo[];
 }
 
@@ -92,12 +95,17 @@ export function replicationId({ parts }: ServerContext): string {
 
 function topologyFrom(server: ServerContext, status: NodeStatus): Topology {
   const { id, term, leaderId, configuration } = status;
-  const members = configuration.members.map((member) => memberInfo(server, status, member));
+  const members = configuration.members
+    .filter((member) => !addressesOf(member).isSplitLearner)
+    .map((member) => memberInfo(server, status, member));
   const self =
     members.find((member) => member.id === id) ??
     memberInfo(server, status, { id, isVoter: false, about: "" });
   const leader = members.find((member) => member.id === leaderId);
-  const isCluster = members.length === 0 || configuration.members.some(({ about }) => about !== "");
+  const isCluster =
+    members.length === 0 ||
+    configuration.members.some(({ about }) => about !== "") ||
+    server.replica.store.shard.isSharded;
   return { isCluster, term, self, leader, members };
 }
 
@@ -125,7 +133,9 @@ function memberInfo(server: ServerContext, status: NodeStatus, member: Member): 
   };
 }
 
-type Addresses = Pick<MemberInfo, "client" | "etcd" | "sentinel" | "http" | "peer">;
+type Addresses = Pick<MemberInfo, "client" | "etcd" | "sentinel" | "http" | "peer"> & {
+  readonly isSplitLearner: boolean;
+};
 
 /** The topology is polled many times per second, and the members of a configuration are immutable. */
 const parsedAddresses = new WeakMap<Member, Addresses>();
@@ -143,6 +153,7 @@ function addressesOf(member: Member): Addresses {
     sentinel: reachable(joined?.sentinel),
     http: reachable(joined?.http),
     peer: parseAddress(about?.peer ?? ""),
+    isSplitLearner: about?.split !== undefined,
   };
   parsedAddresses.set(member, addresses);
   return addresses;
@@ -158,7 +169,7 @@ function linkTo({ state, ticksSinceHeard }: PeerStatus): MemberInfo["link"] {
 }
 
 /** Parses an address; undefined for a wildcard address (0.0.0.0 or ::), to which no client can connect. */
-function reachable(text: string | undefined): Address | undefined {
+export function reachable(text: string | undefined): Address | undefined {
   const address = parseAddress(text ?? "");
   return address === undefined || isWildcardHost(address.host) ? undefined : address;
 }
@@ -174,7 +185,7 @@ function aloneInMemory(server: ServerContext, id: string): Topology {
   const self: MemberInfo = {
     id,
     isVoter: true,
-    name: nodeName("", id),
+    name: nodeName(server.parts.clusterId(), id),
     client: ownAddress(server),
     etcd: undefined,
     sentinel: undefined,
@@ -185,10 +196,11 @@ function aloneInMemory(server: ServerContext, id: string): Topology {
     link: "online",
     silentMs: 0,
   };
-  return { isCluster: false, term: 1, self, leader: self, members: [self] };
+  return { isCluster: server.replica.store.shard.isSharded, term: 1, self, leader: self, members: [self] };
 }
 
-function nodeName(clusterId: string, id: string): string {
+/** Returns the 40 hexadecimal digits by which Redis Cluster clients know a member or a shard. */
+export function nodeName(clusterId: string, id: string): string {
   return sha1(`${clusterId} ${id}`);
 }
 

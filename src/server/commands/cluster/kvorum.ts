@@ -146,6 +146,14 @@ function status({ out, server }: ClientContext): void {
     ["state_repairs", persistence?.stateCheck.repairs ?? 0],
     ["paused_ms", Math.round(replica.pauses?.recentMs ?? 0)],
   ];
+  const { isSharded, ownership } = replica.store.shard;
+  if (isSharded)
+    fields.push(
+      ["shard", ownership.shard],
+      ["slots", `${ownership.first}-${ownership.last}`],
+      // JSON, in the format of `ShardInfo`.
+      ["shards", JSON.stringify(server.shards?.map ?? [])],
+    );
   out.map(fields.length + 2);
   for (const [name, value] of fields) writeField(out, name, value);
   out.bulkText("members");
@@ -171,6 +179,7 @@ function writeMember(
     ["peer", known?.peer ?? ""],
     ["awaited", known?.incarnation === "" ? 1 : 0],
   ];
+  if (known?.split !== undefined) fields.push(["split", known.split]);
   // Only the leader knows the replication progress of the others.
   if (peer !== undefined && lag !== undefined)
     fields.push(
