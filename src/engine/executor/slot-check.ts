@@ -93,6 +93,9 @@ function needsWholeDatabase({ etcdDatabase }: State, command: Command, args: Arg
       return false;
     case "etcd|database":
       return args.integer(2) === 0 || (etcdDatabase === 0 && args.count > 3 && args.is(3, "move"));
+    case "etcd|leases":
+    case "etcd|leasetimetolive":
+      return false;
     case "etcd|keep":
       return db === 0;
     case "etcd|compact":
