@@ -19,19 +19,42 @@ export interface NewFile<Result> {
  * fails.
  */
 export async function writeNewFile<Result>(options: NewFile<Result>): Promise<Result> {
+  const result = await writePartial(options);
+  await renamePartial(options, partialOf(options.file));
+  return result;
+}
+
+/** Returns the temporary name under which a file is written. */
+export function partialOf(file: string): string {
+  return `${file}.partial`;
+}
+
+/** Writes and verifies a file under its temporary name. Removes it if any step fails. */
+export async function writePartial<Result>(options: NewFile<Result>): Promise<Result> {
   const { disk, file, isForced, fill, check } = options;
-  const partial = `${file}.partial`;
+  const partial = partialOf(file);
   if (isForced) await removeIfExists(disk, partial);
   const out = await create(disk, partial);
   try {
     await fill(out)
       .then(() => syncFile(out))
       .finally(() => out.close());
-    const result = await check(partial);
+    return await check(partial);
+  } catch (error) {
+    await removeIfExists(disk, partial);
+    throw error;
+  }
+}
+
+/** Durably renames a temporary file to `file`. Removes it if that fails. */
+export async function renamePartial(
+  { disk, file, isForced }: Pick<NewFile<unknown>, "disk" | "file" | "isForced">,
+  partial: string,
+): Promise<void> {
+  try {
     if (!isForced) await refuseExisting(disk, file);
     await disk.rename(partial, file);
     await disk.syncDirectory(dirname(file));
-    return result;
   } catch (error) {
     await removeIfExists(disk, partial);
     throw error;

@@ -1,5 +1,6 @@
 import { limits } from "../base/limits.ts";
 import { backupName, parseBackupName } from "../log/snapshots/backup-name.ts";
+import { decodeAbout } from "../peers/about.ts";
 import type { Clock, Timer } from "../platform/clock.ts";
 import type { Disk } from "../platform/disk/disk.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -37,8 +38,8 @@ export class ScheduledBackups implements BackupState {
   lastMs = 0;
   /** Whether the last periodic check failed to list the destination, write a backup or delete one. */
   #hasFailed = false;
-  /** When this schedule was created, in Unix milliseconds. */
-  readonly #startedMs: number;
+  /** When the first backup became due, in Unix milliseconds. */
+  #startedMs: number;
   readonly #plan: BackupPlan;
   readonly #parts: BackupParts;
   readonly #destination: BackupDestination;
@@ -106,6 +107,10 @@ export class ScheduledBackups implements BackupState {
   async #check(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { directory, everyMs } = this.#plan;
+    if (this.#isJoiningSplit()) {
+      this.#timer = this.#checkAfter(startPollMs);
+      return;
+    }
     let delayMs: number;
     this.#retryMs = limits.backupRetryMsMin;
     try {
@@ -119,6 +124,19 @@ export class ScheduledBackups implements BackupState {
       delayMs = this.#retryMs;
     }
     if (!this.#isClosed) this.#timer = this.#checkAfter(delayMs);
+  }
+
+  /**
+   * Whether this node was started for a split and its shard has no slots yet. A backup of its copy of the parent
+   * would postpone the first backup of the new shard by a whole interval.
+   */
+  #isJoiningSplit(): boolean {
+    const { replica, nodeId, clock } = this.#parts;
+    const about = replica.status?.configuration.members.find(({ id }) => id === nodeId)?.about ?? "";
+    const { parent } = replica.store.shard.ownership;
+    const isJoining = decodeAbout(about)?.split !== undefined || parent !== undefined;
+    if (isJoining) this.#startedMs = clock.wallMs();
+    return isJoining;
   }
 
   #failed(error: unknown): void {

@@ -7,6 +7,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { S3Bucket } from "../../platform/s3/bucket.ts";
 import { isS3, parseS3Location, s3AccessOf, s3KeysMissing } from "../../platform/s3/location.ts";
 import { UsageError } from "../failure.ts";
+import { filesOfSet } from "./set-names.ts";
 
 /** A path or S3 URL that names a backup or a directory of backups. */
 export interface BackupLocation {
@@ -14,16 +15,18 @@ export interface BackupLocation {
   readonly path: string;
   /** Opens `path`, or any of `files`. */
   readonly source: FileSource;
-  /** The paths or URLs in the directory, or undefined if the location is not a directory. */
+  /** The paths or URLs in the directory or set, or undefined if the location is a single file. */
   readonly files: readonly string[] | undefined;
 }
 
-/** Determines whether a path or S3 URL names a directory, and lists it if so. */
+/** Determines whether a path or S3 URL names a directory or a set of shard backups, and lists it if so. */
 export async function locateBackups(path: string): Promise<BackupLocation> {
   if (isS3(path)) return locateInBucket(path);
   try {
     return { path, source: systemDisk, files: (await systemDisk.list(path)).map((name) => join(path, name)) };
   } catch (error) {
+    const set = isCode(error, "ENOENT") ? await filesOfSet(path) : [];
+    if (set.length > 0) return { path, source: systemDisk, files: set };
     if (!isCode(error, "ENOTDIR")) throw error;
     return { path, source: systemDisk, files: undefined };
   }

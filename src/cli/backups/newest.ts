@@ -1,18 +1,14 @@
 import { basename } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
+import { type Backup, firstGap, newestSet, ownershipOf, setProblem, shardText } from "../../log/check/shard-set.ts";
 import { isCode } from "../../log/file-helpers.ts";
 import { backupExtension, parseBackupName } from "../../log/snapshots/backup-name.ts";
-import { readSnapshotMeta, type SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
+import { readSnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import type { FileSource } from "../../platform/disk/disk.ts";
 import { write } from "../print/output.ts";
 import { visible } from "../print/print-pretty.ts";
 import { formatOf } from "./format.ts";
 import type { BackupLocation } from "./locate.ts";
-
-interface Backup {
-  readonly file: string;
-  readonly meta: SnapshotMeta;
-}
 
 interface UnreadableBackup {
   readonly file: string;
@@ -20,27 +16,49 @@ interface UnreadableBackup {
 }
 
 /**
- * Returns the file that a location names. For a directory, that is its newest backup, which is reported on
- * standard error. Rejects with `KvorumError` if there is none, or if an unreadable backup may be newer: falling
- * back to an older one would lose writes unnoticed.
+ * Returns the files that a location names. For a directory, that is its newest backup, or the newest complete set
+ * of a sharded cluster, which is reported on standard error. Rejects with `KvorumError` if there is none, or if
+ * an unreadable backup may be newer: falling back to an older one would lose writes unnoticed.
  */
-export async function chooseBackup({ path, source, files }: BackupLocation): Promise<string> {
-  if (files === undefined) return path;
+export async function chooseBackups({ path, source, files }: BackupLocation): Promise<string[]> {
+  if (files === undefined) return [path];
   const found: (Backup | UnreadableBackup | undefined)[] = [];
   for (const file of files) found.push(await inspect(source, file));
   const backups = found.filter((one) => one !== undefined && "meta" in one);
-  const newest = newestOf(backups);
-  for (const one of found) if (one !== undefined && "error" in one) refuseIfNewer(one, newest);
-  if (newest === undefined)
+  const candidates = ofLatestCluster(backups);
+  const set = newestSet(candidates);
+  for (const one of found) if (one !== undefined && "error" in one) refuseIfNewer(one, set);
+  if (backups.length === 0)
     throw new KvorumError("ERR", `there is no backup in ${path}; subdirectories are not searched`);
+  if (set === undefined) throw incomplete(path, candidates);
   const clusters = new Set(backups.map(({ meta }) => meta.clusterId)).size;
   const among = `${backups.length} in ${path}${clusters > 1 ? `, which are from ${clusters} different clusters` : ""}`;
-  const taken = new Date(newest.meta.createdWallMs).toISOString();
-  await write(
-    process.stderr,
-    visible(`kvorum: using ${basename(newest.file)}, taken ${taken}: the newest backup of ${among}\n`),
+  const lines = set.map(({ file, meta }) => {
+    const role = set.length === 1 ? `the newest backup of ${among}` : shardText(meta);
+    return `using ${basename(file)}, taken ${new Date(meta.createdWallMs).toISOString()}: ${role}`;
+  });
+  const skipped = candidates.find((one) => isNewerThanSet(one, set));
+  if (skipped !== undefined)
+    lines.push(
+      `warning: ${basename(skipped.file)} is newer, but is not part of a complete set: backups of other shards are missing`,
+    );
+  await write(process.stderr, visible(lines.map((line) => `kvorum: ${line}\n`).join("")));
+  return set.map(({ file }) => file);
+}
+
+function incomplete(path: string, backups: readonly Backup[]): KvorumError {
+  const gap = firstGap(backups);
+  const problem = gap ? `no file contains the slots ${gap.first}-${gap.last}` : setProblem(backups);
+  return new KvorumError(
+    "ERR",
+    `${path} has no complete backup of the sharded cluster: ${problem}. Copy the backups of all shards into one directory`,
   );
-  return newest.file;
+}
+
+/** Whether a backup has later changes to its slots than the set. A new shard continues its parent's revisions. */
+function isNewerThanSet({ meta }: Backup, set: readonly Backup[]): boolean {
+  const { first } = ownershipOf(meta);
+  return meta.revision > set.findLast((one) => ownershipOf(one.meta).first <= first)!.meta.revision;
 }
 
 /** Whether any of the files is a backup, readable or not. */
@@ -64,25 +82,20 @@ async function inspect(source: FileSource, file: string): Promise<Backup | Unrea
   }
 }
 
-/**
- * Picks the cluster that was backed up last, and its backup with the highest log index. The time alone would
- * prefer the backup of a member that lags or whose clock is ahead.
- */
-function newestOf(backups: readonly Backup[]): Backup | undefined {
-  const byTime = backups.toSorted((a, b) => a.meta.createdWallMs - b.meta.createdWallMs);
-  const clusterId = byTime.at(-1)?.meta.clusterId;
-  return byTime
-    .filter(({ meta }) => meta.clusterId === clusterId)
-    .sort((a, b) => a.meta.index - b.meta.index)
-    .at(-1);
+/** Returns the backups of the cluster that was backed up last. */
+function ofLatestCluster(backups: readonly Backup[]): Backup[] {
+  const latest = backups.toSorted((a, b) => a.meta.createdWallMs - b.meta.createdWallMs).at(-1);
+  return backups.filter(({ meta }) => meta.clusterId === latest?.meta.clusterId);
 }
 
-function refuseIfNewer({ file, error }: UnreadableBackup, newest: Backup | undefined): void {
-  if (newest === undefined) throw error;
-  if ((parseBackupName(basename(file))?.ms ?? Number.POSITIVE_INFINITY) < newest.meta.createdWallMs) return;
+function refuseIfNewer({ file, error }: UnreadableBackup, set: readonly Backup[] | undefined): void {
+  if (set === undefined) throw error;
+  const takenMs = parseBackupName(basename(file))?.ms ?? Number.POSITIVE_INFINITY;
+  if (set.every(({ meta }) => takenMs < meta.createdWallMs)) return;
+  const advice = set.length === 1 ? `specify ${set[0]!.file}` : "move it elsewhere";
   throw new KvorumError(
     "ERR",
-    `${file} may be the newest backup, but cannot be read (${error.message}); to use the newest of the others, specify ${newest.file}`,
+    `${file} may be the newest backup, but cannot be read (${error.message}); to use the newest of the others, ${advice}`,
     { cause: error },
   );
 }

@@ -1,3 +1,4 @@
+import { isPartial, ownershipOf, shardText } from "../../log/check/shard-set.ts";
 import type { SnapshotMeta } from "../../log/snapshots/snapshot-file.ts";
 import { verifySnapshot } from "../../log/snapshots/verify-snapshot.ts";
 import type { FileSource } from "../../platform/disk/disk.ts";
@@ -21,7 +22,14 @@ export async function verifyWithProgress(
 }
 
 /** Describes the contents of a backup, such as "3 keys, up to entry 7, revision 4". */
-export function contentsOf({ keys, index, revision }: SnapshotMeta): string {
-  const count = keys.reduce((sum, number) => sum + number, 0);
-  return `${count} keys, up to entry ${index}, revision ${revision}`;
+export function contentsOf(meta: SnapshotMeta): string {
+  const part = isPartial(meta) ? ` of ${shardText(meta)}` : "";
+  return `${keysText([meta])}${part}, up to entry ${meta.index}, revision ${meta.revision}`;
+}
+
+/** Counts the keys of backups. Shortly after a split, a shard still has copies of keys that it no longer owns. */
+export function keysText(metas: readonly SnapshotMeta[]): string {
+  const count = metas.flatMap(({ keys }) => keys).reduce((sum, number) => sum + number, 0);
+  const hasCopies = metas.some((meta) => ownershipOf(meta).sweepAt !== undefined);
+  return `${hasCopies ? "at most " : ""}${count} keys`;
 }

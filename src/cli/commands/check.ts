@@ -14,7 +14,7 @@ import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { isS3 } from "../../platform/s3/location.ts";
 import { refuseOtherFormat } from "../backups/format.ts";
 import { type BackupLocation, locateBackups } from "../backups/locate.ts";
-import { chooseBackup, containsBackup } from "../backups/newest.ts";
+import { chooseBackups, containsBackup } from "../backups/newest.ts";
 import { contentsOf, verifyWithProgress } from "../backups/verify.ts";
 import { withDirectory } from "../data-directory.ts";
 import { ReportedError, UsageError } from "../failure.ts";
@@ -52,12 +52,15 @@ async function isBackupLocation({ path, source, files }: BackupLocation): Promis
   return !isDataDirectory && containsBackup(source, files);
 }
 
-/** Verifies a backup, or the newest one of a directory, as `kvorum restore` does before it writes anything. */
+/** Verifies a backup, or the newest set in a directory, as `kvorum restore` does before it writes anything. */
 async function checkBackup(location: BackupLocation, { repair, json }: CheckCommandOptions): Promise<void> {
   if (repair) throw new UsageError("--repair applies only to a data directory: a backup cannot be repaired");
-  const file = await chooseBackup(location);
-  await refuseOtherFormat(location.source, file);
-  const meta = await verifyWithProgress(location.source, file).catch(async (error: unknown) => {
+  for (const file of await chooseBackups(location)) await checkFile(location, file, json === true);
+}
+
+async function checkFile({ source }: BackupLocation, file: string, json: boolean): Promise<void> {
+  await refuseOtherFormat(source, file);
+  const meta = await verifyWithProgress(source, file).catch(async (error: unknown) => {
     if (!json || !(error instanceof KvorumError)) throw error;
     const state = isNewer(error.message)
       ? "newer"

@@ -33,6 +33,8 @@ export function addRecoverCommand(program: Command): void {
 const help = `
 If a majority of the voters can be restarted, do that instead: it loses nothing. Of several survivors, choose the one with the highest term, then the highest log index: recover prints both before asking for confirmation.
 
+In a sharded cluster, recover each shard that has lost its majority. The shard remains part of the cluster.
+
 Example:
   kvorum recover --data ./kvorum-data/n2 --force-new-cluster`;
 
@@ -52,6 +54,8 @@ async function recover({ data, forceNewCluster, yes, json }: RecoverOptions): Pr
   const survivor = await open(data);
   try {
     if (survivor.info.knownLoss !== undefined) await write(process.stderr, warningText(survivor.info));
+    const { shard } = survivor.info;
+    if (shard?.pendingChild !== undefined) await write(process.stderr, splitWarningText(shard.pendingChild));
     if (!yes) await ask(survivor.info);
     const bar = await progressBar("recovering");
     const meta = await survivor.bootstrap((part) => bar.update(part, 1)).finally(bar.stop);
@@ -93,21 +97,25 @@ function warningText({ nodeId, knownLoss }: SurvivorInfo): string {
   return `WARNING: ${cause}, so acknowledged writes may be missing. Recover from another member if one is left.\n`;
 }
 
+function splitWarningText(child: number): string {
+  return `WARNING: this member does not know the outcome of the split that creates shard ${child}, and will cancel it. If shard ${child} is serving, two shards would own its slots: recover from another member, or restore a backup.\n`;
+}
+
 /** Describes the survivor's data and what may be lost. */
-function lossText({ nodeId, clusterId, members, index, term, timeMs, keys }: SurvivorInfo): string {
+function lossText({ nodeId, clusterId, members, index, term, timeMs, keys, shard }: SurvivorInfo): string {
   const voters = members.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const isVoter = voters.includes(nodeId);
   const learners = members.filter((member) => !member.isVoter).map(({ id }) => id);
   const written = timeMs === 0 ? "" : `, written ${new Date(timeMs).toISOString()}`;
   return `${[
-    `${nodeId} is a ${isVoter ? "voter" : "learner"} of cluster ${clusterId}`,
+    `${nodeId} is a ${isVoter ? "voter" : "learner"} of ${shard ? `shard ${shard.number} (slots ${shard.first}-${shard.last}) of ` : ""}cluster ${clusterId}`,
     `  voters ${voters.join(", ")}${learners.length > 0 ? `; learners ${learners.join(", ")}` : ""}`,
     `  it has ${keys} ${keys === 1 ? "key" : "keys"}, up to entry ${index} of term ${term}${written}`,
     isVoter
       ? "LOST: writes after that entry that a majority acknowledged without this node."
       : "LOST: all writes acknowledged after that entry, since voters never wait for a learner.",
     "KEPT: everything on this node, including recent writes that were never acknowledged.",
-    `It becomes the only voter of a new cluster.${othersText(members.length)}`,
+    `It becomes the only voter of ${shard ? "its shard" : "a new cluster"}.${othersText(members.length)}`,
   ].join("\n")}\n`;
 }
 
@@ -116,7 +124,13 @@ function othersText(members: number): string {
   return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never connect to it again.`;
 }
 
-function textOf(directory: string, { nodeId }: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
+function textOf(directory: string, { nodeId, shard }: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
+  if (shard !== undefined)
+    return `${[
+      `${nodeId} is the only voter of shard ${shard.number} of cluster ${clusterId}; revisions continue after ${revision}`,
+      "start it as before, then add members to its shard with empty directories",
+      "never start the shard's other old members again: a majority of them would serve the same slots",
+    ].join("\n")}\n`;
   const own = `${ownCommand()} start`;
   return `${[
     `${nodeId} is the only voter of the new cluster ${clusterId}; revisions continue after ${revision}`,

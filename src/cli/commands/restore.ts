@@ -1,13 +1,15 @@
 import { type Command, Option } from "commander";
 import { nodeIdExpected, nodeIdPattern } from "../../base/node-id.ts";
 import { restoreBackup } from "../../log/check/restore.ts";
+import { type RestoredShard, restoreShards } from "../../log/check/restore-shards.ts";
 import { systemClock } from "../../platform/clock.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
 import { expandPath } from "../../platform/disk/files.ts";
 import { systemRandom } from "../../platform/random.ts";
 import { refuseOtherFormat } from "../backups/format.ts";
 import { locateBackups } from "../backups/locate.ts";
-import { chooseBackup } from "../backups/newest.ts";
+import { chooseBackups } from "../backups/newest.ts";
+import { keysText } from "../backups/verify.ts";
 import { UsageError } from "../failure.ts";
 import { ownCommand } from "../print/banner.ts";
 import { write } from "../print/output.ts";
@@ -31,6 +33,8 @@ export function addRestoreCommand(program: Command): void {
 }
 
 const examples = `
+For a sharded cluster, specify the name that was given to kvorum backup, or a directory with the backups of all shards.
+
 Examples:
   kvorum restore monday.kvorum --data ./kvorum-data/n1
   kvorum restore /backups --data ./kvorum-data/n1
@@ -46,27 +50,32 @@ async function restore(path: string, { data, id, json }: RestoreCommandOptions):
   if (!nodeIdPattern.test(id))
     throw new UsageError(`--id: expected ${nodeIdExpected}, got ${JSON.stringify(id)}`);
   const location = await locateBackups(path);
-  const file = await chooseBackup(location);
+  const files = await chooseBackups(location);
+  const file = files[0]!;
   await refuseOtherFormat(location.source, file);
   const bar = await progressBar("restoring");
-  const meta = await restoreBackup({
+  const options = {
     disk: systemDisk,
     clock: systemClock,
     random: systemRandom,
-    file,
     source: location.source,
     directory: data,
     nodeId: id,
-    onProgress: (part) => bar.update(part, 1),
-  }).finally(bar.stop);
-  if (json) {
-    await write(process.stdout, `${JSON.stringify({ file, directory: data, nodeId: id, ...meta })}\n`);
+    onProgress: (part: number) => bar.update(part, 1),
+  };
+  const start = `start it: ${ownCommand()} start --data ${shellQuote(data)}${id === "n1" ? "" : ` --id ${id}`}`;
+  if (files.length > 1) {
+    const shards = await restoreShards({ ...options, files }).finally(bar.stop);
+    const keys = keysText(shards.map(({ meta }) => meta));
+    const text = `restored ${keys} of ${shards.length} shards into ${data}, as a new cluster\n${start} --shards ${shards.length}`;
+    await write(process.stdout, `${json ? JSON.stringify({ shards: shards.map(jsonOf) }) : text}\n`);
     return;
   }
-  const keys = meta.keys.reduce((sum, number) => sum + number, 0);
-  await write(
-    process.stdout,
-    `restored ${keys} keys into ${data}, as a new cluster; revisions continue after ${meta.revision}\n` +
-      `start it: ${ownCommand()} start --data ${shellQuote(data)}${id === "n1" ? "" : ` --id ${id}`}\n`,
-  );
+  const meta = await restoreBackup({ ...options, file }).finally(bar.stop);
+  const text = `restored ${keysText([meta])} into ${data}, as a new cluster; revisions continue after ${meta.revision}\n${start}`;
+  await write(process.stdout, `${json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text}\n`);
+}
+
+function jsonOf({ meta, ...member }: RestoredShard): object {
+  return { ...member, ...meta };
 }

@@ -3,6 +3,7 @@ import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { u48Max } from "../../base/numbers.ts";
 import { compactHistory } from "../../engine/snapshot/compact-history.ts";
+import { replaceShardRows, type ShardRows } from "../../engine/snapshot/shard-rows.ts";
 import type { Clock } from "../../platform/clock.ts";
 import type { Disk, FileSource } from "../../platform/disk/disk.ts";
 import { silentLogger } from "../../platform/logger.ts";
@@ -15,6 +16,7 @@ import { listIfExists, removeIfExists } from "../file-helpers.ts";
 import { readSnapshotFile, type SnapshotMeta } from "../snapshots/snapshot-file.ts";
 import { SnapshotStore } from "../snapshots/snapshots.ts";
 import { verifySnapshot } from "../snapshots/verify-snapshot.ts";
+import { isPartial, restoredRows, shardText } from "./shard-set.ts";
 
 export interface RestoreOptions {
   readonly disk: Disk;
@@ -31,6 +33,16 @@ export interface RestoreOptions {
   readonly onProgress?: (part: number) => void;
 }
 
+/** How a directory that is written from a backup differs from a new cluster with the same data. */
+export interface Replacement {
+  /** The flag in identity.json that prevents nodes from starting until everything is written. */
+  readonly mark: Pick<Identity, "isRestoring" | "isRecovering">;
+  /** For a shard: the ID that it shares with the other shards, and its Raft group. */
+  readonly identity?: Pick<Identity, "clusterId" | "group"> | undefined;
+  /** Replaces the slots and addresses of shards in the backup. */
+  readonly shardRows?: ShardRows | undefined;
+}
+
 /**
  * Creates a data directory from a backup, for the first node of a new cluster. Verifies the whole backup
  * before writing anything. Resolves with the header of the new snapshot once everything is durable. Files are
@@ -38,17 +50,23 @@ export interface RestoreOptions {
  *
  *     identity with `isRestoring` ──► snapshot ──► empty log ──► hard state ──► final identity
  *
- * Rejects with KvorumError if the backup is corrupt or the directory is not empty. After a crash the restore
- * can be run again.
+ * Rejects with KvorumError if the backup is corrupt or contains only one shard, or if the directory is not
+ * empty. After a crash the restore can be run again.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMeta> {
   const { disk, directory, file, source = disk, onProgress = () => {} } = options;
   const backup = await verifySnapshot(source, file, (part) => onProgress(part / 2));
+  if (isPartial(backup))
+    throw new KvorumError(
+      "ERR",
+      `${file} contains only ${shardText(backup)} of a sharded cluster: specify the directory with the files of all shards, or the name that was given to kvorum backup`,
+    );
+  const shardRows = backup.sharding && restoredRows(backup.sharding, [{ file, meta: backup }]);
   await disk.makeDirectory(directory);
   const lock = await disk.lock(directory);
   try {
     await requireEmptyDirectory(disk, directory);
-    return await replaceWithBackup(options, backup, { isRestoring: true }, (part) =>
+    return await replaceWithBackup(options, backup, { mark: { isRestoring: true }, shardRows }, (part) =>
       onProgress((1 + part) / 2),
     );
   } finally {
@@ -56,24 +74,21 @@ export async function restoreBackup(options: RestoreOptions): Promise<SnapshotMe
   }
 }
 
-/**
- * Replaces the contents of a directory with a verified backup. The caller must hold the directory lock. Until
- * everything is written, identity.json carries the flag `mark`, which prevents nodes from starting.
- */
+/** Replaces the contents of a directory with a verified backup. The caller must hold the directory lock. */
 export async function replaceWithBackup(
   options: RestoreOptions,
   backup: SnapshotMeta,
-  mark: Pick<Identity, "isRestoring" | "isRecovering">,
+  { mark, identity: shared, shardRows }: Replacement,
   onProgress: (part: number) => void,
 ): Promise<SnapshotMeta> {
   const { disk, directory, clock, random, nodeId } = options;
-  const identity = newIdentity(nodeId, random, backup.hashKey);
+  const identity = { ...newIdentity(nodeId, random, backup.hashKey), ...shared };
   await saveIdentity(disk, directory, { ...identity, ...mark });
   await clearClusterFiles(disk, directory);
   const revision = backup.revision + revisionBump(backup, clock.wallMs());
   // The new cluster starts with only this node, so drop the old cluster's membership.
   const { configuration: _, configurationIndex: __, ...state } = backup;
-  const meta: SnapshotMeta = { ...state, clusterId: identity.clusterId, revision };
+  const meta: SnapshotMeta = { ...state, clusterId: identity.clusterId, revision, ...(shardRows && { sharding: shardRows }) };
   await copySnapshot(options, backup, meta, onProgress);
   await beginLog(options, identity.clusterId, meta);
   await saveHardState(disk, directory, { term: meta.term, vote: "", commit: meta.index });
@@ -94,9 +109,9 @@ function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number):
 
 /**
  * Rejects unless the directory is empty or holds an unfinished restore. Empty WAL and snapshot subdirectories
- * are allowed, since they may be mount points.
+ * are allowed, since they may be mount points. `shardFolders` are the subdirectories that this restore replaces.
  */
-async function requireEmptyDirectory(disk: Disk, directory: string): Promise<void> {
+export async function requireEmptyDirectory(disk: Disk, directory: string, shardFolders: readonly string[] = []): Promise<void> {
   const names: string[] = [];
   for (const name of await disk.list(directory)) {
     const isEmptyStateFolder =
@@ -104,10 +119,13 @@ async function requireEmptyDirectory(disk: Disk, directory: string): Promise<voi
     if (!isEmptyStateFolder && name !== "identity.json.new") names.push(name);
   }
   if (names.length === 0) return;
-  if (names.includes("identity.json") && (await readIdentity(disk, directory))?.isRestoring) return;
+  const isUnfinished = names.includes("identity.json") && (await readIdentity(disk, directory))?.isRestoring;
+  // An unfinished restore of another backup may have left shards that this one would not replace.
+  const obstacles = isUnfinished ? names.filter((name) => /^shard-\d+$/.test(name) && !shardFolders.includes(name)) : names;
+  if (obstacles.length === 0) return;
   throw new KvorumError(
     "ERR",
-    `${directory} is not empty (${names.sort()[0]} is in it): restore into another directory`,
+    `${directory} is not empty (${obstacles.sort()[0]} is in it): restore into another directory`,
   );
 }
 
@@ -142,6 +160,7 @@ async function copySnapshot(
   try {
     const copy = (chunk: Buffer): Promise<void> => {
       compactHistory(chunk, meta.revision);
+      if (meta.sharding !== undefined) replaceShardRows(chunk, meta.sharding);
       return writer.write([chunk]);
     };
     const copied = await readSnapshotFile(source, file, copy, onProgress);

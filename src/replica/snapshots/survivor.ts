@@ -4,6 +4,7 @@ import { limits } from "../../base/limits.ts";
 import { Engine } from "../../engine/engine.ts";
 import { SnapshotImage } from "../../engine/snapshot/image.ts";
 import { replaceWithBackup } from "../../log/check/restore.ts";
+import { isPartial, ownershipOf } from "../../log/check/shard-set.ts";
 import { corruptionFile } from "../../log/directory/corruption-mark.ts";
 import { DataDirectory } from "../../log/directory/data-directory.ts";
 import { type Identity, readIdentity } from "../../log/directory/identity.ts";
@@ -43,6 +44,16 @@ export interface SurvivorInfo {
   readonly keys: number;
   /** Why the directory may lack writes that this member has acknowledged; absent if no loss is known. */
   readonly knownLoss?: "lostEntries" | "outdatedCopy";
+  /** Present if the cluster has other shards, or may have one because a split has frozen slots. */
+  readonly shard?: SurvivorShard;
+}
+
+export interface SurvivorShard {
+  readonly number: number;
+  readonly first: number;
+  readonly last: number;
+  /** The new shard of a split whose outcome is not in the survivor's log. */
+  readonly pendingChild?: number;
 }
 
 /** The file that holds the state while the directory is converted from the old cluster to the new one. */
@@ -59,7 +70,8 @@ const stateFile = "recovery.kvorum";
  * 3. Restore that file like a backup.
  *
  * Members of the old cluster reject connections from the new one. As after a restore, revisions and session
- * IDs continue above any that the lost members could have assigned.
+ * IDs continue above any that the lost members could have assigned. A shard keeps the cluster ID, which
+ * the other shards require, and excludes its old members with a new Raft group instead.
  */
 export class Survivor {
   readonly info: SurvivorInfo;
@@ -143,7 +155,8 @@ export class Survivor {
     if (this.#state !== undefined) await writeState(this.#parts, this.#state);
     const state = await verifySnapshot(disk, file, (fraction) => onProgress(fraction / 2));
     const options = { ...this.#parts, file, nodeId: this.info.nodeId };
-    const meta = await replaceWithBackup(options, state, { isRecovering: true }, (fraction) =>
+    const identity = this.info.shard && { clusterId: state.clusterId, group: newGroup(this.#parts.random) };
+    const meta = await replaceWithBackup(options, state, { mark: { isRecovering: true }, identity }, (fraction) =>
       onProgress((1 + fraction) / 2),
     );
     await removeIfExists(disk, file);
@@ -154,6 +167,14 @@ export class Survivor {
   close(): Promise<void> {
     return this.#release();
   }
+}
+
+/**
+ * Returns a random Raft group that no split can have. Splits use the numbers below 65,536, and frames carry the
+ * group modulo 65,536, so the next split of this shard gets another tag.
+ */
+function newGroup(random: Random): number {
+  return (1 + random.uint32()) * (limits.splitsMax + 1);
 }
 
 interface State {
@@ -222,7 +243,11 @@ function survivorInfoOf(nodeId: string, meta: SnapshotMeta): SurvivorInfo {
   const { clusterId, index, term, configuration } = meta;
   const timeMs = writtenMsOf(meta);
   const keys = meta.keys.reduce((sum, count) => sum + count, 0);
-  return { nodeId, clusterId, members: configuration?.members ?? [], index, term, timeMs, keys };
+  const { shard: number, first, last, split } = ownershipOf(meta);
+  const isFrozen = split?.founders !== undefined;
+  const shard = { number, first, last, ...(isFrozen && { pendingChild: split.shard }) };
+  const members = configuration?.members ?? [];
+  return { nodeId, clusterId, members, index, term, timeMs, keys, ...((isFrozen || isPartial(meta)) && { shard }) };
 }
 
 /** Writes recovery.kvorum atomically, through a temporary file. */
