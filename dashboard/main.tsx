@@ -13,6 +13,7 @@ import "./styles/cluster.css";
 import "./styles/console.css";
 import "./styles/editor.css";
 import "./styles/keys.css";
+import "./styles/shards.css";
 import "./styles/table.css";
 import { ChangesPage } from "./views/changes.tsx";
 import { ClientsPage } from "./views/clients.tsx";
@@ -33,7 +34,7 @@ const views = {
 } as const;
 
 function Dashboard() {
-  const { failure, info, members } = useSignal(cluster);
+  const { failure, info, members, sharding } = useSignal(cluster);
   const { user, credentials, isAsking } = useSignal(login);
   const name = useHash().slice(1).split("/")[0]!;
   const { show: View } = Object.hasOwn(views, name) ? views[name as keyof typeof views] : views.cluster;
@@ -45,7 +46,7 @@ function Dashboard() {
   const hasConnected = useRef(false);
   hasConnected.current = !isUnauthenticated && (hasConnected.current || info !== undefined);
   const showsView = info !== undefined || ((lacksMetrics || hasConnected.current) && View !== OverviewPage);
-  const health = info && healthOf(members, info);
+  const health = info && healthOf(members, info, sharding);
   const isUnreachable = failure !== undefined && !failure.needsLogin && !isUnauthenticated;
   const headline = health ? headlineOf(health) : isUnreachable ? "No member is reachable" : undefined;
   // The title keeps a background tab up to date, whichever view it shows.

@@ -1,4 +1,4 @@
-import type { ClusterEvent, ClusterInfo, MemberDetails, Overview, Sample } from "../../src/http/api.ts";
+import type { ClusterEvent, ClusterInfo, MemberDetails, Overview, Sample, Sharding } from "../../src/http/api.ts";
 import { Signal } from "../parts/signal.ts";
 import { ask, Failure } from "./ask.ts";
 import { login } from "./login.ts";
@@ -111,6 +111,20 @@ class Cluster extends Signal {
     return this.bestOverview?.cluster;
   }
 
+  /** The shards of the cluster. `info` and `members` describe only the one that served the dashboard. */
+  get sharding(): Sharding | undefined {
+    return this.bestOverview?.sharding;
+  }
+
+  get isSharded(): boolean {
+    return (this.sharding?.shards.length ?? 1) > 1;
+  }
+
+  /** The first database that supports leases, locks and watches. Database 0 does not once it is split. */
+  get unsplitDatabase(): number {
+    return this.isSharded ? 1 : 0;
+  }
+
   /** The error to display when no member has provided an overview. */
   get failure(): Failure | undefined {
     if (this.bestOverview !== undefined) return undefined;
@@ -198,7 +212,8 @@ class Cluster extends Signal {
   }
 }
 
-function baseOf(address: string): string {
+/** Returns the URL of the dashboard at a HOST:PORT. */
+export function baseOf(address: string): string {
   return `${location.protocol}//${address}/`;
 }
 

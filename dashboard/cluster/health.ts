@@ -3,11 +3,13 @@ import {
   assessHealth,
   countVoters,
   type Health,
+  healthFrom,
   type MemberHealth,
+  type Problem,
   refusalAlarm,
   type VoterCounts,
 } from "../../src/base/health.ts";
-import type { ClusterInfo } from "../../src/http/api.ts";
+import type { ClusterInfo, Sharding } from "../../src/http/api.ts";
 import type { MemberState } from "./cluster.ts";
 
 /** The quorum sizes: N (voters), W (write quorum) and R (read quorum). */
@@ -33,8 +35,20 @@ export function quorumsOf(members: readonly MemberState[], info: ClusterInfo): Q
   return { ...counts, reads: Math.max(info.readQuorum, counts.majority) };
 }
 
-export function healthOf(members: readonly MemberState[], info: ClusterInfo): Health {
-  return assessHealth(memberHealthOf(members, info), info.leader, info.writeQuorum);
+export function healthOf(members: readonly MemberState[], info: ClusterInfo, sharding: Sharding | undefined): Health {
+  const { problems } = assessHealth(memberHealthOf(members, info), info.leader, info.writeQuorum);
+  return healthFrom([...problems, ...leaderlessShards(sharding)]);
+}
+
+/** An unreachable shard is not included, because the leader of this one raises an alarm for it. */
+function leaderlessShards(sharding: Sharding | undefined): Problem[] {
+  return (sharding?.shards ?? [])
+    .filter(({ shard, leader, isReachable, term }) => shard !== sharding?.own && isReachable && leader === "" && term > 0)
+    .map(({ shard, first, last }) => ({
+      severity: "critical",
+      headline: `Shard ${shard} has no leader`,
+      detail: `No write to the slots ${first}–${last} can be acknowledged. Open the dashboard of one of its members, or run kvorum status.`,
+    }));
 }
 
 function memberHealthOf(members: readonly MemberState[], { leader }: ClusterInfo): MemberHealth[] {

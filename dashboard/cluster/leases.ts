@@ -53,7 +53,7 @@ export const shownWaiters = 2;
 export async function readLeases(
   cursor: string | undefined,
 ): Promise<{ leases: readonly Lease[]; next: string | undefined; holders: Holders }> {
-  const [next, page] = items(await call(cluster.base, 0, "LEASE", "LIST", cursor ?? 0));
+  const [next, page] = items(await call(cluster.base, cluster.unsplitDatabase, "LEASE", "LIST", cursor ?? 0));
   const leases = items(page).map((one) => {
     const lease = fields(one);
     return {
@@ -72,7 +72,7 @@ export async function readLocks(filter: string, offset: number, callsMax: number
   const queues = new Map<string, Queue>();
   let cursor: Value = "";
   for (let calls = 0; cursor !== null && calls < callsMax; calls++) {
-    const reply = items(await call(cluster.base, 0, "LOCK", "LIST", wire(bytesOf(cursor))));
+    const reply = items(await call(cluster.base, cluster.unsplitDatabase, "LOCK", "LIST", wire(bytesOf(cursor))));
     cursor = reply[0] ?? null;
     for (const entry of items(reply[1]).map(fields)) {
       const [db, name] = [Number(entry.db), bytesOf(entry.name)];

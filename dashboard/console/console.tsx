@@ -14,7 +14,7 @@ const activities = { subscribed: "Listening for messages", monitor: "Monitoring 
 /** A command console, like redis-cli, with the permissions of the logged-in user. */
 export function ConsolePage() {
   const { outputs, member, failure, state, isWaiting } = useSignal(session);
-  const members = useSignal(cluster).reachable;
+  const { reachable: members, sharding, isSharded } = useSignal(cluster);
   const [unconfirmed, setUnconfirmed] = useState<readonly string[]>();
   const log = useRef<HTMLDivElement>(null);
   const isAtEnd = useRef(true);
@@ -57,6 +57,12 @@ export function ConsolePage() {
           Clear
         </button>
       </header>
+      {isSharded && !sharding!.isForwarding && (
+        <p class="notice">
+          This console serves shard {sharding!.own} only (redirect moved). Keys of other shards get MOVED, and
+          SCAN, KEYS, DBSIZE and FLUSHALL cover only this shard.
+        </p>
+      )}
       <div
         class="log"
         role="log"

@@ -9,6 +9,7 @@ import { clock, number } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
+import { AtHomeShard } from "./shards.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
 
@@ -27,9 +28,17 @@ const keptChanges = 200;
  * changes.
  */
 export function ChangesPage() {
+  return (
+    <AtHomeShard what="The databases that can be watched">
+      <Changes />
+    </AtHomeShard>
+  );
+}
+
+function Changes() {
   const hasLeader = useSignal(cluster).info?.leader !== undefined;
   const [prefix, setPrefix] = useState("");
-  const [db, setDb] = useState(0);
+  const [db, setDb] = useState(cluster.unsplitDatabase);
   const [isOn, setOn] = useState(true);
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [error, setError] = useState<unknown>();

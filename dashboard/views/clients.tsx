@@ -11,6 +11,7 @@ import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { shown } from "../parts/text.ts";
 import { Unreachable } from "../parts/unreachable.tsx";
+import { OwnShardNotice } from "./shards.tsx";
 
 interface Client {
   readonly member: string;
@@ -59,6 +60,7 @@ export function ClientsPage() {
         </div>
         <Search label="Filter clients" value={filter} change={search} />
       </div>
+      <OwnShardNotice>These are the clients</OwnShardNotice>
       <Failed error={error} />
       <Unreachable />
       <Table

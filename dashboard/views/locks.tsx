@@ -22,6 +22,7 @@ import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { Unreachable } from "../parts/unreachable.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
+import { AtHomeShard } from "./shards.tsx";
 
 const pollIntervalMs = 2_000;
 /** The number of LOCK LIST calls per poll until the user asks for more. They cover 20,000 leased keys. */
@@ -31,10 +32,10 @@ const firstCallsMax = 10;
 export function LocksPage() {
   const memberCount = useSignal(cluster).reachable.length;
   return (
-    <>
+    <AtHomeShard what="Locks and leases">
       <Locks memberCount={memberCount} />
       <Leases memberCount={memberCount} />
-    </>
+    </AtHomeShard>
   );
 }
 
@@ -192,7 +193,7 @@ function Leases({ memberCount }: { readonly memberCount: number }) {
           {...{ title: `Revoke lease ${doomed.id}?`, action: "Revoke", isDangerous: true }}
           close={() => setDoomed(undefined)}
           act={async () => {
-            await call(cluster.base, 0, "LEASE", "REVOKE", doomed.id);
+            await call(cluster.base, cluster.unsplitDatabase, "LEASE", "REVOKE", doomed.id);
             reload();
           }}
         >

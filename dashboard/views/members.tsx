@@ -24,7 +24,7 @@ export function Members({ members, info, quorums }: MembersProps) {
   return (
     <section>
       <div class="title">
-        <h2>Members</h2>
+        <h2>{cluster.isSharded ? `Members of shard ${cluster.sharding!.own}` : "Members"}</h2>
         {info.isDurable && (
           <button type="button" onClick={() => setChange({ what: "add" })}>
             Add a member

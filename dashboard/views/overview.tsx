@@ -7,6 +7,7 @@ import { Events } from "./events.tsx";
 import { Guarantees } from "./guarantees.tsx";
 import { HealthBanner } from "./health.tsx";
 import { Members } from "./members.tsx";
+import { Shards } from "./shards.tsx";
 
 /** The time range of the charts, in seconds. */
 const shownSeconds = 300;
@@ -27,13 +28,15 @@ function Overview({
 }) {
   const quorums = quorumsOf(members, info);
   const { voters, spare } = quorums;
+  const { sharding, isSharded } = cluster;
   const summary =
     voters === 1
       ? `${info.leader} is the only voter.`
       : `${info.leader} is the leader, and all ${voters} voters are available. ${spare === 0 ? "None" : spare === 1 ? "Any one" : `Any ${spare}`} of them can fail.`;
   return (
     <>
-      <HealthBanner health={healthOf(members, info)} summary={summary} />
+      <HealthBanner health={healthOf(members, info, sharding)} summary={isSharded ? `All ${sharding!.shards.length} shards are reachable. In shard ${sharding!.own}, ${summary}` : summary} />
+      {sharding && <Shards sharding={sharding} />}
       <Members members={members} info={info} quorums={quorums} />
       <Charts members={members} />
       <div class="columns">

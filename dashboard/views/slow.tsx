@@ -8,6 +8,7 @@ import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
 import { Unreachable } from "../parts/unreachable.tsx";
+import { OwnShardNotice } from "./shards.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
 
 interface SlowCommand {
@@ -36,6 +37,7 @@ export function SlowPage() {
           ? "Recent commands with a long execution time."
           : `Commands that ran for ${duration(limitMs)} or longer (slowlog-log-slower-than). Other clients had to wait during that time.`}
       </p>
+      <OwnShardNotice>These are the slow commands</OwnShardNotice>
       <Failed error={error} />
       <Unreachable />
       <Table

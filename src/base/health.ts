@@ -59,7 +59,12 @@ export function assessHealth(
   const alarms = members.flatMap(({ id, alarms }) =>
     alarms.map(({ severity, summary, detail }) => ({ severity, headline: `${id}: ${summary}`, detail })),
   );
-  const problems = [...availabilityProblems(members, leader, writeQuorum), ...alarms].sort(
+  return healthFrom([...availabilityProblems(members, leader, writeQuorum), ...alarms]);
+}
+
+/** Orders problems by severity, and determines the overall one. */
+export function healthFrom(found: readonly Problem[]): Health {
+  const problems = found.toSorted(
     (a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"),
   );
   return { severity: problems[0]?.severity ?? "ok", problems };

@@ -5,6 +5,7 @@
  */
 
 import type { Alarm } from "../base/health.ts";
+import type { ShardInfo } from "../protocol/shard-map.ts";
 
 /**
  * The response to GET /api/overview?since=MS&event=NUMBER: the node's state, its view of the cluster, and the
@@ -20,7 +21,10 @@ export interface Overview {
   readonly trouble: string;
   /** Conditions of this node that need attention. Absent in releases before 0.2.0. */
   readonly alarms?: readonly Alarm[];
+  /** This node's Raft group: the whole cluster, or one of its shards. */
   readonly cluster: ClusterInfo;
+  /** Absent until a cluster's first split begins. */
+  readonly sharding?: Sharding;
   readonly figures: NodeMetrics;
   readonly samples: readonly Sample[];
   /** The sequence number of the latest event. */
@@ -42,6 +46,26 @@ export interface ClusterInfo {
   /** False if the data is kept in memory only. */
   readonly isDurable: boolean;
   readonly members: readonly MemberDetails[];
+}
+
+export interface Sharding {
+  /** The number of the responding node's shard. */
+  readonly own: number;
+  /** Whether the node forwards commands for other shards (`redirect forward`), instead of replying MOVED. */
+  readonly isForwarding: boolean;
+  /** All shards in slot order. The state of the others may be a few seconds old. */
+  readonly shards: readonly ShardInfo[];
+  readonly split?: SplitInfo;
+}
+
+/** A split in progress, which moves the slots of `parent` from `first` on to the new shard `shard`. */
+export interface SplitInfo {
+  readonly parent: number;
+  readonly shard: number;
+  readonly first: number;
+  readonly phase: "joining" | "copying" | "switching";
+  /** How much of the data the new members have copied. */
+  readonly percent: number;
 }
 
 export interface MemberDetails {

@@ -8,6 +8,7 @@ import { type Topology, topologyOf } from "../server/cluster/topology.ts";
 import { lastSaveMs } from "../server/commands/persistence.ts";
 import type { ServerContext } from "../server/context.ts";
 import { endedConnectionsOf } from "./refusals.ts";
+import { isSplitting } from "./shard-observer.ts";
 
 /** Renders all metrics of a node for Prometheus. docs/operations/monitoring.md lists the ones to alert on. */
 export function metricsOf(server: ServerContext): string {
@@ -18,6 +19,7 @@ export function metricsOf(server: ServerContext): string {
   server.stats.etcd?.writeTo(text);
   aboutData(text, server);
   aboutCluster(text, server);
+  aboutShards(text, server);
   aboutDisk(text, server);
   aboutStateCheck(text, server);
   return text.toString();
@@ -192,6 +194,20 @@ function aboutCluster(text: MetricsText, server: ServerContext): void {
       "Time since the leader last heard from each member.",
       ...(leads ? lagsOf(topology, ({ silentMs }) => silentMs / 1000) : []),
     );
+}
+
+function aboutShards(text: MetricsText, server: ServerContext): void {
+  const { shard, first, last } = server.replica.store.shard.ownership;
+  const map = server.shards?.map ?? [];
+  text
+    .gauge("kvorum_shard", "The number of this member's shard.", [shard])
+    .gauge("kvorum_shard_first_slot", "The first hash slot of this member's shard.", [first])
+    .gauge("kvorum_shard_slots", "Hash slots that this member's shard owns.", [last - first + 1])
+    .gauge("kvorum_shard_splitting", "Whether this member takes part in a split.", [isSplitting(server)])
+    .gauge("kvorum_shards", "Shards in the cluster.", [Math.max(1, map.length)])
+    .gauge("kvorum_shards_unreachable", "Shards of which no member answers this member.", [
+      map.filter(({ isReachable }) => !isReachable).length,
+    ]);
 }
 
 function lagsOf(

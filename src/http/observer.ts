@@ -10,18 +10,21 @@ import type { ServerContext } from "../server/context.ts";
 import type { ClusterInfo, MemberDetails, NodeMetrics, Overview } from "./api.ts";
 import { Journal } from "./journal.ts";
 import { Samples } from "./samples.ts";
+import { ShardObserver } from "./shard-observer.ts";
 
 /** Collects the current state and recent history of the node and its cluster for the dashboard. */
 export class Observer {
   readonly #server: ServerContext;
   readonly #samples: Samples;
   readonly #journal: Journal;
+  readonly #shards: ShardObserver;
   readonly #timers: readonly Timer[];
 
   constructor(server: ServerContext) {
     this.#server = server;
     this.#samples = new Samples(server);
     this.#journal = new Journal(server);
+    this.#shards = new ShardObserver(server);
     this.#timers = [
       server.clock.every(100, () => this.#journal.poll()),
       server.clock.every(1_000, () => {
@@ -42,6 +45,7 @@ export class Observer {
   overview(sinceMs: number, sinceEvent: number): Overview {
     const server = this.#server;
     const { events } = this.#journal;
+    const sharding = this.#shards.current();
     return {
       nowMs: server.clock.wallMs(),
       id: server.parts.nodeId,
@@ -51,6 +55,7 @@ export class Observer {
       trouble: unreadiness(server),
       alarms: server.parts.health?.alarmsOf(server.parts.nodeId) ?? [],
       cluster: clusterOf(server),
+      ...(sharding && { sharding }),
       figures: nodeMetricsOf(server),
       samples: this.#samples.since(sinceMs),
       lastEvent: events.last,

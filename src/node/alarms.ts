@@ -39,6 +39,7 @@ export class LocalAlarms {
       stateAlarm(server),
       unavailabilityAlarm(server),
       lostEntriesAlarm(server),
+      shardAlarm(server),
       backupAlarm(server),
       snapshotAlarm(server),
       this.#memoryAlarm(),
@@ -135,6 +136,20 @@ function lostEntriesAlarm({ replica }: ServerContext): Alarm | undefined {
   const detail =
     'It cannot be elected until a leader has sent them again. See docs/operations/troubleshooting.md, "A file is damaged".';
   return { severity: "warning", summary: "log entries are lost", detail };
+}
+
+/** Only leaders report other shards, so that one failure is not listed once for every member of the cluster. */
+function shardAlarm({ replica, shards }: ServerContext): Alarm | undefined {
+  if (!replica.store.shard.isSharded || !replica.leads) return undefined;
+  const lost = shards?.map.filter(({ isReachable }) => !isReachable) ?? [];
+  if (lost.length === 0) return undefined;
+  const numbers = lost.map(({ shard }) => shard).join(", ");
+  const slots = lost.map(({ first, last }) => `${first}-${last}`).join(", ");
+  return {
+    severity: "critical",
+    summary: lost.length === 1 ? `shard ${numbers} is unreachable` : `shards ${numbers} are unreachable`,
+    detail: `No member answers for the slots ${slots}. Start those members, or check that their peer ports can be reached.`,
+  };
 }
 
 function backupAlarm({ parts: { scheduledBackups } }: ServerContext): Alarm | undefined {

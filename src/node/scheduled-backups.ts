@@ -1,3 +1,4 @@
+import { KvorumError } from "../base/errors.ts";
 import { limits } from "../base/limits.ts";
 import { backupName, parseBackupName } from "../log/snapshots/backup-name.ts";
 import { decodeAbout } from "../peers/about.ts";
@@ -108,6 +109,7 @@ export class ScheduledBackups implements BackupState {
     const { clock, logger } = this.#parts;
     const { directory, everyMs } = this.#plan;
     if (this.#isJoiningSplit()) {
+      this.#startedMs = clock.wallMs();
       this.#timer = this.#checkAfter(startPollMs);
       return;
     }
@@ -131,12 +133,10 @@ export class ScheduledBackups implements BackupState {
    * would postpone the first backup of the new shard by a whole interval.
    */
   #isJoiningSplit(): boolean {
-    const { replica, nodeId, clock } = this.#parts;
+    const { replica, nodeId } = this.#parts;
     const about = replica.status?.configuration.members.find(({ id }) => id === nodeId)?.about ?? "";
     const { parent } = replica.store.shard.ownership;
-    const isJoining = decodeAbout(about)?.split !== undefined || parent !== undefined;
-    if (isJoining) this.#startedMs = clock.wallMs();
-    return isJoining;
+    return decodeAbout(about)?.split !== undefined || parent !== undefined;
   }
 
   #failed(error: unknown): void {
@@ -172,6 +172,8 @@ export class ScheduledBackups implements BackupState {
     const snapshot = await takeBackup(this.#parts.replica);
     const isOwn = (found: string): boolean => timeIn(found, this.#parts.nodeId) !== undefined;
     try {
+      // The node may have become a learner of a split while it waited for the snapshot.
+      if (this.#isJoiningSplit()) throw new KvorumError("CLUSTERDOWN", "this node's shard has no slots yet");
       const { keys } = await this.#destination.write(name, snapshot, () => this.#throwIfAborted(), isOwn);
       return keys;
     } finally {

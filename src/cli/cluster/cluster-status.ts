@@ -4,6 +4,7 @@ import { type Alarm, refusalAlarm } from "../../base/health.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import { nameOf } from "../../client/options/options.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { dial, type ServerConnection } from "../shell/server-connection.ts";
 import type { Target } from "../target.ts";
 
@@ -37,6 +38,8 @@ export interface MemberStatus {
   readonly address: string;
   /** Whether the member was added with `kvorum member add` but has not joined yet. */
   readonly isAwaited: boolean;
+  /** The number of the split for which this learner copies the data. Its state does not affect the health. */
+  readonly split?: number;
   /**
    * The replication lag as reported by the leader. Absent for the leader itself, and while there is no
    * leader.
@@ -65,6 +68,15 @@ export interface ClusterStatus {
   /** The write quorum W: the number of voters that must store a write before it is acknowledged. */
   readonly writeQuorum: number;
   readonly members: readonly MemberStatus[];
+  /** Present if the members are one of several shards. */
+  readonly sharding?: Sharding;
+}
+
+interface Sharding {
+  readonly clusterId: string;
+  /** The number of the members' shard. */
+  readonly own: number;
+  readonly map: readonly ShardInfo[];
 }
 
 interface StatusReply extends NodeReport {
@@ -74,6 +86,7 @@ interface StatusReply extends NodeReport {
   readonly writeQuorum: number;
   readonly alarms: readonly Alarm[];
   readonly members: readonly Fields[];
+  readonly sharding: Sharding | undefined;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -134,7 +147,7 @@ class StatusCollector {
       if (typeof again !== "string") answer = again;
       members = await this.#members(answer);
     }
-    const { term, writeQuorum } = answer;
+    const { term, writeQuorum, sharding = first.sharding } = answer;
     return {
       // A node without a member list is either an in-memory node, which is its own leader, or has not joined
       // its cluster yet.
@@ -142,6 +155,7 @@ class StatusCollector {
       term,
       writeQuorum,
       members,
+      ...(sharding && { sharding }),
     };
   }
 
@@ -161,6 +175,7 @@ class StatusCollector {
       kind: row.kind === "voter" ? "voter" : "learner",
       address,
       isAwaited,
+      ...(typeof row.split === "number" && { split: row.split }),
       ...(typeof row.lag_entries === "number" && {
         lag: { entries: row.lag_entries, bytes: Number(row.lag_bytes), ms: Number(row.lag_ms) },
         heardMs: Number(row.heard_ms),
@@ -223,6 +238,10 @@ function answerOf(fields: Fields): StatusReply {
     alarms:
       (fields.alarms as Alarm[] | undefined) ?? (fields.state === "ok" ? [] : [refusalAlarm(text("state"))]),
     members: fields.members as readonly Fields[],
+    sharding:
+      fields.shards === undefined
+        ? undefined
+        : { clusterId: text("cluster"), own: number("shard"), map: JSON.parse(text("shards")) },
   };
 }
 

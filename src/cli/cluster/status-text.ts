@@ -4,19 +4,27 @@ import type { ClusterStatus, MemberStatus } from "./cluster-status.ts";
 
 /** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {
+  const health = healthOf(cluster);
+  const lines = [tableText(cluster, colors), "", ...sentences(cluster, health), ...problemLines(health, colors)];
+  return `${lines.join("\n")}\n`;
+}
+
+/** Formats one row per member. */
+export function tableText(cluster: ClusterStatus, colors: Colors): string {
   const rows = cluster.members.map((member) => rowOf(member, cluster));
-  const table = columns([titles, ...rows]);
-  const lines = table.map((line, i) => {
+  const lines = columns([titles, ...rows]).map((line, i) => {
     if (i === 0) return colors.dim(line);
     const { id, problem } = cluster.members[i - 1]!;
     return problem !== undefined ? colors.red(line) : id === cluster.leader ? colors.bold(line) : line;
   });
-  const health = healthOf(cluster);
-  const problems = health.problems.map(({ severity, headline, detail }) => {
+  return lines.join("\n");
+}
+
+export function problemLines({ problems }: Health, colors: Colors): string[] {
+  return problems.map(({ severity, headline, detail }) => {
     const label = severity === "critical" ? colors.red("CRITICAL") : colors.yellow("WARNING");
     return `${label} ${headline}. ${detail}`;
   });
-  return `${[...lines, "", ...sentences(cluster, health), ...problems].join("\n")}\n`;
 }
 
 export function healthOf(cluster: ClusterStatus): Health {
@@ -25,7 +33,7 @@ export function healthOf(cluster: ClusterStatus): Health {
 
 function memberHealthOf({ members, leader }: ClusterStatus): MemberHealth[] {
   return members
-    .filter(({ isAwaited }) => !isAwaited)
+    .filter(({ isAwaited, split }) => !isAwaited && split === undefined)
     .map((member) => {
       const { id, kind, alarms } = member;
       return { id, isVoter: kind === "voter", isUp: isUp(member, leader), alarms };
@@ -57,7 +65,8 @@ const titles = [
 ];
 
 function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
-  const { id, kind, address, report, lag } = member;
+  const { id, address, report, lag, split } = member;
+  const kind = split === undefined ? member.kind : "splitting";
   if (report === undefined)
     return [
       id,
@@ -71,7 +80,7 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
     ];
   const { role, term, commit, applied, logBytes, dataBytes, disk, version, state } = report;
   const lagCell = id === leader || lag === undefined ? "-" : lagText(lag);
-  const row = [id, role, address || "?", String(term), String(commit), String(applied), lagCell];
+  const row = [id, split === undefined ? role : kind, address || "?", String(term), String(commit), String(applied), lagCell];
   return [
     ...row,
     bytesText(logBytes),
@@ -131,7 +140,7 @@ function sentences(cluster: ClusterStatus, health: Health): string[] {
   const { voters, majority, spare } = countVoters(memberHealthOf(cluster), writeQuorum);
   const tolerance =
     spare === 0 ? "; tolerates no voter failure" : `; keeps working without any ${spare} of them`;
-  const learners = members.length - voters;
+  const learners = members.filter(({ split }) => split === undefined).length - voters;
   return [
     leader === "" ? "No leader is known: writes wait, stale reads are served." : `${leader} is the leader.`,
     voters === 1

@@ -98,7 +98,7 @@ function warningText({ nodeId, knownLoss }: SurvivorInfo): string {
 }
 
 function splitWarningText(child: number): string {
-  return `WARNING: this member does not know the outcome of the split that creates shard ${child}, and will cancel it. If shard ${child} is serving, two shards would own its slots: recover from another member, or restore a backup.\n`;
+  return `WARNING: this member does not know whether shard ${child} has taken over some of its slots. If that shard exists, it must be running when this member starts, or both would accept writes for them.\n`;
 }
 
 /** Describes the survivor's data and what may be lost. */

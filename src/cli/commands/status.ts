@@ -1,5 +1,6 @@
 import type { Command } from "commander";
-import { type ClusterStatus, clusterStatus } from "../cluster/cluster-status.ts";
+import { clusterStatus } from "../cluster/cluster-status.ts";
+import { shardsJson, shardsText, statusOfShards } from "../cluster/shard-status.ts";
 import { healthOf, statusText } from "../cluster/status-text.ts";
 import { colorsFor, write } from "../print/output.ts";
 import { addServerOptions, type Target, targetOf } from "../target.ts";
@@ -19,10 +20,15 @@ async function status(options: Readonly<Record<string, unknown>>): Promise<void>
   const target = targetOf(options);
   const isJson = options.json === true;
   if (options.watch === true) return watch(target, isJson);
-  await write(process.stdout, shown(await clusterStatus(target), isJson));
+  await write(process.stdout, await report(target, isJson));
 }
 
-function shown(cluster: ClusterStatus, isJson: boolean): string {
+async function report(target: Target, isJson: boolean): Promise<string> {
+  const cluster = await clusterStatus(target);
+  if (cluster.sharding !== undefined) {
+    const shards = await statusOfShards(target, cluster);
+    return isJson ? `${JSON.stringify(shardsJson(shards))}\n` : shardsText(shards, colorsFor(process.stdout));
+  }
   if (isJson) return `${JSON.stringify({ ...cluster, health: healthOf(cluster) })}\n`;
   return statusText(cluster, colorsFor(process.stdout));
 }
@@ -42,8 +48,7 @@ async function watch(target: Target, isJson: boolean): Promise<void> {
     });
   if (isTerminal) await write(process.stdout, hideCursor + clearAll);
   while (!isOver) {
-    const text = await clusterStatus(target).then(
-      (cluster) => shown(cluster, isJson),
+    const text = await report(target, isJson).catch(
       (error: unknown) => `${error instanceof Error ? error.message : String(error)}\n`,
     );
     if (isOver) break;

@@ -1,0 +1,68 @@
+import type { Colors } from "picocolors/types.js";
+import { parseAddress } from "../../base/address.ts";
+import { type Health, healthFrom, type Problem } from "../../base/health.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
+import type { Target } from "../target.ts";
+import { type ClusterStatus, clusterStatus } from "./cluster-status.ts";
+import { healthOf, problemLines, tableText } from "./status-text.ts";
+
+/** A shard with the status of its members, or with the reason why none of them has replied. */
+export type ShardStatus = Pick<ShardInfo, "shard" | "first" | "last"> &
+  ({ readonly status: ClusterStatus } | { readonly problem: string });
+
+/** Collects the status of every shard in slot order, given that of one shard, which names the others. */
+export function statusOfShards(target: Target, known: ClusterStatus): Promise<ShardStatus[]> {
+  const { own, map, clusterId } = known.sharding!;
+  return Promise.all(
+    map.map(async ({ shard, first, last, members }): Promise<ShardStatus> => {
+      const range = { shard, first, last };
+      if (shard === own) return { ...range, status: known };
+      const addresses = members.flatMap(({ client }) => parseAddress(client) ?? []);
+      if (addresses.length === 0) return { ...range, problem: "its members are not known" };
+      try {
+        const status = await clusterStatus({ ...target, addresses });
+        const isSame = status.sharding?.own === shard && status.sharding.clusterId === clusterId;
+        return isSame ? { ...range, status } : { ...range, problem: "the node at its address does not serve it" };
+      } catch (error) {
+        return { ...range, problem: (error as Error).message.replace(/;.*$/, "") };
+      }
+    }),
+  );
+}
+
+/** Returns the status of a sharded cluster for `--json`. */
+export function shardsJson(shards: readonly ShardStatus[]): object {
+  return {
+    shards: shards.map((one) => {
+      const { shard, first, last } = one;
+      const details = "status" in one ? { ...one.status, sharding: undefined } : { problem: one.problem };
+      return { shard, first, last, ...details, health: healthFrom(problemsOf(one)) };
+    }),
+    health: healthOfShards(shards),
+  };
+}
+
+/** Formats the status of a sharded cluster: a table for each shard, then the problems of all. */
+export function shardsText(shards: readonly ShardStatus[], colors: Colors): string {
+  const tables = shards.map((one) => {
+    const title = colors.bold(`Shard ${one.shard}, slots ${one.first}-${one.last}`);
+    return `${title}\n${"status" in one ? tableText(one.status, colors) : colors.red(one.problem)}\n`;
+  });
+  const health = healthOfShards(shards);
+  const summary = health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
+  return `${[...tables, ...summary].join("\n")}\n`;
+}
+
+function healthOfShards(shards: readonly ShardStatus[]): Health {
+  return healthFrom(
+    shards.flatMap((one) =>
+      problemsOf(one).map((problem) => ({ ...problem, headline: `Shard ${one.shard}: ${problem.headline}` })),
+    ),
+  );
+}
+
+function problemsOf(one: ShardStatus): readonly Problem[] {
+  if ("status" in one) return healthOf(one.status).problems;
+  const detail = `The slots ${one.first}-${one.last} may not be served. Start the shard's members, or check the network.`;
+  return [{ severity: "critical", headline: "No member answers", detail }];
+}

@@ -1,0 +1,57 @@
+import { decodeAbout } from "../peers/about.ts";
+import { homeShard } from "../protocol/shard-map.ts";
+import type { ServerContext } from "../server/context.ts";
+import type { Sharding, SplitInfo } from "./api.ts";
+
+/** The other shards are asked for their state at most this often, and only while a dashboard is polling. */
+const refreshMs = 900;
+
+/** Whether this member's shard is being split, from the arrival of the first learner until the slots have moved. */
+export function isSplitting({ replica }: ServerContext): boolean {
+  const { split, parent } = replica.store.shard.ownership;
+  const members = replica.status?.configuration.members ?? [];
+  return (split ?? parent) !== undefined || members.some(({ about }) => decodeAbout(about)?.split !== undefined);
+}
+
+/** Collects the state of all shards for the dashboard. */
+export class ShardObserver {
+  readonly #server: ServerContext;
+  #split: SplitInfo | undefined;
+  #refreshedMs = Number.NEGATIVE_INFINITY;
+  #isRefreshing = false;
+
+  constructor(server: ServerContext) {
+    this.#server = server;
+  }
+
+  /**
+   * Returns the last known state, or undefined before a cluster's first split. Requests a newer one in the
+   * background, so that an unreachable shard cannot delay the response.
+   */
+  current(): Sharding | undefined {
+    const { shards, replica, settings } = this.#server;
+    const { isSharded, ownership } = replica.store.shard;
+    if (shards === undefined || !(isSharded || isSplitting(this.#server))) return undefined;
+    void this.#refresh();
+    return {
+      own: ownership.shard,
+      isForwarding: settings.redirect !== "moved",
+      shards: shards.map,
+      ...(this.#split && { split: this.#split }),
+    };
+  }
+
+  async #refresh(): Promise<void> {
+    const { shards, clock } = this.#server;
+    if (this.#isRefreshing || clock.monotonicMs() - this.#refreshedMs < refreshMs) return;
+    this.#isRefreshing = true;
+    this.#refreshedMs = clock.monotonicMs();
+    const operation = shards!.ask(homeShard, "operation").then(splitOf, () => undefined);
+    [this.#split] = await Promise.all([operation, shards!.refresh()]);
+    this.#isRefreshing = false;
+  }
+}
+
+function splitOf(_reply: unknown): SplitInfo | undefined {
+  return undefined;
+}
