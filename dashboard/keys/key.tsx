@@ -168,7 +168,8 @@ async function read(db: number, name: Bytes): Promise<Content> {
     ...details,
     length: Number(length),
     value: bytesOf(value),
-    lease: isError(lease) ? undefined : shown(lease),
+    // Database 0 of a sharded cluster has no leases, and refuses LEASE ID.
+    lease: db < cluster.unsplitDatabase ? "" : isError(lease) ? undefined : shown(lease),
   };
 }
 

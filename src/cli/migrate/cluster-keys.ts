@@ -4,8 +4,11 @@ import { limits } from "../../base/limits.ts";
 import type { KvClient } from "../../client/api/client.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { ShardInfo } from "../../protocol/shard-map.ts";
 import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import type { Target } from "../target.ts";
+import { callShard, shardsOf } from "./cluster-shards.ts";
+import { pagesOf } from "./key-pages.ts";
 
 /** Sends one command. Resolves with the reply, which may be an error. */
 export type SendCommand = (words: readonly RequestArgument[]) => Promise<Reply>;
@@ -23,7 +26,8 @@ export type Databases = ReadonlyMap<number, number>;
 
 /**
  * Access to all databases of a cluster, with one client per database. Commands are retried across leader
- * changes, and writes are applied exactly once.
+ * changes, and writes are applied exactly once. The clients send each key to its shard, and SCAN, DBSIZE and
+ * FUNCTION LOAD to all shards.
  */
 export class ClusterKeys {
   readonly #target: Target;
@@ -50,6 +54,29 @@ export class ClusterKeys {
   /** Sends a command to database `db`. Resolves with the reply, which may be any error. */
   async call(db: number, words: readonly RequestArgument[]): Promise<Reply> {
     return callCluster(await this.#clientOf(db), words);
+  }
+
+  /** Returns the current shards, or none if the cluster was never split. */
+  shards(): Promise<readonly ShardInfo[]> {
+    return shardsOf((db, words) => this.call(db, words), this.#name);
+  }
+
+  /** Sends a command without a key to every shard. Only the reply of a cluster without shards may be an error. */
+  async callShards(words: readonly RequestArgument[]): Promise<Reply[]> {
+    const shards = await this.shards();
+    if (shards.length === 0) return [await this.call(0, words)];
+    return Promise.all(shards.map((shard) => callShard(this.#target, shard, words, callMs)));
+  }
+
+  /**
+   * Lists the keys of a database, page by page. Rejects at the end if a shard was split meanwhile, because keys
+   * may then have been missed or listed twice.
+   */
+  async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    const before = await this.shards();
+    yield* pagesOf((words) => this.ask(db, words));
+    if (db === 0 && (await this.shards()).length !== before.length)
+      throw new KvorumError("ERR", `${this.#name} was split while its keys were listed: run the command again`);
   }
 
   /** The common name (CN) of this client's TLS certificate, or undefined if it has none. */

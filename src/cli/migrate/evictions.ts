@@ -9,23 +9,25 @@ export async function watchingEvictions(
   report: ImportReport,
   copy: () => Promise<void>,
 ): Promise<void> {
-  const before = await countOf(cluster);
+  const before = await countsOf(cluster);
   await copy();
-  const after = await countOf(cluster);
+  const after = [...(await countsOf(cluster))];
   // `evicted_keys` is per process, so subtract the earlier count only if the same process reported it.
-  const isSameProcess = after.runId === before.runId;
-  const evicted = after.evicted - (isSameProcess ? before.evicted : 0);
+  const evicted = after.reduce((sum, [runId, count]) => sum + count - (before.get(runId) ?? 0), 0);
   if (evicted <= 0) return;
-  const count = isSameProcess ? evicted : `up to ${evicted}`;
+  const count = after.every(([runId]) => before.has(runId)) ? evicted : `up to ${evicted}`;
   report.skip(
     `${count} keys that the cluster evicted during the import: raise maxmemory, then repeat the import`,
   );
 }
 
-async function countOf(cluster: ClusterKeys): Promise<{ readonly runId: string; readonly evicted: number }> {
-  const info = String(await cluster.call(0, ["INFO"]));
-  return {
-    runId: /^run_id:(\w+)/m.exec(info)?.[1] ?? "",
-    evicted: Number(/^evicted_keys:(\d+)/m.exec(info)?.[1] ?? 0),
-  };
+/** Returns the number of evicted keys at one member of each shard, by the run ID of its process. */
+async function countsOf(cluster: ClusterKeys): Promise<ReadonlyMap<string, number>> {
+  const infos = (await cluster.callShards(["INFO"])).map(String);
+  return new Map(
+    infos.map((info) => [
+      /^run_id:(\w+)/m.exec(info)?.[1] ?? "",
+      Number(/^evicted_keys:(\d+)/m.exec(info)?.[1] ?? 0),
+    ]),
+  );
 }

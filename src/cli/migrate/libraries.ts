@@ -13,7 +13,10 @@ const listCommand = ["FUNCTION", "LIST", "WITHCODE"];
 
 /** Returns the code of all function libraries in a kvorum cluster. Older releases have none. */
 export async function librariesOf(cluster: Pick<ClusterKeys, "call">): Promise<readonly Buffer[]> {
-  const reply = await cluster.call(0, listCommand);
+  return codesInReply(await cluster.call(0, listCommand));
+}
+
+function codesInReply(reply: Reply): Buffer[] {
   if (!(reply instanceof ReplyError)) return codesIn(reply);
   if (isUnsupported(reply)) return [];
   throw new KvorumError("ERR", `the functions cannot be read: ${reply.message}`);
@@ -75,8 +78,13 @@ export class LibraryTransfer {
 
   async compare(codes: readonly Buffer[]): Promise<void> {
     if (codes.length === 0) return;
-    const { cluster, report } = this.#parts;
-    const there = new Map((await librariesOf(cluster)).map((code) => [nameOfLibrary(code), code]));
+    const { cluster } = this.#parts;
+    for (const reply of await cluster.callShards(listCommand)) this.#compareShard(codes, codesInReply(reply));
+  }
+
+  #compareShard(codes: readonly Buffer[], loaded: readonly Buffer[]): void {
+    const { report } = this.#parts;
+    const there = new Map(loaded.map((code) => [nameOfLibrary(code), code]));
     for (const code of codes) {
       const name = nameOfLibrary(code);
       const found = there.get(name);

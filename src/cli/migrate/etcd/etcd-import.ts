@@ -108,6 +108,10 @@ export class EtcdImport implements Source {
   async #connect(): Promise<void> {
     const info = String(await this.#parts.cluster.ask(0, ["INFO", "replication"]));
     this.#target.db = await this.#parts.cluster.etcdDatabase();
+    if (this.#target.db === 0 && (await this.#parts.cluster.shards()).length > 0)
+      throw new UsageError(
+        "etcd's keys cannot be imported into database 0 of a sharded cluster: set etcd-database to one of 1 to 15",
+      );
     const id = await this.#source.connect();
     const own = replicationIdIn(info);
     if (own !== undefined && BigInt(`0x${own.slice(0, 16)}`) === id)

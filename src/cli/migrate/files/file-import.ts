@@ -6,7 +6,6 @@ import { locateAof } from "../aof/locate.ts";
 import { onlyThere } from "../compare.ts";
 import { mirroredDatabases, refusalToEmpty } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
-import { pagesOf } from "../key-pages.ts";
 import { LibraryTransfer } from "../libraries.ts";
 import type { Source, SourceParts } from "../source.ts";
 import { FileCheck, FileComparison, FileCopy, FileNames } from "./file-sinks.ts";
@@ -89,7 +88,7 @@ export class FileImport implements Source {
       const names = new FileNames(pass, passes);
       await this.#read("comparing names", names, new InFlightWrites());
       for (const db of await mirroredDatabases(cluster))
-        for await (const page of pagesOf((words) => cluster.ask(db, words)))
+        for await (const page of cluster.keys(db))
           await Promise.all(page.filter((key) => names.lacks(db, key)).map((key) => visit(db, key)));
     }
   }

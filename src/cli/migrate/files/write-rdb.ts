@@ -8,7 +8,7 @@ import { type RdbVersion, redis7Version, valkeyVersion } from "../../../rdb/vers
 import { RdbWriter } from "../../../rdb/write-file.ts";
 import { type ClusterKeys, isUnsupported, type SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, findKeys, isAbsent, problemOf } from "../compare.ts";
-import { groupsOf, pagesOf } from "../key-pages.ts";
+import { groupsOf } from "../key-pages.ts";
 import { librariesOf } from "../libraries.ts";
 import { readValue } from "../read-value.ts";
 import { SourceLeases } from "../redis/leased-keys.ts";
@@ -47,7 +47,7 @@ export async function writeRdb(
     );
   const databases = await cluster.databases();
   const total = [...databases.values()].reduce((sum, keys) => sum + keys, 0);
-  const hasFieldTtls = info.includes(",subexpiry=");
+  const hasFieldTtls = (await cluster.callShards(["INFO", "keyspace"])).join().includes(",subexpiry=");
   const libraries = await librariesOf(cluster);
   const version = versionFor(server, hasFieldTtls, libraries.length > 0);
   const writer = new RdbWriter(version, { "redis-bits": "64" });
@@ -56,7 +56,7 @@ export async function writeRdb(
   const leased = await SourceLeases.read((db, words) => cluster.call(db, words), [...databases.keys()]);
   for (const db of databases.keys()) {
     const ask = leased.withDeadlines(db, (words) => cluster.ask(db, words));
-    for await (const [keys, found] of prefetchedGroups(ask)) {
+    for await (const [keys, found] of prefetchedGroups(cluster.keys(db), ask)) {
       for (const [i, key] of keys.entries()) await file.add(db, key, found[i]!, ask);
       onProgress(Math.min(file.keys, total), total);
     }
@@ -101,10 +101,11 @@ async function omissionsOf(cluster: ClusterKeys, { keys, problem }: SourceLeases
 
 /** Yields the dumped keys of a database in groups, prefetching `groupsAhead` groups. */
 async function* prefetchedGroups(
+  pages: AsyncIterable<readonly Buffer[]>,
   ask: SendCommand,
 ): AsyncGenerator<readonly [keys: readonly Buffer[], found: readonly DumpedKey[]], void, undefined> {
   const ahead: { readonly keys: readonly Buffer[]; readonly found: Promise<readonly DumpedKey[]> }[] = [];
-  for await (const page of pagesOf(ask))
+  for await (const page of pages)
     for (const { keys, isLarge } of await groupsOf(ask, page)) {
       const found = findKeys(ask, { keys, isLarge: false });
       // Avoid an unhandled rejection. The error is thrown when `found` is awaited below.

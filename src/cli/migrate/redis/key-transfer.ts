@@ -4,7 +4,7 @@ import type { Databases, SendCommand } from "../cluster-keys.ts";
 import { type DumpedKey, differenceOf, findKeys, isAbsent, onlyThere, problemOf } from "../compare.ts";
 import { checkDatabase, mirroredDatabases, refusalToEmpty } from "../databases.ts";
 import { InFlightWrites } from "../in-flight-writes.ts";
-import { type Group, groupsOf, pagesOf } from "../key-pages.ts";
+import { type Group, groupsOf } from "../key-pages.ts";
 import { KeyWriter } from "../key-writer.ts";
 import { isTooLarge } from "../pages.ts";
 import { readValue } from "../read-value.ts";
@@ -242,7 +242,7 @@ export class KeyTransfer {
     for (const db of await mirroredDatabases(cluster)) {
       if (!(this.#source.isWhole || databases.has(db)) || (await cluster.size(db)) === 0) continue;
       const ask: SendCommand = databases.has(db) ? this.#source.open(db) : async () => 0;
-      for await (const keys of pagesOf(this.#askCluster(db))) {
+      for await (const keys of cluster.keys(db)) {
         const found = await Promise.all(keys.map((key) => ask(["EXISTS", key])));
         await Promise.all(keys.filter((_, i) => found[i] === 0).map((key) => visit(db, key)));
       }

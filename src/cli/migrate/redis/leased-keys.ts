@@ -3,6 +3,7 @@ import { decode } from "../../../etcd/messages/codec.ts";
 import { systemClock } from "../../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../../protocol/reply.ts";
 import { type Call, isUnsupported, type SendCommand } from "../cluster-keys.ts";
+import { isShardedIn } from "../cluster-shards.ts";
 import { revisionBytes } from "../etcd/etcd-target.ts";
 import { valid } from "../pages.ts";
 
@@ -31,9 +32,12 @@ export class SourceLeases {
     }
     leased.revision = readU48(reply as Buffer, 0);
     const { leases } = decode("LeaseLeasesResponse", reply as Buffer, revisionBytes);
-    for (let at = 0; at < leases.length; at += leasesAtOnce)
+    // Database 0 of a sharded cluster has no leases, and refuses the commands for them.
+    const isSharded = leases.length > 0 && isShardedIn(String(await call(0, ["INFO", "server"])));
+    const leasable = databases.filter((db) => db !== 0 || !isSharded);
+    for (let at = 0; leasable.length > 0 && at < leases.length; at += leasesAtOnce)
       await Promise.all(
-        leases.slice(at, at + leasesAtOnce).map(({ ID }) => leased.#add(call, databases, ID)),
+        leases.slice(at, at + leasesAtOnce).map(({ ID }) => leased.#add(call, leasable, ID)),
       );
     return leased;
   }
@@ -52,7 +56,7 @@ export class SourceLeases {
   }
 
   async #add(call: Call, databases: readonly number[], id: bigint): Promise<void> {
-    const ttlMs = Number(valid(await call(0, ["LEASE", "TTL", id])));
+    const ttlMs = Number(valid(await call(databases[0]!, ["LEASE", "TTL", id])));
     const deadline = Math.ceil(systemClock.wallMs() + ttlMs);
     for (const db of databases)
       for (const key of valid(await call(db, ["LEASE", "KEYS", id])) as readonly Reply[] as Buffer[]) {

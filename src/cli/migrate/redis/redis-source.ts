@@ -10,6 +10,7 @@ import type { RequestArgument } from "../../../protocol/request-encoder.ts";
 import { UsageError } from "../../failure.ts";
 import { visible } from "../../print/print-pretty.ts";
 import { ClusterKeys, type Databases, type SendCommand } from "../cluster-keys.ts";
+import { isShardedIn } from "../cluster-shards.ts";
 import { pagesOf } from "../key-pages.ts";
 import type { KeySource } from "./key-transfer.ts";
 import { RedisLink } from "./redis-link.ts";
@@ -80,8 +81,8 @@ export class RedisSource implements KeySource {
     this.info = info;
     const { seeds, username, password, tls } = this.#settings;
     this.#isOld = Number(/^redis_version:(\d+)/m.exec(info)?.[1]) < 7;
-    if (this.isKvorum && tls === undefined)
-      this.#kvorum ??= new ClusterKeys({ addresses: seeds, username, password, db: 0 }, this.address);
+    if (this.isKvorum && (tls === undefined || isShardedIn(info)))
+      this.#kvorum ??= new ClusterKeys({ addresses: seeds, username, password, db: 0, tls }, this.address);
     else if (/^cluster_enabled:1/m.test(info) && !this.isKvorum)
       this.#owners.learn(
         await this.#valid(first, ["CLUSTER", "SLOTS"]),
@@ -89,6 +90,7 @@ export class RedisSource implements KeySource {
       );
     // Do not rely on INFO here: the member that answered it may lag behind the others.
     if (this.#db === undefined && this.#kvorum !== undefined) return this.#kvorum.databases();
+    if (isShardedIn(info)) return new Map([[first, await this.#kvorum!.size(first)]]);
     // The INFO of a proxy or Sentinel has no keyspace section. Do not mistake that for an empty server.
     const hasKeyspace = /^(?:# Keyspace|db\d+:)/m.test(info);
     const words = this.#db === undefined && hasKeyspace ? ["INFO", "keyspace"] : ["DBSIZE"];
@@ -135,7 +137,7 @@ export class RedisSource implements KeySource {
   async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
     const kvorum = this.#kvorum;
     if (kvorum !== undefined) {
-      yield* pagesOf((words) => kvorum.ask(db, words));
+      yield* kvorum.keys(db);
       return;
     }
     const link = this.#linkOf(db);
