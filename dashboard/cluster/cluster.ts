@@ -1,4 +1,11 @@
-import type { ClusterEvent, ClusterInfo, MemberDetails, Overview, Sample, Sharding } from "../../src/http/api.ts";
+import type {
+  ClusterEvent,
+  ClusterInfo,
+  MemberDetails,
+  Overview,
+  Sample,
+  Sharding,
+} from "../../src/http/api.ts";
 import { Signal } from "../parts/signal.ts";
 import { ask, Failure } from "./ask.ts";
 import { login } from "./login.ts";

@@ -35,7 +35,11 @@ export function quorumsOf(members: readonly MemberState[], info: ClusterInfo): Q
   return { ...counts, reads: Math.max(info.readQuorum, counts.majority) };
 }
 
-export function healthOf(members: readonly MemberState[], info: ClusterInfo, sharding: Sharding | undefined): Health {
+export function healthOf(
+  members: readonly MemberState[],
+  info: ClusterInfo,
+  sharding: Sharding | undefined,
+): Health {
   const { problems } = assessHealth(memberHealthOf(members, info), info.leader, info.writeQuorum);
   return healthFrom([...problems, ...leaderlessShards(sharding)]);
 }
@@ -43,7 +47,10 @@ export function healthOf(members: readonly MemberState[], info: ClusterInfo, sha
 /** An unreachable shard is not included, because the leader of this one raises an alarm for it. */
 function leaderlessShards(sharding: Sharding | undefined): Problem[] {
   return (sharding?.shards ?? [])
-    .filter(({ shard, leader, isReachable, term }) => shard !== sharding?.own && isReachable && leader === "" && term > 0)
+    .filter(
+      ({ shard, leader, isReachable, term }) =>
+        shard !== sharding?.own && isReachable && leader === "" && term > 0,
+    )
     .map(({ shard, first, last }) => ({
       severity: "critical",
       headline: `Shard ${shard} has no leader`,

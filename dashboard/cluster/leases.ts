@@ -72,7 +72,9 @@ export async function readLocks(filter: string, offset: number, callsMax: number
   const queues = new Map<string, Queue>();
   let cursor: Value = "";
   for (let calls = 0; cursor !== null && calls < callsMax; calls++) {
-    const reply = items(await call(cluster.base, cluster.unsplitDatabase, "LOCK", "LIST", wire(bytesOf(cursor))));
+    const reply = items(
+      await call(cluster.base, cluster.unsplitDatabase, "LOCK", "LIST", wire(bytesOf(cursor))),
+    );
     cursor = reply[0] ?? null;
     for (const entry of items(reply[1]).map(fields)) {
       const [db, name] = [Number(entry.db), bytesOf(entry.name)];

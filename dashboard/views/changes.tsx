@@ -9,9 +9,9 @@ import { clock, number } from "../parts/format.ts";
 import { KeyLink } from "../parts/key-link.tsx";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
-import { AtHomeShard } from "./shards.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
 import { Wrapped } from "../parts/wrapped.tsx";
+import { AtHomeShard } from "./shards.tsx";
 
 interface Change {
   readonly atMs: number;

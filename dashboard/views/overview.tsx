@@ -35,7 +35,14 @@ function Overview({
       : `${info.leader} is the leader, and all ${voters} voters are available. ${spare === 0 ? "None" : spare === 1 ? "Any one" : `Any ${spare}`} of them can fail.`;
   return (
     <>
-      <HealthBanner health={healthOf(members, info, sharding)} summary={isSharded ? `All ${sharding!.shards.length} shards are reachable. In shard ${sharding!.own}, ${summary}` : summary} />
+      <HealthBanner
+        health={healthOf(members, info, sharding)}
+        summary={
+          isSharded
+            ? `All ${sharding!.shards.length} shards are reachable. In shard ${sharding!.own}, ${summary}`
+            : summary
+        }
+      />
       {sharding && <Shards sharding={sharding} />}
       <Members members={members} info={info} quorums={quorums} />
       <Charts members={members} />

@@ -18,8 +18,12 @@ export function Shards({ sharding: { own, shards, split } }: { readonly sharding
       <div>
         <h2>Shards</h2>
         <p class="remark">
-          {count(total(({ keys }) => keys), "key")} and {bytes(total((shard) => shard.bytes))} in{" "}
-          {count(shards.length, "shard")}. Load is measured at one member of each shard, usually its leader.
+          {count(
+            total(({ keys }) => keys),
+            "key",
+          )}{" "}
+          and {bytes(total((shard) => shard.bytes))} in {count(shards.length, "shard")}. Load is measured at
+          one member of each shard, usually its leader.
         </p>
       </div>
       <SlotMap shards={shards} split={split} />
@@ -29,20 +33,28 @@ export function Shards({ sharding: { own, shards, split } }: { readonly sharding
         keyOf={({ shard }) => `${shard}`}
         empty=""
         columns={[
-          { name: "Shard", isTitle: true, cell: (info) => <ShardName info={info} isOwn={info.shard === own} /> },
+          {
+            name: "Shard",
+            isTitle: true,
+            cell: (info) => <ShardName info={info} isOwn={info.shard === own} />,
+          },
           { name: "Slots", cell: ({ first, last }) => `${first}–${last}` },
           { name: "Keys", isNumber: true, cell: ({ keys }) => number(keys) },
           { name: "Data", isNumber: true, cell: (info) => bytes(info.bytes) },
           {
             name: "Commands/s",
             isNumber: true,
-            cell: ({ isReachable, commandsPerSecond }) => (isReachable ? number(commandsPerSecond) : "unknown"),
+            cell: ({ isReachable, commandsPerSecond }) =>
+              isReachable ? number(commandsPerSecond) : "unknown",
           },
           { name: "Leader", cell: (info) => <Leader info={info} /> },
           {
             name: "Members",
             width: 30,
-            cell: ({ members }) => members.toSorted(byId).map((member, at) => [at > 0 && ", ", <MemberLink key={member.id} member={member} />]),
+            cell: ({ members }) =>
+              members
+                .toSorted(byId)
+                .map((member, at) => [at > 0 && ", ", <MemberLink key={member.id} member={member} />]),
           },
         ]}
       />
@@ -121,13 +133,20 @@ export function OwnShardNotice({ children }: { readonly children: ComponentChild
   if (sharding === undefined || !isSharded) return null;
   return (
     <p class="remark">
-      {children} of shard {sharding.own} only. The <a href="#cluster">Cluster</a> view links to the other shards.
+      {children} of shard {sharding.own} only. The <a href="#cluster">Cluster</a> view links to the other
+      shards.
     </p>
   );
 }
 
 /** Shows `children` at shard 0, which has databases 1 to 15, and elsewhere links to the same view there. */
-export function AtHomeShard({ what, children }: { readonly what: string; readonly children: ComponentChildren }) {
+export function AtHomeShard({
+  what,
+  children,
+}: {
+  readonly what: string;
+  readonly children: ComponentChildren;
+}) {
   const { sharding } = useSignal(cluster);
   if (sharding === undefined || sharding.own === 0) return <>{children}</>;
   const http = sharding.shards[0]?.members.find((member) => member.http !== undefined)?.http;

@@ -8,8 +8,8 @@ import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { items, pairs, shown } from "../parts/text.ts";
 import { Unreachable } from "../parts/unreachable.tsx";
-import { OwnShardNotice } from "./shards.tsx";
 import { Wrapped } from "../parts/wrapped.tsx";
+import { OwnShardNotice } from "./shards.tsx";
 
 interface SlowCommand {
   readonly name: string;

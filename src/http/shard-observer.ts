@@ -10,7 +10,9 @@ const refreshMs = 900;
 export function isSplitting({ replica }: ServerContext): boolean {
   const { split, parent } = replica.store.shard.ownership;
   const members = replica.status?.configuration.members ?? [];
-  return (split ?? parent) !== undefined || members.some(({ about }) => decodeAbout(about)?.split !== undefined);
+  return (
+    (split ?? parent) !== undefined || members.some(({ about }) => decodeAbout(about)?.split !== undefined)
+  );
 }
 
 /** Collects the state of all shards for the dashboard. */

@@ -1,9 +1,21 @@
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { formatAddress, parseAddress } from "../../src/base/address.ts";
 import { readSnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
+import { readConfig } from "../../src/node/config.ts";
+import { startNode } from "../../src/node/node.ts";
 import { systemDisk } from "../../src/platform/disk/disk-system.ts";
+import { silentLogger } from "../../src/platform/logger.ts";
 import { call } from "../../src/replica/caller.ts";
 import { readBackup, takeBackup } from "../../src/server/take-backup.ts";
 import { runKvorum } from "../support/command-line.ts";
@@ -25,11 +37,17 @@ async function assertAll(cluster: ShardedCluster, value: string): Promise<void> 
 /** Restores a backup as the data of a new cluster at other addresses, and starts its shards. */
 async function restored(path: string, data: string, shards: number): Promise<ShardedCluster> {
   outputOf(await runKvorum(["restore", path, "--data", data]));
-  const cluster = await ShardedCluster.start(0);
+  const cluster = await ShardedCluster.start(1);
+  await cluster.kill("n1");
+  const shardSeeds = [parseAddress(cluster.peerOf("n1"))!];
   for (let shard = 0; shard < shards; shard++) {
     const [id, directory] = shard === 0 ? ["n1", data] : [`n1.${shard}`, join(data, `shard-${shard}`)];
     assert.match(outputOf(await runKvorum(["check", directory])), /whole\n$/);
-    await (await cluster.startNode(id, { data: directory })).ready;
+    const flags = { id, listen: formatAddress(cluster.addressOf(id)), data: directory };
+    const { config } = readConfig({ flags, environment: {} });
+    const node = await startNode({ ...config, place: { ...config.place, shardSeeds } }, silentLogger);
+    cluster.nodes.set(id, node);
+    await node.ready;
   }
   return cluster;
 }
@@ -50,14 +68,20 @@ test("a backup of all shards is restored as one new cluster, and no part of it a
   await untilSettled(cluster);
 
   assert.match(outputOf(await runAt(cluster, "n1.1", "backup", name, "--force")), /: 30 keys in 3 shards\n$/);
-  assert.deepEqual(readdirSync(folder.path), [0, 1, 2].map((shard) => `monday.shard-${shard}.kvorum`));
+  assert.deepEqual(
+    readdirSync(folder.path),
+    [0, 1, 2].map((shard) => `monday.shard-${shard}.kvorum`),
+  );
   assert.match((await runAt(cluster, "n1", "backup", name)).stderr, /monday.shard-0.kvorum exists/);
 
   const part = await runKvorum(["restore", fileOf(0), "--data", data]);
   assert.equal(part.code, 1);
   assert.match(part.stderr, /contains only shard 0 \(slots 0-8191\) of a sharded cluster/);
   renameSync(fileOf(1), `${fileOf(1)}.partial`);
-  assert.match((await runKvorum(["restore", name, "--data", data])).stderr, /no file contains the slots 8192-12287/);
+  assert.match(
+    (await runKvorum(["restore", name, "--data", data])).stderr,
+    /no file contains the slots 8192-12287/,
+  );
   renameSync(`${fileOf(1)}.partial`, fileOf(1));
   const intact = readFileSync(fileOf(2));
   writeFileSync(fileOf(2), intact.subarray(0, -1));
@@ -67,19 +91,27 @@ test("a backup of all shards is restored as one new cluster, and no part of it a
 
   await using copy = await restored(name, data, 3);
   const identities = [data, join(data, "shard-1"), join(data, "shard-2")].map(identityOf);
-  assert.deepEqual(identities.map(({ group }) => group), [undefined, 1, 2]);
+  assert.deepEqual(
+    identities.map(({ group }) => group),
+    [undefined, 1, 2],
+  );
   assert.equal(new Set(identities.map(({ clusterId }) => clusterId)).size, 1);
   assert.notEqual(identities[0]!.clusterId, identityOf(cluster.directoryOf("n1")).clusterId);
   await untilSettled(copy);
   await assertAll(copy, "split");
-  const hosts = (await copy.map("n1.2")).flatMap(({ members }) => members.map(({ client }) => client.split(":")[0]));
+  const hosts = (await copy.map("n1.2")).flatMap(({ members }) =>
+    members.map(({ client }) => client.split(":")[0]),
+  );
   assert.deepEqual(hosts, Array(3).fill(copy.addressOf("n1").host));
 
   await cluster.kill("n1.2");
   const failed = await runAt(cluster, "n1", "backup", join(folder.path, "tuesday.kvorum"));
   assert.equal(failed.code, 1);
   assert.match(failed.stderr, /no file was created, because shard 2 cannot be backed up/);
-  assert.deepEqual(readdirSync(folder.path).filter((file) => file.startsWith("tuesday")), []);
+  assert.deepEqual(
+    readdirSync(folder.path).filter((file) => file.startsWith("tuesday")),
+    [],
+  );
 });
 
 test("restore picks the newest complete set of scheduled backups, even across a split", async () => {
@@ -112,7 +144,10 @@ test("restore picks the newest complete set of scheduled backups, even across a 
     copyFileSync(join(folder.path, `${file}.kvorum`), join(mixed, `${file}.kvorum`));
   await using copy = await restored(mixed, join(folder.path, "data"), 2);
   await untilSettled(copy);
-  assert.deepEqual((await copy.map()).map(({ last }) => last), [8191, 16_383]);
+  assert.deepEqual(
+    (await copy.map()).map(({ last }) => last),
+    [8191, 16_383],
+  );
   await assertAll(copy, "old");
 });
 
@@ -125,7 +160,10 @@ test("a backup that is taken while a split has frozen slots is restored without 
   const [parent] = await cluster.map();
   const child = { shard: 1, first: 8192, ticket: 1, members: [] };
   const freeze = JSON.stringify({ founders: [{ id: "n1.1", about: "" }], parent, child });
-  for (const step of [["PREPARE", 1, 1, 8192], ["FREEZE", 1, freeze]])
+  for (const step of [
+    ["PREPARE", 1, 1, 8192],
+    ["FREEZE", 1, freeze],
+  ])
     assert.equal(await call(replica, ["KVORUM", "SHARD", ...step]), 1);
   const snapshot = await takeBackup(replica);
   writeFileSync(name, await readBackup(snapshot, 0, Buffer.alloc(snapshot.bytes)));
@@ -145,7 +183,13 @@ test("a recovered shard stays in the cluster, and its lost members stay out", as
   const data = cluster.directoryOf("n1.1");
   const { clusterId } = identityOf(data);
   await Promise.all(cluster.idsOf(1).map((id) => cluster.kill(id)));
-  await until(async () => /shard 1 is unreachable/.test(String(await callAt(cluster, await cluster.leaderOf(0), "KVORUM", "STATUS"))), 50);
+  await until(
+    async () =>
+      /shard 1 is unreachable/.test(
+        String(await callAt(cluster, await cluster.leaderOf(0), "KVORUM", "STATUS")),
+      ),
+    50,
+  );
 
   const recovery = await runKvorum(["recover", "--data", data, "--force-new-cluster", "--yes"]);
   assert.match(outputOf(recovery), new RegExp(`only voter of shard 1 of cluster ${clusterId}`));

@@ -46,7 +46,10 @@ export async function untilSettled(cluster: ShardedCluster): Promise<void> {
   await until(() =>
     [...cluster.nodes.values()].every(({ replica }) => {
       const { ownership, locations } = replica.store.shard;
-      return ownership.sweepAt === undefined && locations.filter(({ members }) => members.length > 0).length === length;
+      return (
+        ownership.sweepAt === undefined &&
+        locations.filter(({ members }) => members.length > 0).length === length
+      );
     }),
   );
 }

@@ -160,7 +160,8 @@ export class BackupRun {
       meta,
     }));
     if (!isForced) for (const { file } of set) await refuseExisting(disk, file);
-    for (const [at, { file }] of set.entries()) await renamePartial({ disk, file, isForced }, saved[at]!.file);
+    for (const [at, { file }] of set.entries())
+      await renamePartial({ disk, file, isForced }, saved[at]!.file);
     this.#saved = [];
     if (!isForced || set.length === 1) return set;
     const names = new Set(set.map(({ file }) => basename(file)));

@@ -1,6 +1,13 @@
 import { basename } from "node:path";
 import { KvorumError } from "../../base/errors.ts";
-import { type Backup, firstGap, newestSet, ownershipOf, setProblem, shardText } from "../../log/check/shard-set.ts";
+import {
+  type Backup,
+  firstGap,
+  newestSet,
+  ownershipOf,
+  setProblem,
+  shardText,
+} from "../../log/check/shard-set.ts";
 import { isCode } from "../../log/file-helpers.ts";
 import { backupExtension, parseBackupName } from "../../log/snapshots/backup-name.ts";
 import { readSnapshotMeta } from "../../log/snapshots/snapshot-file.ts";

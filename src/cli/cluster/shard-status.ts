@@ -22,7 +22,9 @@ export function statusOfShards(target: Target, known: ClusterStatus): Promise<Sh
       try {
         const status = await clusterStatus({ ...target, addresses });
         const isSame = status.sharding?.own === shard && status.sharding.clusterId === clusterId;
-        return isSame ? { ...range, status } : { ...range, problem: "the node at its address does not serve it" };
+        return isSame
+          ? { ...range, status }
+          : { ...range, problem: "the node at its address does not serve it" };
       } catch (error) {
         return { ...range, problem: (error as Error).message.replace(/;.*$/, "") };
       }
@@ -49,7 +51,8 @@ export function shardsText(shards: readonly ShardStatus[], colors: Colors): stri
     return `${title}\n${"status" in one ? tableText(one.status, colors) : colors.red(one.problem)}\n`;
   });
   const health = healthOfShards(shards);
-  const summary = health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
+  const summary =
+    health.severity === "ok" ? [`All ${shards.length} shards are healthy.`] : problemLines(health, colors);
   return `${[...tables, ...summary].join("\n")}\n`;
 }
 

@@ -5,7 +5,12 @@ import type { ClusterStatus, MemberStatus } from "./cluster-status.ts";
 /** Formats the cluster status for humans: one row per member, a summary of the quorums, and any problems. */
 export function statusText(cluster: ClusterStatus, colors: Colors): string {
   const health = healthOf(cluster);
-  const lines = [tableText(cluster, colors), "", ...sentences(cluster, health), ...problemLines(health, colors)];
+  const lines = [
+    tableText(cluster, colors),
+    "",
+    ...sentences(cluster, health),
+    ...problemLines(health, colors),
+  ];
   return `${lines.join("\n")}\n`;
 }
 
@@ -80,7 +85,15 @@ function rowOf(member: MemberStatus, { leader }: ClusterStatus): string[] {
     ];
   const { role, term, commit, applied, logBytes, dataBytes, disk, version, state } = report;
   const lagCell = id === leader || lag === undefined ? "-" : lagText(lag);
-  const row = [id, split === undefined ? role : kind, address || "?", String(term), String(commit), String(applied), lagCell];
+  const row = [
+    id,
+    split === undefined ? role : kind,
+    address || "?",
+    String(term),
+    String(commit),
+    String(applied),
+    lagCell,
+  ];
   return [
     ...row,
     bytesText(logBytes),

@@ -11,7 +11,10 @@ export function addBackupCommand(program: Command): void {
     .option("--force", "overwrite the file if it exists")
     .option("--stale", "also back up a node that cannot confirm that its data is current")
     .option("--json", "print a summary of the backup as JSON")
-    .addHelpText("after", "\nA sharded cluster is saved as one file per shard: monday.shard-0.kvorum, monday.shard-1.kvorum and so on.\n\nExample:\n  kvorum backup monday.kvorum -c 127.0.0.1:6379")
+    .addHelpText(
+      "after",
+      "\nA sharded cluster is saved as one file per shard: monday.shard-0.kvorum, monday.shard-1.kvorum and so on.\n\nExample:\n  kvorum backup monday.kvorum -c 127.0.0.1:6379",
+    )
     .action((file: string, options: Record<string, unknown>) => backup(file, options));
 }
 

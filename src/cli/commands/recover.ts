@@ -124,7 +124,11 @@ function othersText(members: number): string {
   return ` ${members > 2 ? `The ${members - 1} others` : "The other one"} can never connect to it again.`;
 }
 
-function textOf(directory: string, { nodeId, shard }: SurvivorInfo, { clusterId, revision }: SnapshotMeta): string {
+function textOf(
+  directory: string,
+  { nodeId, shard }: SurvivorInfo,
+  { clusterId, revision }: SnapshotMeta,
+): string {
   if (shard !== undefined)
     return `${[
       `${nodeId} is the only voter of shard ${shard.number} of cluster ${clusterId}; revisions continue after ${revision}`,

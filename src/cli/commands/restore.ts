@@ -73,7 +73,10 @@ async function restore(path: string, { data, id, json }: RestoreCommandOptions):
   }
   const meta = await restoreBackup({ ...options, file }).finally(bar.stop);
   const text = `restored ${keysText([meta])} into ${data}, as a new cluster; revisions continue after ${meta.revision}\n${start}`;
-  await write(process.stdout, `${json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text}\n`);
+  await write(
+    process.stdout,
+    `${json ? JSON.stringify(jsonOf({ file, directory: data, nodeId: id, meta })) : text}\n`,
+  );
 }
 
 function jsonOf({ meta, ...member }: RestoredShard): object {

@@ -76,7 +76,10 @@ export class ClusterKeys {
     const before = await this.shards();
     yield* pagesOf((words) => this.ask(db, words));
     if (db === 0 && (await this.shards()).length !== before.length)
-      throw new KvorumError("ERR", `${this.#name} was split while its keys were listed: run the command again`);
+      throw new KvorumError(
+        "ERR",
+        `${this.#name} was split while its keys were listed: run the command again`,
+      );
   }
 
   /** The common name (CN) of this client's TLS certificate, or undefined if it has none. */

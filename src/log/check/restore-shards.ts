@@ -81,5 +81,8 @@ function memberOf({ directory, nodeId }: RestoreShardsOptions, backup: Backup): 
   if (shard === 0) return { ...backup, directory, nodeId };
   const member = { ...backup, directory: join(directory, `shard-${shard}`), nodeId: `${nodeId}.${shard}` };
   if (nodeIdPattern.test(member.nodeId)) return member;
-  throw new KvorumError("ERR", `the ID ${member.nodeId} for shard ${shard} is too long: choose a shorter --id`);
+  throw new KvorumError(
+    "ERR",
+    `the ID ${member.nodeId} for shard ${shard} is too long: choose a shorter --id`,
+  );
 }

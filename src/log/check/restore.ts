@@ -88,7 +88,12 @@ export async function replaceWithBackup(
   const revision = backup.revision + revisionBump(backup, clock.wallMs());
   // The new cluster starts with only this node, so drop the old cluster's membership.
   const { configuration: _, configurationIndex: __, ...state } = backup;
-  const meta: SnapshotMeta = { ...state, clusterId: identity.clusterId, revision, ...(shardRows && { sharding: shardRows }) };
+  const meta: SnapshotMeta = {
+    ...state,
+    clusterId: identity.clusterId,
+    revision,
+    ...(shardRows && { sharding: shardRows }),
+  };
   await copySnapshot(options, backup, meta, onProgress);
   await beginLog(options, identity.clusterId, meta);
   await saveHardState(disk, directory, { term: meta.term, vote: "", commit: meta.index });
@@ -111,7 +116,11 @@ function revisionBump({ revision, createdWallMs }: SnapshotMeta, nowMs: number):
  * Rejects unless the directory is empty or holds an unfinished restore. Empty WAL and snapshot subdirectories
  * are allowed, since they may be mount points. `shardFolders` are the subdirectories that this restore replaces.
  */
-export async function requireEmptyDirectory(disk: Disk, directory: string, shardFolders: readonly string[] = []): Promise<void> {
+export async function requireEmptyDirectory(
+  disk: Disk,
+  directory: string,
+  shardFolders: readonly string[] = [],
+): Promise<void> {
   const names: string[] = [];
   for (const name of await disk.list(directory)) {
     const isEmptyStateFolder =
@@ -121,7 +130,9 @@ export async function requireEmptyDirectory(disk: Disk, directory: string, shard
   if (names.length === 0) return;
   const isUnfinished = names.includes("identity.json") && (await readIdentity(disk, directory))?.isRestoring;
   // An unfinished restore of another backup may have left shards that this one would not replace.
-  const obstacles = isUnfinished ? names.filter((name) => /^shard-\d+$/.test(name) && !shardFolders.includes(name)) : names;
+  const obstacles = isUnfinished
+    ? names.filter((name) => /^shard-\d+$/.test(name) && !shardFolders.includes(name))
+    : names;
   if (obstacles.length === 0) return;
   throw new KvorumError(
     "ERR",

@@ -156,8 +156,11 @@ export class Survivor {
     const state = await verifySnapshot(disk, file, (fraction) => onProgress(fraction / 2));
     const options = { ...this.#parts, file, nodeId: this.info.nodeId };
     const identity = this.info.shard && { clusterId: state.clusterId, group: newGroup(this.#parts.random) };
-    const meta = await replaceWithBackup(options, state, { mark: { isRecovering: true }, identity }, (fraction) =>
-      onProgress((1 + fraction) / 2),
+    const meta = await replaceWithBackup(
+      options,
+      state,
+      { mark: { isRecovering: true }, identity },
+      (fraction) => onProgress((1 + fraction) / 2),
     );
     await removeIfExists(disk, file);
     return meta;
@@ -247,7 +250,16 @@ function survivorInfoOf(nodeId: string, meta: SnapshotMeta): SurvivorInfo {
   const isFrozen = split?.founders !== undefined;
   const shard = { number, first, last, ...(isFrozen && { pendingChild: split.shard }) };
   const members = configuration?.members ?? [];
-  return { nodeId, clusterId, members, index, term, timeMs, keys, ...((isFrozen || isPartial(meta)) && { shard }) };
+  return {
+    nodeId,
+    clusterId,
+    members,
+    index,
+    term,
+    timeMs,
+    keys,
+    ...((isFrozen || isPartial(meta)) && { shard }),
+  };
 }
 
 /** Writes recovery.kvorum atomically, through a temporary file. */

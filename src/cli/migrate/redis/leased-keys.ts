@@ -36,9 +36,7 @@ export class SourceLeases {
     const isSharded = leases.length > 0 && isShardedIn(String(await call(0, ["INFO", "server"])));
     const leasable = databases.filter((db) => db !== 0 || !isSharded);
     for (let at = 0; leasable.length > 0 && at < leases.length; at += leasesAtOnce)
-      await Promise.all(
-        leases.slice(at, at + leasesAtOnce).map(({ ID }) => leased.#add(call, leasable, ID)),
-      );
+      await Promise.all(leases.slice(at, at + leasesAtOnce).map(({ ID }) => leased.#add(call, leasable, ID)));
     return leased;
   }
 
