@@ -1,17 +1,18 @@
 import type { ComponentChildren } from "preact";
-import type { Sharding, SplitInfo } from "../../src/http/api.ts";
-import type { ShardInfo, ShardMember } from "../../src/protocol/shard-map.ts";
+import type { ShardDetails, Sharding, SplitInfo } from "../../src/http/api.ts";
 import { baseOf, cluster } from "../cluster/cluster.ts";
 import { bytes, count, number } from "../parts/format.ts";
 import { useSignal } from "../parts/signal.ts";
 import { Table } from "../parts/table.tsx";
 import { colors } from "./overview.tsx";
 
+type ShardMember = ShardDetails["members"][number];
+
 const slotCount = 16_384;
 
 /** Shows which shard owns which slots, the size, load and members of each, and a split in progress. */
 export function Shards({ sharding: { own, shards, split } }: { readonly sharding: Sharding }) {
-  const total = (read: (shard: ShardInfo) => number): number =>
+  const total = (read: (shard: ShardDetails) => number): number =>
     shards.reduce((sum, shard) => sum + read(shard), 0);
   return (
     <section class="panel shards">
@@ -109,7 +110,7 @@ function Split({ split: { parent, shard, first, phase, percent } }: { readonly s
   );
 }
 
-function ShardName({ info: { shard }, isOwn }: { readonly info: ShardInfo; readonly isOwn: boolean }) {
+function ShardName({ info: { shard }, isOwn }: { readonly info: ShardDetails; readonly isOwn: boolean }) {
   return (
     <span class="shard-name" style={{ "--shard": colorOf(shard) }}>
       Shard {shard} {isOwn && <span class="pill ready">this dashboard</span>}
@@ -117,7 +118,7 @@ function ShardName({ info: { shard }, isOwn }: { readonly info: ShardInfo; reado
   );
 }
 
-function Leader({ info: { leader, members, isReachable } }: { readonly info: ShardInfo }) {
+function Leader({ info: { leader, members, isReachable } }: { readonly info: ShardDetails }) {
   const member = members.find(({ id }) => id === leader);
   if (isReachable && member !== undefined) return <MemberLink member={member} />;
   return <span class="shard-problem">{isReachable ? "none" : "unreachable"}</span>;

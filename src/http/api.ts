@@ -5,7 +5,6 @@
  */
 
 import type { Alarm } from "../base/health.ts";
-import type { ShardInfo } from "../protocol/shard-map.ts";
 
 /**
  * The response to GET /api/overview?since=MS&event=NUMBER: the node's state, its view of the cluster, and the
@@ -54,8 +53,27 @@ export interface Sharding {
   /** Whether the node forwards commands for other shards (`redirect forward`), instead of replying MOVED. */
   readonly isForwarding: boolean;
   /** All shards in slot order. The state of the others may be a few seconds old. */
-  readonly shards: readonly ShardInfo[];
+  readonly shards: readonly ShardDetails[];
   readonly split?: SplitInfo;
+}
+
+export interface ShardDetails {
+  readonly shard: number;
+  /** The first and the last slot. */
+  readonly first: number;
+  readonly last: number;
+  /** The Raft term, or 0 if the shard has not reported yet. */
+  readonly term: number;
+  /** The leader's ID. Empty while no leader is known. */
+  readonly leader: string;
+  readonly members: readonly Pick<MemberDetails, "id" | "isVoter" | "client" | "http">[];
+  readonly keys: number;
+  /** Memory used by keys and values. */
+  readonly bytes: number;
+  /** The load of the member that has reported. */
+  readonly commandsPerSecond: number;
+  /** False if no member has answered the last request. The other fields then have their last known values. */
+  readonly isReachable: boolean;
 }
 
 /** A split in progress, which moves the slots of `parent` from `first` on to the new shard `shard`. */

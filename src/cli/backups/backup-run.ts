@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, parseAddress } from "../../base/address.ts";
 import { KvorumError } from "../../base/errors.ts";
-import { KvClientError } from "../../client/errors.ts";
+import { ConnectionError, KvClientError } from "../../client/errors.ts";
 import {
   type Backup,
   firstGap,
@@ -120,8 +120,9 @@ export class BackupRun {
         failures.push(`${client} is not a member of it`);
       } catch (error) {
         this.#throwIfAborted();
-        if (!(error instanceof KvorumError || error instanceof KvClientError)) throw error;
-        failures.push(error.message);
+        if (![KvorumError, KvClientError, ConnectionError].some((kind) => error instanceof kind)) throw error;
+        // The advice after a semicolon is for an address that the user has given.
+        failures.push((error as Error).message.replace(/;.*$/, ""));
       }
     }
     throw new KvorumError(
