@@ -32,6 +32,11 @@ program
     "plant all or the named bugs, and report which checkers find them in up to 500 seeds",
   )
   .option("--seconds <number>", "the simulated duration of faults for each seed", whole)
+  .option(
+    "--shards <number>",
+    "split the cluster until it has this many shards, with faults at each step",
+    whole,
+  )
   .option("--voters <number>", "override the number that the seed draws", whole)
   .option("--learners <number>", "override the number that the seed draws", whole)
   .option("--clients <number>", "override the number that the seed draws", whole)
@@ -80,6 +85,7 @@ interface SeedOptions {
   readonly shrink?: true;
   readonly mutants?: true | readonly string[];
   readonly seconds?: number;
+  readonly shards?: number;
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -90,7 +96,8 @@ interface SeedOptions {
 }
 
 function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOptions): SeedsOptions {
-  const { shrink, faults, calm, seconds, voters, learners, clients, programs, applications } = options;
+  const { shrink, faults, calm, seconds, shards, voters, learners, clients, programs, applications } =
+    options;
   return {
     first: seed,
     count: seeds ?? (minutes === undefined ? 1 : Number.POSITIVE_INFINITY),
@@ -100,6 +107,7 @@ function seedsOf({ seed, seeds, minutes, threads, patience, ...options }: SeedOp
     shrinks: shrink === true,
     run: {
       ...(seconds !== undefined && { seconds }),
+      ...(shards !== undefined && { shards }),
       ...(voters !== undefined && { voters }),
       ...(learners !== undefined && { learners }),
       ...(clients !== undefined && { clients }),

@@ -76,14 +76,14 @@ function wireOf(words: readonly string[]): string {
 }
 
 /** Returns the single Redis command (MGET or MSET) that is equivalent to these parts, if there is one. */
-function shortWords(parts: readonly PartAction[]): string[] | undefined {
+export function shortWords(parts: readonly PartAction[]): string[] | undefined {
   if (parts.every((part) => part.type === "get")) return ["MGET", ...parts.map(({ key }) => key)];
   if (parts.every((part) => part.type === "set" && part.ttl === undefined))
     return ["MSET", ...parts.flatMap((part) => (part.type === "set" ? [part.key, part.argument] : []))];
   return undefined;
 }
 
-function numberWords({ session, sequence, low }: Numbered): string[] {
+export function numberWords({ session, sequence, low }: Numbered): string[] {
   return ["SESSION", "ID", session, String(sequence), String(low)];
 }
 

@@ -9,6 +9,7 @@ import type { Finder, Mutant } from "./mutant.ts";
 import { reads } from "./reads.ts";
 import { replication } from "./replication.ts";
 import { sessions } from "./sessions.ts";
+import { shards } from "./shards.ts";
 import { stateCheck } from "./state-check.ts";
 import { storage } from "./storage.ts";
 import { time } from "./time.ts";
@@ -28,6 +29,7 @@ export const mutants: readonly Mutant[] = [
   ...applications,
   ...etcd,
   ...stateCheck,
+  ...shards,
 ];
 
 /** The bugs that this kind of test has to find. */

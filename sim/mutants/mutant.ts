@@ -36,7 +36,7 @@ export interface Mutant extends Patch {
   readonly point?: number;
   readonly foundBy: readonly Finder[];
   /**
-   * The programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
+   * The shards, programs and faults that runs need in order to reach the bug, if ordinary runs rarely do.
    */
-  readonly run?: Pick<RunOptions, "programs" | "applications" | "faults">;
+  readonly run?: Pick<RunOptions, "shards" | "programs" | "applications" | "faults">;
 }

@@ -1,14 +1,28 @@
 import type { Listener, ListenOptions, Net, StreamHandler } from "../../src/platform/net/net.ts";
-import type { ConnectOptions, Dialer, DialledStream } from "../../src/platform/net/net-connect.ts";
+import type {
+  ConnectHandler,
+  ConnectOptions,
+  Dialer,
+  DialledStream,
+} from "../../src/platform/net/net-connect.ts";
 import { type Delay, drawMs } from "../chance.ts";
 import type { SimProcess } from "../machine/process.ts";
 import type { Prng } from "../prng.ts";
 import type { Scheduler } from "../world/scheduler.ts";
+import type { Cut } from "./partition.ts";
 
 /** The latency between a client and a node, which are close to each other. */
 const delay: Delay = { minMs: 0.05, meanMs: 0.3 };
 /** The time after which a connection breaks while faults are active. */
 const breaks: Delay = { minMs: 1, meanMs: 15_000 };
+
+export interface SocketOptions {
+  /**
+   * The time after which a connection that has silently lost its other end fails, as with TCP keepalive. By
+   * default it never does.
+   */
+  readonly deadPeerMs?: number;
+}
 
 /** A listening process. */
 interface ListeningProcess {
@@ -19,7 +33,7 @@ interface ListeningProcess {
 }
 
 /**
- * The simulated Net and Dialer for connections between clients and servers. Bytes arrive in order. When a
+ * The simulated Net and Dialer for connections between processes. Bytes arrive in order. When a
  * connection breaks or a process dies, the other end either gets a reset or receives nothing more.
  */
 export class SimSockets {
@@ -27,25 +41,30 @@ export class SimSockets {
   isCalm = false;
   readonly #scheduler: Scheduler;
   readonly #random: Prng;
-  /** The listeners, by host. */
+  readonly #options: SocketOptions;
+  /** The listeners, by HOST:PORT. */
   readonly #doors: Map<string, ListeningProcess> = new Map();
   readonly #ends: Set<End> = new Set();
+  /** The blocked directions as "FROM>TO", with the number of partitions that block each and its delayed deliveries. */
+  readonly #cuts: Map<string, { partitions: number; readonly delayed: (() => void)[] }> = new Map();
 
-  constructor(scheduler: Scheduler, random: Prng) {
+  constructor(scheduler: Scheduler, random: Prng, options: SocketOptions = {}) {
+    this.#options = options;
     this.#scheduler = scheduler;
     this.#random = random;
   }
 
-  /** Returns the Net on which a node's process listens. Its host is the node's id. */
+  /** Returns the Net on which a node's process listens. */
   netOf(process: SimProcess): Net {
     return {
-      listen: async ({ port, accept }: ListenOptions): Promise<Listener> => {
+      listen: async ({ host, port, accept }: ListenOptions): Promise<Listener> => {
         const listening: ListeningProcess = { process, accept, isSilent: false };
-        this.#doors.set(process.id, listening);
+        const address = `${host}:${port}`;
+        this.#doors.set(address, listening);
         return {
           port,
           close: async () => {
-            if (this.#doors.get(process.id) === listening) this.#doors.delete(process.id);
+            if (this.#doors.get(address) === listening) this.#doors.delete(address);
           },
         };
       },
@@ -59,12 +78,32 @@ export class SimSockets {
   /** Closes the connections of a process that died. */
   left(process: SimProcess): void {
     const isSilent = this.#random.chance(0.5);
-    const listening = this.#doors.get(process.id);
-    if (listening?.process === process) listening.isSilent = isSilent;
+    for (const listening of this.#doors.values())
+      if (listening.process === process) listening.isSilent = isSilent;
     for (const end of [...this.#ends]) {
       if (end.process !== process) continue;
       this.#ends.delete(end);
-      if (!isSilent) end.other?.breaksSoon("ECONNRESET");
+      if (isSilent) this.#timeOut(end.other);
+      else end.other?.breaksSoon("ECONNRESET");
+    }
+  }
+
+  /** Blocks directions between processes. As with TCP, their data arrives after `heal` if the connection is still open. */
+  cut(cuts: readonly Cut[]): void {
+    for (const [from, to] of cuts) {
+      const cut = this.#cuts.get(`${from}>${to}`) ?? { partitions: 0, delayed: [] };
+      cut.partitions++;
+      this.#cuts.set(`${from}>${to}`, cut);
+    }
+  }
+
+  /** Undoes one call of `cut`. */
+  heal(cuts: readonly Cut[]): void {
+    for (const [from, to] of cuts) {
+      const cut = this.#cuts.get(`${from}>${to}`)!;
+      if (--cut.partitions > 0) continue;
+      this.#cuts.delete(`${from}>${to}`);
+      for (const deliver of cut.delayed) this.#scheduler.after(0, deliver);
     }
   }
 
@@ -72,25 +111,31 @@ export class SimSockets {
     const near = this.#end(process, `${host}:${port}`);
     near.handler = handler;
     this.#scheduler.after(this.delayMs(), () => {
-      const listening = this.#doors.get(host);
-      if (listening?.process.isAlive !== true) {
-        if (listening?.isSilent !== true) near.breaksSoon("ECONNREFUSED");
-        return;
-      }
-      listening.process.reach(() => {
-        if (near.isOver) return;
-        const far = this.#end(listening.process, process.id);
-        far.other = near;
-        far.handler = listening.accept(far);
-        far.notify(() => {
-          near.other = far;
-          handler.connected();
-          near.sendEarly();
-        });
-        this.#breakLater(near, far);
-      });
+      const listening = this.#doors.get(near.remoteAddress);
+      if (listening?.process.isAlive === true)
+        this.deliver(process, listening.process, () => this.#accept(near, listening, handler));
+      else if (listening?.isSilent === true) this.#timeOut(near);
+      else near.breaksSoon("ECONNREFUSED");
     });
     return near;
+  }
+
+  #accept(near: End, { process, accept }: ListeningProcess, handler: ConnectHandler): void {
+    if (near.isOver) return;
+    const far = this.#end(process, near.process.id);
+    far.other = near;
+    far.handler = accept(far);
+    far.notify(() => {
+      near.other = far;
+      handler.connected();
+      near.sendEarly();
+    });
+    this.#breakLater(near, far);
+  }
+
+  #timeOut(end: End | undefined): void {
+    const { deadPeerMs } = this.#options;
+    if (deadPeerMs !== undefined) this.#scheduler.after(deadPeerMs, () => end?.breaksSoon("ETIMEDOUT"));
   }
 
   #end(process: SimProcess, remoteAddress: string): End {
@@ -106,12 +151,22 @@ export class SimSockets {
       if (this.isCalm || near.isOver || far.isOver) return;
       for (const end of [near, far]) {
         if (kind === "told") end.breaksSoon("ECONNRESET");
-        else end.isCut = true;
+        else {
+          end.isCut = true;
+          this.#timeOut(end);
+        }
       }
     });
   }
 
   // Used by End.
+
+  /** Runs `task` in process `to`, now or when a partition has ended. */
+  deliver(from: SimProcess, to: SimProcess, task: () => void): void {
+    const cut = this.#cuts.size === 0 ? undefined : this.#cuts.get(`${from.id}>${to.id}`);
+    if (cut === undefined) to.reach(task);
+    else cut.delayed.push(() => to.reach(task));
+  }
 
   delayMs(): number {
     return drawMs(this.#random, delay);
@@ -174,7 +229,7 @@ class End implements DialledStream {
     if (other === undefined || this.isCut) return;
     this.#arrivesMs = Math.max(this.#arrivesMs, scheduler.nowMs + this.#sockets.delayMs());
     scheduler.at(this.#arrivesMs, () =>
-      other.process.reach(() => {
+      this.#sockets.deliver(this.process, other.process, () => {
         if (!other.isOver) task(other);
       }),
     );

@@ -26,7 +26,7 @@ export function serverOf(
       clusterId: () => clusterId,
       writeQuorum: 0,
       runId: nodeProcess.id.padStart(40, "0"),
-      process: host,
+      process: simulatedHost,
       requestShutdown: () => {},
     },
     { ...settings, ...changes },
@@ -59,7 +59,7 @@ const settings: ServerSettings = {
 };
 
 /** Fixed information about the host, so that every run sees the same values. */
-const host: HostProcess = {
+export const simulatedHost: HostProcess = {
   id: 1,
   system: "simulated",
   systemBytes: 2 ** 33,

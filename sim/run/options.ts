@@ -6,6 +6,8 @@ import type { WorkloadOptions } from "./workload.ts";
 export interface RunOptions {
   /** Simulated seconds of the safety phase. */
   readonly seconds?: number;
+  /** Selects a run in which the cluster is split until it has this many shards: see sim/shards. */
+  readonly shards?: number;
   readonly voters?: number;
   readonly learners?: number;
   readonly clients?: number;
@@ -19,7 +21,11 @@ export interface RunOptions {
   readonly isCalm?: boolean;
 }
 
-const usualSeconds = 30;
+export const usualSeconds = 30;
+
+export function isSharded({ shards = 1 }: RunOptions): boolean {
+  return shards > 1;
+}
 
 export interface Drawn {
   readonly knobs: Knobs;
@@ -47,8 +53,9 @@ export function limited(
 
 /** Formats the options as command-line arguments. */
 export function argumentsOf(options: RunOptions): string {
-  const { seconds, voters, learners, clients, programs, applications, faults, isCalm } = options;
+  const { seconds, shards, voters, learners, clients, programs, applications, faults, isCalm } = options;
   const words = [
+    shards === undefined ? "" : `--shards ${shards}`,
     seconds === undefined ? "" : `--seconds ${seconds}`,
     voters === undefined ? "" : `--voters ${voters}`,
     learners === undefined ? "" : `--learners ${learners}`,

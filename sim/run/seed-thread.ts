@@ -3,7 +3,8 @@ import { simLimits } from "../limits.ts";
 import type { RunOptions } from "./options.ts";
 import type { PoolOptions } from "./pool.ts";
 import { sharedProgress } from "./progress.ts";
-import { type RunResult, SimRun } from "./run.ts";
+import type { RunResult } from "./run.ts";
+import { runOf } from "./run-of.ts";
 import type { SeedTask } from "./seed-worker.ts";
 import { whereIs } from "./where.ts";
 
@@ -82,7 +83,7 @@ export class SeedThread {
     return {
       ...{ seed, simulatedMs, events, traceLines, traceHash: "unfinished" },
       violations: [{ checker: "crash", text }],
-      description: new SimRun(seed, options).description,
+      description: runOf(seed, options).description,
       operations: { known: 0, unknown: 0, failed: 0 },
       undecided: 0,
       faults: [],

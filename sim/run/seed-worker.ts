@@ -1,7 +1,8 @@
 import { parentPort, workerData } from "node:worker_threads";
 import type { RunOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
-import { type RunResult, SimRun } from "./run.ts";
+import type { RunResult } from "./run.ts";
+import { type Run, runOf } from "./run-of.ts";
 
 /** A seed for this worker thread to run. The thread runs one at a time. */
 export interface SeedTask {
@@ -22,7 +23,7 @@ parentPort?.on("message", async ({ seed, options }: SeedTask) => {
 
 async function resultOf(seed: number, options: RunOptions): Promise<RunResult> {
   unhandled = [];
-  const run = new SimRun(seed, options, new Progress(workerData));
+  const run = runOf(seed, options, new Progress(workerData));
   showTrace(run);
   const result = await run.run();
   await new Promise((resolve) => setImmediate(resolve));
@@ -31,7 +32,7 @@ async function resultOf(seed: number, options: RunOptions): Promise<RunResult> {
 }
 
 /** Exposes the trace as a global, so that where.ts can read it from a stuck thread. */
-function showTrace({ world }: SimRun): void {
+function showTrace({ world }: Run): void {
   Object.assign(globalThis, {
     seedWorker: {
       get traceLines() {

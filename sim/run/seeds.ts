@@ -1,4 +1,5 @@
-import { argumentsOf, type RunOptions } from "./options.ts";
+import { aimedFaultNames } from "../shards/faults.ts";
+import { argumentsOf, isSharded, type RunOptions } from "./options.ts";
 import { SeedPool } from "./pool.ts";
 import type { RunResult } from "./run.ts";
 import { shrink } from "./shrink.ts";
@@ -27,7 +28,7 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   const startMs = performance.now();
   const untilMs = startMs + minutes * 60_000;
   const pool = new SeedPool(threads, { timeoutMs });
-  const totals = new Totals();
+  const totals = new Totals(isSharded(options.run) ? aimedFaultNames : undefined);
   const failures: RunResult[] = [];
   let next = first;
   let reportedMs = startMs;
@@ -52,7 +53,7 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
   // End with the same summary line as the tests, so that .ci/run can add up both.
   print(`${totals.seeds - totals.failed} passed, ${totals.failed} failed`);
   // Restricted runs reach fewer named states, so only unrestricted ones must reach them all.
-  const isWhole = Object.keys(options.run).length === 0;
+  const isWhole = Object.keys(options.run).every((option) => option === "shards");
   return totals.failed === 0 && !(isWhole && totals.hasMissed);
 }
 
@@ -60,7 +61,7 @@ export async function runSeeds(options: SeedsOptions): Promise<boolean> {
  * Describes a failure: the violations, the run's parameters, the end of the trace, and the command that
  * reproduces it.
  */
-function describeFailure(result: RunResult, options: RunOptions): string {
+export function describeFailure(result: RunResult, options: RunOptions): string {
   const { seed, violations, description, traceLines } = result;
   return [
     `\nSeed ${seed} fails:`,

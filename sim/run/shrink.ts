@@ -1,6 +1,7 @@
 import type { RunOptions } from "./options.ts";
 import type { SeedPool } from "./pool.ts";
-import { type RunResult, SimRun } from "./run.ts";
+import type { RunResult } from "./run.ts";
+import { runOf } from "./run-of.ts";
 
 /** The dimensions of a run: the drawn values, with any reductions applied. */
 type Size = Required<RunOptions>;
@@ -10,6 +11,7 @@ const ways: readonly ((size: Size) => Partial<Size>[])[] = [
   ({ faults }) => (faults.length > 0 ? [{ faults: [] }] : []),
   ({ seconds }) => (seconds > 1 ? [{ seconds: Math.floor(seconds / 2) }] : []),
   ({ isCalm }) => (isCalm ? [] : [{ isCalm: true }]),
+  ({ shards }) => below(shards).flatMap((count) => (count > 1 ? [{ shards: count }] : [])),
   ({ learners }) => below(learners).map((count) => ({ learners: count })),
   ({ voters }) => below(voters).flatMap((count) => (count > 0 ? [{ voters: count }] : [])),
   ({ programs }) => below(programs).map((count) => ({ programs: count })),
@@ -35,7 +37,7 @@ export async function shrink(
 ): Promise<[RunResult, RunOptions]> {
   const { seed, violations } = failure;
   const { checker } = violations[0]!;
-  const drawn = new SimRun(seed, options).size;
+  const drawn = runOf(seed, options).size;
   let best: [RunResult, RunOptions] = [failure, options];
   /** Applies one kind of reduction, if the run still fails with it. */
   const tryReduction = async (way: (typeof ways)[number]): Promise<boolean> => {

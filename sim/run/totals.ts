@@ -14,6 +14,12 @@ export class Totals {
   #undecided = 0;
   readonly #faults: Map<string, number> = new Map();
   readonly #reached: Map<string, number> = new Map();
+  readonly #expected: readonly string[];
+
+  /** `expected` names the states that a long run must reach. */
+  constructor(expected: readonly string[] = pointNames) {
+    this.#expected = expected;
+  }
 
   add({ violations, simulatedMs, events, operations, undecided, faults, reached }: RunResult): void {
     this.seeds++;
@@ -30,7 +36,7 @@ export class Totals {
 
   /** The named states that no run has reached. */
   get neverReached(): string[] {
-    return pointNames.filter((point) => !this.#reached.has(point));
+    return this.#expected.filter((point) => !this.#reached.has(point));
   }
 
   /** Whether a named state was missed although there were enough runs to reach them all. */
@@ -63,7 +69,8 @@ ${this.#undecided} keys too tangled for the search for an order, judged by repla
   /** Reports the coverage of named states. With few runs, missing states mean nothing. */
   get #reachedReport(): string {
     const { neverReached } = this;
-    const sum = `reached: ${pointNames.length - neverReached.length} of ${pointNames.length} named states`;
+    const { length } = this.#expected;
+    const sum = `reached: ${length - neverReached.length} of ${length} named states`;
     if (neverReached.length === 0) return sum;
     return `${sum}\nnever reached: ${neverReached.join(", ")}`;
   }

@@ -1,0 +1,12 @@
+import { ShardRun } from "../shards/run.ts";
+import { isSharded, type RunOptions } from "./options.ts";
+import type { Progress } from "./progress.ts";
+import { SimRun } from "./run.ts";
+
+/** What all kinds of runs have in common. */
+export type Run = Pick<SimRun, "world" | "description" | "size" | "run">;
+
+/** Returns the kind of run that the options select. */
+export function runOf(seed: number, options: RunOptions, progress?: Progress): Run {
+  return isSharded(options) ? new ShardRun(seed, options, progress) : new SimRun(seed, options, progress);
+}

@@ -1,0 +1,67 @@
+import { parseAddress } from "../../../src/base/address.ts";
+import type { ConnectHandler, Dialer, DialledStream } from "../../../src/platform/net/net-connect.ts";
+import type { Reply } from "../../../src/protocol/reply.ts";
+import { PARTIAL, REPLY, ReplyDecoder } from "../../../src/protocol/reply-decoder.ts";
+import { encodeRequest } from "../../../src/protocol/request-encoder.ts";
+
+/** A plain Redis connection, which never retries and follows no redirection. */
+export class Connection implements ConnectHandler {
+  readonly address: string;
+  isOpen = true;
+  /** Resolves with whether the connection could be established. */
+  readonly opened: Promise<boolean>;
+  readonly #stream: DialledStream;
+  readonly #decoder = new ReplyDecoder("text");
+  readonly #waiting: ((reply: Reply | undefined) => void)[] = [];
+  #resolveOpened: (isOpen: boolean) => void = () => {};
+
+  constructor(dialer: Dialer, address: string) {
+    this.address = address;
+    this.opened = new Promise((resolve) => {
+      this.#resolveOpened = resolve;
+    });
+    this.#stream = dialer.connect({ ...parseAddress(address)!, keepAliveMs: 0, handler: this });
+  }
+
+  /** Sends a command. Resolves with undefined if the connection closes before the reply. */
+  send(words: readonly string[]): Promise<Reply | undefined> {
+    if (!this.isOpen) return Promise.resolve(undefined);
+    this.#stream.write(encodeRequest(words));
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  close(): void {
+    this.#stream.destroy();
+    this.closed();
+  }
+
+  // Implementation of ConnectHandler
+
+  connected(): void {
+    this.#resolveOpened(true);
+  }
+
+  received(buffer: Buffer, length: number): boolean {
+    const decoder = this.#decoder;
+    decoder.push(buffer, length);
+    for (let found = decoder.next(); found !== PARTIAL; found = decoder.next()) {
+      const resolve = this.#waiting.shift();
+      if (found !== REPLY || resolve === undefined)
+        throw new Error(`${this.address} has sent an unexpected reply: ${decoder.error || decoder.value}`);
+      resolve(decoder.value);
+    }
+    return true;
+  }
+
+  drained(): void {}
+
+  ended(): void {
+    this.close();
+  }
+
+  closed(): void {
+    this.isOpen = false;
+    this.#resolveOpened(false);
+    for (const resolve of this.#waiting.splice(0)) resolve(undefined);
+  }
+}

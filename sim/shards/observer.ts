@@ -1,0 +1,106 @@
+import { keySlot } from "../../src/protocol/key-slot.ts";
+import { type Violation, Violations } from "../checkers/checker.ts";
+import { Owners } from "../checkers/shards/owners.ts";
+import type { SimWorld } from "../world/world.ts";
+import type { ShardNode } from "./node.ts";
+import type { Steps } from "./steps.ts";
+
+/** The number of entries between two hashes of a node's whole state. */
+const hashEvery = 16;
+
+/** Checks the nodes' state after each event, and at the end of a run. */
+export class ShardObserver {
+  readonly #world: SimWorld;
+  readonly #nodes: readonly ShardNode[];
+  readonly #steps: Steps;
+  readonly #owners = new Owners();
+  readonly #states = new Violations("states");
+  readonly #keys = new Violations("keys");
+  /** For each node, the step count of its process and its applied index when it was last observed. */
+  readonly #seen: { steps: number; index: number }[];
+  /** The first state hash of each shard at each index, and the node that had it. */
+  readonly #hashes: Map<string, { readonly hash: string; readonly id: string }> = new Map();
+
+  constructor(world: SimWorld, nodes: readonly ShardNode[], steps: Steps) {
+    this.#world = world;
+    this.#nodes = nodes;
+    this.#steps = steps;
+    this.#seen = nodes.map(() => ({ steps: 0, index: 0 }));
+  }
+
+  /** Must be called after each event. */
+  look(): void {
+    for (let at = 0; at < this.#nodes.length; at++) {
+      const [node, seen] = [this.#nodes[at]!, this.#seen[at]!];
+      const steps = node.machine.process?.steps ?? 0;
+      if (steps === seen.steps) continue;
+      seen.steps = steps;
+      this.#steps.look(node);
+      const { member } = node;
+      if (member === undefined || member.appliedIndex === seen.index || !member.isBetweenEntries) continue;
+      if (node.running!.replica.trouble?.everything !== undefined) continue;
+      seen.index = member.appliedIndex;
+      // A new shard's first entry is a configuration, after which its state still names the parent.
+      if (seen.index === member.placed.index) continue;
+      this.#owners.applied(seen.index, node.ownership!);
+      if (seen.index % hashEvery === 0) this.#hash(node);
+    }
+  }
+
+  /**
+   * Checks the final state. `permanent` are keys that must exist, and `others` are keys that may. `firstSlots`
+   * has the first slot of each shard, as the operator chose it.
+   */
+  settled(firstSlots: readonly number[], permanent: readonly string[], others: readonly string[]): void {
+    this.#owners.settled();
+    const required = new Set(permanent);
+    for (const node of this.#nodes) {
+      this.#hash(node);
+      const { store } = node.running!.replica;
+      for (const key of [...permanent, ...others]) {
+        const slot = keySlot(Buffer.from(key));
+        const isOwn = Math.max(...firstSlots.filter((first) => first <= slot)) === firstSlots[node.shard];
+        const exists = store.revisionOf(0, Buffer.from(key)) !== 0;
+        if (exists && !isOwn) this.#keys.add(`${node.id} still has ${key}, which belongs to another shard.`);
+        if (!exists && isOwn && required.has(key)) this.#keys.add(`${node.id} has lost ${key}.`);
+      }
+    }
+  }
+
+  finish(): readonly Violation[] {
+    return [...this.#owners.finish(), ...this.#states.all, ...this.#keys.all];
+  }
+
+  #hash({ id, member, ownership, running }: ShardNode): void {
+    const hash = running!.replica.store.stateHash();
+    const place = `index ${member!.appliedIndex} of shard ${ownership!.shard} (split ${ownership!.ticket})`;
+    const first = this.#hashes.get(place) ?? { hash, id };
+    this.#hashes.set(place, first);
+    this.#world.trace.mix(Number.parseInt(hash.slice(0, 8), 16));
+    if (first.hash !== hash) this.#states.add(`At ${place}, the state of ${id} is not that of ${first.id}.`);
+  }
+}
+
+/** Whether the members of a shard have finished all splits, are its only members, and have applied its whole log. */
+export function isSettled(members: readonly ShardNode[]): boolean {
+  const leader = members.find(({ running }) => running?.replica.leads)?.member;
+  const isDone = ({ shard, isReady, member, ownership }: ShardNode): boolean =>
+    isReady &&
+    member !== undefined &&
+    member.appliedIndex === leader?.status.lastIndex &&
+    member.isBetweenEntries &&
+    ownership!.shard === shard &&
+    (ownership!.split ?? ownership!.parent ?? ownership!.sweepAt) === undefined;
+  const configured = leader?.status.configuration.members ?? [];
+  const areVoters = configured.length === members.length && configured.every(({ isVoter }) => isVoter);
+  return areVoters && members.every(isDone);
+}
+
+export function describeNode({ id, isReady, member, ownership, machine }: ShardNode): string {
+  if (member === undefined || !isReady) return `${id} is ${machine.isUp ? "starting" : "down"}`;
+  const { role, term, lastIndex, configuration } = member.status;
+  const members = configuration.members.map((one) => (one.isVoter ? one.id : `(${one.id})`)).join(" ");
+  const { split, ...rest } = ownership!;
+  return `${id} is ${role} in term ${term} with ${members}, has applied ${member.appliedIndex} of ${lastIndex}: \
+${JSON.stringify({ ...rest, split: split?.ticket })}`;
+}

@@ -1,0 +1,76 @@
+import { limits } from "../../src/base/limits.ts";
+import type { Prng } from "../prng.ts";
+import { type RunOptions, usualSeconds } from "../run/options.ts";
+import { drawKnobs, type Knobs } from "../world/knobs.ts";
+import { type FaultOptions, splitFaults } from "./faults.ts";
+import type { Flags } from "./node.ts";
+
+/** The parameters of a run with shards. Those of the machines are in `Knobs`. */
+export interface Plan {
+  readonly shards: number;
+  /** The number of members of each shard. */
+  readonly members: number;
+  readonly clients: number;
+  /** The simulated time after which faults end, even if splits remain. */
+  readonly seconds: number;
+  /** Whether connections break only when a process dies. */
+  readonly isCalm: boolean;
+  readonly faults: FaultOptions;
+  readonly flags: Flags;
+}
+
+export function drawPlan(random: Prng, options: RunOptions): Plan {
+  const drawn = { members: random.pick([1, 3, 3, 3]), isCalm: random.chance(0.5) };
+  const allowed: readonly string[] = options.faults ?? splitFaults;
+  return {
+    shards: options.shards ?? 2,
+    members: options.voters ?? drawn.members,
+    clients: options.clients ?? 6,
+    seconds: options.seconds ?? usualSeconds,
+    isCalm: options.isCalm ?? drawn.isCalm,
+    faults: {
+      kinds: splitFaults.filter((fault) => fault === "snapshot" || allowed.includes(fault)),
+      aimChance: random.pick([0.15, 0.3, 0.6]),
+      every: { minMs: 100, meanMs: random.pick([1_500, 10_000]) },
+    },
+    flags: {
+      redirect: random.pick(["forward", "forward", "moved"]),
+      "read-mode": random.pick(["linearizable", "linearizable", "quorum"]),
+      "election-timeout": random.pick(["200", "500"]),
+      "write-timeout": random.pick(["1000", "5000"]),
+    },
+  };
+}
+
+/** Draws the machines' parameters. Their disks sync fast enough for a learner to catch up with small segments. */
+export function drawMachines(random: Prng): Knobs {
+  const knobs = drawKnobs(random);
+  const sync = { ...knobs.disk.sync, meanMs: Math.min(knobs.disk.sync.meanMs, 5) };
+  return { ...knobs, disk: { ...knobs.disk, sync } };
+}
+
+export function describePlan({ shards, members, clients, isCalm, faults, flags }: Plan): string {
+  return [
+    `${shards} shards of ${members} members`,
+    `${clients} clients`,
+    ...Object.entries(flags).map(([name, value]) => `${name} ${value}`),
+    `faults ${faults.kinds.join(", ")} at ${faults.aimChance * 100}% of the steps and every ${faults.every.meanMs}ms`,
+    ...(isCalm ? [] : ["connections break"]),
+  ].join("; ");
+}
+
+/**
+ * Lowers limits until the result is disposed, so that with little data a sweep takes several entries and a
+ * snapshot compacts the log.
+ */
+export function lowerLimits(): Disposable {
+  const lowered = {
+    sweptKeysPerEntry: 16,
+    logSegmentBytesMin: 16_384,
+    logSegmentBytesMax: 16_384,
+    logBallastBytes: limits.logBallastStepBytes,
+  };
+  const original = { ...limits };
+  Object.assign(limits, lowered);
+  return { [Symbol.dispose]: () => void Object.assign(limits, original) };
+}

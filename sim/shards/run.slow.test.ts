@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { testSize } from "../../test/support/test-size.ts";
+import { SeedPool } from "../run/pool.ts";
+import { describeFailure } from "../run/seeds.ts";
+import { Totals } from "../run/totals.ts";
+import { aimedFaultNames } from "./faults.ts";
+
+// A node that is killed while it starts leaves a real timer behind, which would keep this process alive.
+const pool = new SeedPool(1);
+after(() => pool.close());
+
+test("a seed with shards always has the same trace", async () => {
+  const options = { shards: 2, voters: 3, seconds: 3 };
+  const [one, other, again] = [
+    await pool.run(1, options),
+    await pool.run(2, options),
+    await pool.run(1, options),
+  ];
+  assert.deepEqual(again, one);
+  assert.notEqual(other.traceHash, one.traceHash);
+});
+
+test("splits keep every guarantee with each kind of fault at each step", async () => {
+  const options = { shards: 4, clients: testSize(3, 6) };
+  const totals = new Totals(aimedFaultNames);
+  for (let seed = 1; seed <= testSize(4, 60) || totals.neverReached.length > 0; seed++) {
+    assert.ok(seed <= 100, `never reached: ${totals.neverReached.join(", ")}`);
+    const result = await pool.run(seed, options);
+    assert.equal(result.violations.length, 0, describeFailure(result, options));
+    totals.add(result);
+  }
+  // A run in which clients get no replies cannot find bugs.
+  assert.ok(totals.median >= 300, `a median of ${totals.median} acknowledged operations`);
+});
