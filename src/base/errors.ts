@@ -8,6 +8,8 @@ const errorCodes: Readonly<Record<ErrorCode, { readonly applied: Applied; readon
   WRONGTYPE: { applied: "no", meaning: "the key holds another kind of value" },
   NOT_LEADER: { applied: "no", meaning: "ask the named node" },
   MOVED: { applied: "no", meaning: "ask the named node" },
+  TRYAGAIN: { applied: "no", meaning: "the command cannot be executed yet, as during a split; try again" },
+  CROSSSLOT: { applied: "no", meaning: "the keys of the command are in different shards or slots" },
   CLUSTERDOWN: { applied: "no", meaning: "no leader was found before the timeout" },
   NOREPLICAS: { applied: "no", meaning: "fewer than W members can be reached" },
   UNKNOWN_OUTCOME: { applied: "maybe", meaning: "logged, but not known to be committed in time" },
@@ -39,6 +41,8 @@ export type ErrorCode =
   | "WRONGTYPE"
   | "NOT_LEADER"
   | "MOVED"
+  | "TRYAGAIN"
+  | "CROSSSLOT"
   | "CLUSTERDOWN"
   | "NOREPLICAS"
   | "UNKNOWN_OUTCOME"

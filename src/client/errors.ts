@@ -64,7 +64,10 @@ export function answeredError({ code, message }: ReplyError, isInDoubt: boolean)
  */
 export function scriptError(reply: ReplyError, isInDoubt: boolean): KvClientError {
   const error = answeredError(reply, isInDoubt);
-  const isUnchanged = /^ERR Error compiling script|^TOO_LARGE .* has changed nothing/.test(reply.message);
+  const isUnchanged =
+    /^ERR Error compiling script|^TOO_LARGE .* has changed nothing|^CROSSSLOT Keys in request/.test(
+      reply.message,
+    );
   return error.applied !== "no" || isUnchanged
     ? error
     : new KvClientError(error.code, error.message, "maybe");
@@ -145,5 +148,5 @@ export function isTransientError(error: unknown): boolean {
  * server's reply.
  */
 const transientCodes: ReadonlySet<string> = new Set(
-  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN".split(" "),
+  "UNREACHABLE CLOSED TIMEOUT BROKEN BUSY REFUSED CLUSTERDOWN LOADING MASTERDOWN TRYAGAIN MOVED".split(" "),
 );

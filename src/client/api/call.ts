@@ -89,6 +89,6 @@ export function changesConnection(words: readonly RequestArgument[]): boolean {
   return definitionOf(words)?.changesConnection === true || redisOnly.includes(lower(words[0]));
 }
 
-function lower(word: RequestArgument | undefined): string {
+export function lower(word: RequestArgument | undefined): string {
   return word instanceof Uint8Array ? Buffer.from(word).toString().toLowerCase() : String(word).toLowerCase();
 }

@@ -1,8 +1,9 @@
 import { stayAwake } from "../../platform/awake.ts";
 import { pause } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { ClientCluster } from "../cluster/cluster.ts";
 import type { ClientNode } from "../cluster/node.ts";
+import { type ClientShard, ClientShards } from "../cluster/shards.ts";
+import { homeSlot, slotOfCommand } from "../cluster/slots.ts";
 import type { ClientEnvironment, Connection } from "../connection/connection.ts";
 import type { Coordinator } from "../coordination/keys.ts";
 import { SharedWatches } from "../coordination/shared-watches.ts";
@@ -35,6 +36,7 @@ import { type Command, lastRevision, results } from "./commands.ts";
 import { Events } from "./events.ts";
 import type { OperationOptions } from "./keyspace.ts";
 import { type AcquireOptions, Lease } from "./lease.ts";
+import { LeaseRoute } from "./lease-route.ts";
 import type { Prefix } from "./prefix.ts";
 
 /** How long `close` waits for the server to confirm the end of the session. */
@@ -53,7 +55,7 @@ export class ClientCore implements Coordinator, Listening {
   readonly #random: () => number;
   /** The client-side read cache, or undefined if caching is disabled. */
   readonly #cache: ReadCache | undefined;
-  readonly #cluster: ClientCluster;
+  readonly #shards: ClientShards;
   readonly #dispatcher: Dispatcher;
   readonly #telemetry: Telemetry;
   readonly #readConsistency: Consistency;
@@ -67,19 +69,19 @@ export class ClientCore implements Coordinator, Listening {
     this.#environment = environment;
     this.#random = random;
     this.#telemetry = new Telemetry(environment.clock, settings.database);
-    this.#cluster = new ClientCluster(settings, environment, random, this.events);
+    this.#shards = new ClientShards(settings, environment, random, this.events);
     this.#readConsistency = readConsistency(settings.consistency);
     this.#writeConsistency = writeConsistency(settings.consistency);
     this.#dispatcher = new Dispatcher({
       settings,
       environment,
       random,
-      cluster: this.#cluster,
+      shards: this.#shards,
       telemetry: this.#telemetry,
-      openSession: () => this.#openSession(),
+      openSession: (shard) => this.#openSession(shard),
     });
-    if (settings.caches) this.#cache = new ReadCache(this, this.signal, environment.clock);
-    if (!settings.isLazy) void this.#cluster.refresh();
+    if (settings.caches) this.#cache = this.#createCache();
+    if (!settings.isLazy) void this.#shards.home.cluster.refresh();
   }
 
   get stats(): KvClientStats {
@@ -88,11 +90,11 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   get leader(): string | undefined {
-    return this.#cluster.leader?.name;
+    return this.#shards.home.cluster.leader?.name;
   }
 
   get nodes(): readonly string[] {
-    return this.#cluster.nodes.map(({ name }) => name);
+    return this.#shards.all.flatMap(({ cluster }) => cluster.nodes.map(({ name }) => name));
   }
 
   run<T>(command: Command<T>, options: OperationOptions | undefined): Promise<T> {
@@ -168,7 +170,8 @@ export class ClientCore implements Coordinator, Listening {
   async connect(): Promise<void> {
     this.#refuseIfClosed();
     await this.#discover();
-    const { healthy, leader } = this.#cluster;
+    const healthy = this.#shards.all.flatMap(({ cluster }) => cluster.healthy);
+    const { leader } = this.#shards.home.cluster;
     const node = healthy.find((one) => one === leader) ?? healthy[0] ?? leader;
     if (node === undefined) throw this.#unreachableError();
     await this.#verifyAccess(node);
@@ -188,18 +191,24 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   async #lend(name: string | undefined): Promise<Lease> {
-    const node = name === undefined ? await this.#leaderOrOther() : this.#cluster.node(name);
-    const connection = await node.pool.acquire().catch(rethrown);
-    return new Lease(node.pool, connection, this.#settings.timeoutMs, () => {
-      this.#dispatcher.wrote(node);
-      this.#cache?.clear();
+    const node = name === undefined ? await this.#leaderOrOther() : this.#shards.node(name);
+    const connect = (to: ClientNode): Promise<Connection> => to.pool.acquire().catch(rethrown);
+    return new Lease(node, await connect(node), {
+      timeoutMs: this.#settings.timeoutMs,
+      route: name === undefined ? new LeaseRoute(this.#shards, this.#settings.database) : undefined,
+      clock: this.#environment.clock,
+      connect,
+      wrote: (at) => {
+        this.#dispatcher.wrote(at);
+        this.#cache?.clear();
+      },
     });
   }
 
   async #leaderOrOther(): Promise<ClientNode> {
-    if (this.#cluster.isLeaderless || this.#cluster.isLeaderUntested) await this.#discover();
-    const { healthy, leader } = this.#cluster;
-    const node = healthy.find((one) => one === leader) ?? healthy[0] ?? this.#cluster.candidates[0];
+    const { home } = this.#shards;
+    if (home.cluster.isLeaderless || home.cluster.isLeaderUntested) await this.#discover();
+    const node = this.#shards.forwarderTo(home) ?? home.cluster.preferred;
     if (node === undefined) throw this.#unreachableError();
     return node;
   }
@@ -211,20 +220,24 @@ export class ClientCore implements Coordinator, Listening {
   async #discover(): Promise<void> {
     const { clock } = this.#environment;
     const startMs = clock.monotonicMs();
-    await this.#cluster.refresh();
+    await this.#shards.home.cluster.refresh();
     this.#refuseIfClosed();
     const tookMs = clock.monotonicMs() - startMs;
     const waitMs = Math.min(discoveryMsMax, Math.max(discoveryMsMin, 4 * tookMs));
-    await Promise.race([this.#cluster.probeMembers(), pause(clock, waitMs)]);
+    const discovered = Promise.all(this.#shards.all.map(({ cluster }) => cluster.discovered()));
+    await Promise.race([discovered, pause(clock, waitMs)]);
     this.#refuseIfClosed();
   }
 
   /** Opens a connection for push messages to a randomly chosen member. */
   async listen(listener: Listener, closed: (error?: ConnectionError) => void): Promise<Connection> {
     this.#refuseIfClosed();
-    if (this.#cluster.healthy.length === 0) await this.#discover();
-    const { healthy } = this.#cluster;
-    const node = healthy[Math.floor(this.#random() * healthy.length)] ?? this.#cluster.candidates[0];
+    const { slot } = listener;
+    const shard = (): ClientShard => this.#shards.ownerOf(slot ?? homeSlot);
+    if (!this.#shards.isKnown || shard().cluster.healthy.length === 0) await this.#discover();
+    const { healthy, candidates } = shard().cluster;
+    const forwarder = slot === undefined ? this.#shards.forwarderTo(shard()) : undefined;
+    const node = healthy[Math.floor(this.#random() * healthy.length)] ?? forwarder ?? candidates[0];
     if (node === undefined) throw this.#unreachableError();
     return node.listen(listener, closed).catch(rethrown);
   }
@@ -268,7 +281,7 @@ export class ClientCore implements Coordinator, Listening {
     this.#isClosed = true;
     this.#end.abort();
     this.#dispatcher.destroy(message);
-    this.#cluster.destroy(new ConnectionError("CLOSED", message));
+    this.#shards.destroy(new ConnectionError("CLOSED", message));
   }
 
   /**
@@ -291,16 +304,16 @@ export class ClientCore implements Coordinator, Listening {
 
   async #close(): Promise<void> {
     await this.#dispatcher.close();
-    await this.#closeSession();
-    await this.#cluster.close();
+    await Promise.all(this.#shards.all.map((shard) => this.#closeSession(shard)));
+    await this.#shards.close();
   }
 
   /**
    * Closes the session that deduplicates retried writes. The server would otherwise keep it until it expires.
    */
-  async #closeSession(): Promise<void> {
-    const id = this.#dispatcher.sessionId;
-    const node = this.#cluster.leader;
+  async #closeSession(shard: ClientShard): Promise<void> {
+    const id = this.#dispatcher.sessionIdIn(shard);
+    const node = shard.cluster.leader;
     if (id === undefined || !node?.breaker.isClosed || !node.lane(asConfigured).isOpen) return;
     const closeRequest = ask(node.lane(asConfigured), ["SESSION", "CLOSE", id]).catch(() => {});
     let timer: ReturnType<ClientEnvironment["clock"]["after"]> | undefined;
@@ -312,7 +325,7 @@ export class ClientCore implements Coordinator, Listening {
   }
 
   #start(operation: Operation, options: OperationOptions | undefined): void {
-    this.#cluster.wake();
+    this.#shards.home.cluster.wake();
     if (options !== undefined) checkCall(options);
     this.#dispatcher.start(operation, options?.timeout ?? this.#settings.timeoutMs, options?.signal);
   }
@@ -328,7 +341,8 @@ export class ClientCore implements Coordinator, Listening {
     return readConsistency({ ...this.#settings.consistency, ...options });
   }
 
-  #openSession(): Opening {
+  #openSession(shard: ClientShard): Opening {
+    const shards = this.#shards;
     const command: Command<Reply> = {
       kind: "harmless",
       words: ["SESSION", "OPEN", sessionTtlMs],
@@ -337,6 +351,7 @@ export class ClientCore implements Coordinator, Listening {
     let operation!: Operation;
     const id = new Promise<unknown>((resolve, reject) => {
       operation = new Operation(this.#dispatcher, command, this.#writeConsistency, resolve, reject);
+      operation.slot = shard.first;
       this.#dispatcher.start(operation, 0, undefined);
     });
     return {
@@ -344,8 +359,24 @@ export class ClientCore implements Coordinator, Listening {
       get lastError(): Error | undefined {
         return operation.lastError;
       },
+      get isGuest(): boolean {
+        return shards.isSharded && !shards.ownerOf(shard.first).cluster.has(operation.node!);
+      },
       giveUp: () => operation.fail(new KvClientError("ABORTED", "no write needs a session any more")),
     };
+  }
+
+  #createCache(): ReadCache {
+    const shards = this.#shards;
+    const cache = new ReadCache(this, this.signal, this.#environment.clock, {
+      firstSlotOf: (words) =>
+        shards.isSharded
+          ? shards.ownerOf(slotOfCommand(words, this.#settings.database) ?? homeSlot).first
+          : homeSlot,
+      flushed: (slot) => void shards.ownerOf(slot).cluster.refresh(),
+    });
+    shards.onChange = () => cache.clear();
+    return cache;
   }
 
   #unreachableError(cause?: ConnectionError): KvClientError {

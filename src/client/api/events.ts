@@ -10,6 +10,8 @@ export interface KvClientEvents {
   unreachable: { readonly address: string; readonly error: ConnectionError };
   /** The leader or the members have changed. */
   topology: {
+    /** The shard that the event concerns. Absent for shard 0, and so in a cluster that was never split. */
+    readonly shard?: number;
     readonly term: number;
     /** The leader's "HOST:PORT", or undefined while no leader is known. */
     readonly leader: string | undefined;

@@ -1,12 +1,14 @@
+import { type Clock, pause } from "../../platform/clock.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import type { ClientNode } from "../cluster/node.ts";
 import type { Connection } from "../connection/connection.ts";
-import type { ConnectionPool } from "../connection/pool.ts";
 import { answeredError, ConnectionError, KvClientError } from "../errors.ts";
-import { aborted } from "../operations/timeout.ts";
+import { aborted, withTimeout } from "../operations/timeout.ts";
 import { optionsOfLease } from "../options/operation-options.ts";
 import { changesConnection, isRead } from "./call.ts";
 import type { ReadOptions } from "./keyspace.ts";
+import type { LeaseRoute } from "./lease-route.ts";
 
 export interface AcquireOptions {
   /**
@@ -24,27 +26,44 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal;
 }
 
+interface LeaseParts {
+  /** The default timeout for calls, or 0 for none. */
+  readonly timeoutMs: number;
+  /** Undefined if the caller has chosen the node, so that the connection stays there. */
+  readonly route: LeaseRoute | undefined;
+  readonly clock: Clock;
+  /** Takes a connection from a node's pool. Rejects with `KvClientError`. */
+  readonly connect: (node: ClientNode) => Promise<Connection>;
+  /** Called after each write that was applied. */
+  readonly wrote: (node: ClientNode) => void;
+}
+
+type SendOptions = Pick<ReadOptions, "as" | "timeout" | "signal">;
+
+/** The delay and the number of retries while a split moves a command's keys. A split is canceled after 3 s. */
+const splitRetryMs = 25;
+const splitRetriesMax = 200;
+
 /**
  * A dedicated connection to one node, held from `acquire()` until `release()`. Use it for WATCH, MULTI and
- * other commands that change connection state. Failed commands are not retried.
+ * other commands that change connection state. Failed commands are not retried. In a sharded cluster, the
+ * connection moves to the shard of a command's keys, unless it was acquired with `node` or has state.
  */
 export class Lease {
-  readonly #pool: ConnectionPool;
-  readonly #connection: Connection;
-  readonly #timeoutMs: number;
-  readonly #wrote: () => void;
+  readonly #parts: LeaseParts;
+  #node: ClientNode;
+  #connection: Connection;
+  /** The move to another shard that is in progress. Later commands wait for it, in order. */
+  #moving: Promise<void> | undefined;
+  /** The reply to the last command, which arrives after all earlier ones. */
+  #lastReply: Promise<Reply> | undefined;
   #isDirty = false;
   #isReleased = false;
 
-  /**
-   * `timeoutMs` is the default timeout for calls, or 0 for none. `wrote` is called after each write that was
-   * applied.
-   */
-  constructor(pool: ConnectionPool, connection: Connection, timeoutMs: number, wrote: () => void) {
-    this.#wrote = wrote;
-    this.#pool = pool;
+  constructor(node: ClientNode, connection: Connection, parts: LeaseParts) {
+    this.#node = node;
     this.#connection = connection;
-    this.#timeoutMs = timeoutMs;
+    this.#parts = parts;
   }
 
   /** "HOST:PORT" of the node. */
@@ -65,16 +84,39 @@ export class Lease {
   }
 
   /** Sends one command like `call`, with options. The default `timeout` is the client's. */
-  async send(
-    words: readonly RequestArgument[],
-    options: Pick<ReadOptions, "as" | "timeout" | "signal"> = {},
-  ): Promise<Reply> {
+  async send(words: readonly RequestArgument[], options: SendOptions = {}): Promise<Reply> {
     optionsOfLease.check(options);
-    const { as, timeout = this.#timeoutMs, signal } = options;
+    const { route, clock } = this.#parts;
+    for (let retries = 0; ; retries++) {
+      while (this.#moving !== undefined) await this.#moving.catch(() => {});
+      this.#refuseIfEnded(options);
+      if (route?.mayMove && route.leadsAway(words, this.#node)) await this.#moveFor(words, route, options);
+      const mayRetry = route?.mayMove === true && !route.isInMulti && retries < splitRetriesMax;
+      const [node, pending] = [this.#node, this.#call(words, options)];
+      const reply = await pending;
+      const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
+      // Treat anything but a known read, such as EXEC, as a write. Writes are tracked so that stale reads see
+      // them, and a wrong guess only costs one extra query.
+      if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#parts.wrote(node);
+      if (error === undefined) return reply;
+      if (!mayRetry || !(await route.isSplitRefusal(words, error, node))) throw error;
+      if (error.code === "TRYAGAIN") await pause(clock, splitRetryMs);
+      // A retry must not follow a command that the caller has sent after this one.
+      if (pending !== this.#lastReply || this.#moving !== undefined) throw error;
+      route.refused();
+    }
+  }
+
+  #refuseIfEnded({ signal }: SendOptions): void {
     if (this.#isReleased) throw new KvClientError("CLOSED", "the connection was released");
     if (signal?.aborted) throw aborted(signal);
+  }
+
+  #call(words: readonly RequestArgument[], options: SendOptions): Promise<Reply> {
+    const { as, timeout = this.#parts.timeoutMs, signal } = options;
     if (changesConnection(words)) this.#isDirty = true;
-    const reply = await this.#connection
+    this.#parts.route?.track(words);
+    this.#lastReply = this.#connection
       .call(words, { deadlineMs: timeout, bulkForm: as, signal })
       .catch((error: unknown) => {
         // A reply is still outstanding, so the connection cannot be reused.
@@ -82,12 +124,39 @@ export class Lease {
         if (!(error instanceof ConnectionError)) throw error;
         throw new KvClientError(error.code, error.message, error.applied, { cause: error });
       });
-    const error = reply instanceof ReplyError ? answeredError(reply, false) : undefined;
-    // Treat anything but a known read, such as EXEC, as a write. Writes are tracked so that stale reads see
-    // them, and a wrong guess only costs one extra query.
-    if (!isRead(words) && (error === undefined || error.applied === "yes")) this.#wrote();
-    if (error !== undefined) throw error;
-    return reply;
+    return this.#lastReply;
+  }
+
+  #moveFor(words: readonly RequestArgument[], route: LeaseRoute, options: SendOptions): Promise<void> {
+    const failed = (error: unknown): never => {
+      // EXEC must not execute the rest of a transaction that lacks this command.
+      if (route.isInMulti) this.release();
+      throw error;
+    };
+    this.#moving = this.#move(words, route, options)
+      .catch(failed)
+      .finally(() => {
+        this.#moving = undefined;
+      });
+    return this.#moving;
+  }
+
+  /** Replaces the connection with one to the shard of a command's keys, once all replies have arrived. */
+  async #move(words: readonly RequestArgument[], route: LeaseRoute, options: SendOptions): Promise<void> {
+    const { clock, connect, timeoutMs } = this.#parts;
+    await this.#lastReply?.catch(() => {});
+    const connecting = route
+      .targetOf(words)
+      .then(async (node) => ({ node, connection: await connect(node) }));
+    const limits = { clock, timeoutMs: options.timeout ?? timeoutMs, signal: options.signal };
+    const { node, connection } = await withTimeout(connecting, limits, (late) =>
+      late.node.pool.release(late.connection),
+    );
+    if (this.#isReleased) node.pool.release(connection);
+    this.#refuseIfEnded({});
+    this.#node.pool.release(this.#connection, this.#isDirty);
+    [this.#node, this.#connection, this.#isDirty] = [node, connection, false];
+    if (route.isInMulti) await this.#call(["MULTI"], {});
   }
 
   /**
@@ -96,7 +165,7 @@ export class Lease {
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
-    this.#pool.release(this.#connection, this.#isDirty);
+    this.#node.pool.release(this.#connection, this.#isDirty);
   }
 
   [Symbol.dispose](): void {

@@ -1,15 +1,15 @@
-import { type Address, parseAddressOrPath } from "../../base/address.ts";
+import { type Address, parseAddress, parseAddressOrPath } from "../../base/address.ts";
 import { pause, type Timer } from "../../platform/clock.ts";
-import { ReplyError } from "../../protocol/reply.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import type { Events } from "../api/events.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
 import type { ConnectionError } from "../errors.ts";
 import { ask } from "../operations/ask.ts";
 import { asConfigured, type Consistency } from "../options/consistency.ts";
-import { nameOf, type Settings } from "../options/options.ts";
+import type { Settings } from "../options/options.ts";
 import { ClientNode, type NodeParts } from "./node.ts";
 import { isPaused } from "./pause-check.ts";
-import { lacksStatusCommand, reportIn, Topology } from "./topology.ts";
+import { lacksStatusCommand, type Report, reportIn, Topology } from "./topology.ts";
 
 /**
  * The interval of the maintenance tick, which retries failed nodes, looks for a missing leader and closes
@@ -31,8 +31,18 @@ const askedMax = 8;
  */
 const internalQueries: Consistency = { key: "questions", isStale: false, setup: [] };
 
+/** Receives every status report, including those from nodes that turn out to be in another shard. */
+export interface ReportSink {
+  reported(report: Report, from: string, receiver: ClientCluster): void;
+}
+
+interface ClusterParts extends Pick<NodeParts, "settings" | "environment" | "random"> {
+  readonly events: Events;
+  readonly sink: ReportSink;
+}
+
 /**
- * The client's view of the cluster and its nodes. Topology refreshes keep it up to date; they run one at a
+ * The client's view of the nodes of one shard, which is the whole cluster unless that was split. Topology refreshes keep it up to date; they run one at a
  * time and are rate-limited.
  */
 export class ClientCluster {
@@ -41,7 +51,10 @@ export class ClientCluster {
   readonly #random: () => number;
   readonly #events: Events;
   readonly #topology: Topology;
-  readonly #seeds: readonly string[];
+  readonly #shard: number;
+  readonly #sink: ReportSink;
+  /** The addresses of the members according to the map of shards. They are tried if the known ones fail. */
+  #located: readonly string[] = [];
   readonly #nodes = new Map<string, ClientNode>();
   readonly #nodeParts: NodeParts;
   readonly #pauseChecks = new Map<ClientNode, { verdict: Promise<boolean>; done: AbortController }>();
@@ -56,8 +69,15 @@ export class ClientCluster {
   #healthy: readonly ClientNode[] | undefined;
   /** Resolves when all connection attempts of `probeMembers` have finished. */
   #probing: Promise<unknown> | undefined;
+  #locating: Promise<void> | undefined;
 
-  constructor(settings: Settings, environment: ClientEnvironment, random: () => number, events: Events) {
+  constructor(
+    shard: number,
+    seeds: readonly string[],
+    { settings, environment, random, events, sink }: ClusterParts,
+  ) {
+    this.#shard = shard;
+    this.#sink = sink;
     this.#settings = settings;
     this.#environment = environment;
     this.#random = random;
@@ -71,11 +91,15 @@ export class ClientCluster {
       onLost: (node, error) => this.#lost(node, error),
       isPaused: (node) => this.#isPaused(node),
     };
-    this.#seeds = settings.seeds.map(nameOf);
-    this.#topology = new Topology(this.#seeds, settings.translate);
-    for (const seed of settings.seeds) this.node(nameOf(seed));
+    this.#topology = new Topology(seeds, settings.translate);
+    for (const seed of seeds) this.node(seed);
     this.#nextRefreshMs = 0;
     this.#tickTimer = environment.clock.every(tickMs, () => this.#tick());
+  }
+
+  /** The addresses from the options that belong to this shard, as far as is known. */
+  get seeds(): readonly string[] {
+    return [...this.#topology.seeds];
   }
 
   /** The last known leader, or undefined if none is known. */
@@ -87,7 +111,7 @@ export class ClientCluster {
   /** The cluster's members, or the seed nodes from the options while no members are known. */
   get nodes(): readonly ClientNode[] {
     const { members } = this.#topology.view;
-    const names = members.size > 0 ? [...members.values()] : this.#seeds;
+    const names = members.size > 0 ? [...members.values()] : this.seeds;
     return [...new Set(names)].map((name) => this.node(name));
   }
 
@@ -98,6 +122,12 @@ export class ClientCluster {
   get healthy(): readonly ClientNode[] {
     this.#healthy ??= this.nodes.filter((node) => node.breaker.isClosed && this.#isReached(node));
     return this.#healthy;
+  }
+
+  /** The leader if it is healthy, or else another healthy node, or else one that may be tried. */
+  get preferred(): ClientNode | undefined {
+    const { healthy, leader } = this;
+    return healthy.find((one) => one === leader) ?? healthy[0] ?? this.candidates[0];
   }
 
   /** Whether a leader is known but its reachability from this client has not been tested yet. */
@@ -121,6 +151,12 @@ export class ClientCluster {
     return this.#probing;
   }
 
+  /** Resolves when the first members that the map of shards listed have been asked, and have been probed. */
+  async discovered(): Promise<void> {
+    await this.#locating;
+    await this.probeMembers();
+  }
+
   #probeMembers(): Promise<unknown> {
     const wanted = this.#settings.readFrom === "leader" ? [this.leader] : this.nodes;
     const unknown = wanted.filter((node) => node !== undefined && !this.#isReached(node)) as ClientNode[];
@@ -140,6 +176,65 @@ export class ClientCluster {
       this.#healthy = undefined;
     }
     return node;
+  }
+
+  /** Whether a node is one of this shard's, rather than one that a redirect named or that forwarded a command. */
+  has(node: ClientNode): boolean {
+    return this.healthy.includes(node) || this.nodes.includes(node);
+  }
+
+  addSeed(name: string): void {
+    this.#topology.seeds.add(name);
+    this.#healthy = undefined;
+  }
+
+  /** Returns false if the address was not one of this shard's seeds. */
+  dropSeed(name: string): boolean {
+    this.#healthy = undefined;
+    return this.#topology.seeds.delete(name);
+  }
+
+  /** Records where the map of shards lists the members. Contacts them at once if they are the first known. */
+  locate(addresses: readonly string[]): void {
+    const isFirst = this.#located.length === 0;
+    const parsed = addresses.flatMap((address) => parseAddress(address) ?? []);
+    this.#located = parsed.flatMap((address) => this.#topology.hinted(address) ?? []);
+    if (!isFirst || this.leader !== undefined) return;
+    // A refresh that is already running has not asked these addresses.
+    this.#refreshedMs = Math.max(0, this.#refreshedMs);
+    this.#locating = this.#queryAny(this.#all());
+  }
+
+  /** Whether a report comes from this shard's leader, and not from one that is known to be deposed. */
+  isLedBy({ id, leaderId, term }: Report): boolean {
+    return id === leaderId && term === this.#topology.view.term && id === this.#topology.view.leaderId;
+  }
+
+  /** Processes a report from the member of this shard at `from`. */
+  learn(report: Report, from: string): void {
+    const isLed = this.leader !== undefined && this.healthy.includes(this.leader);
+    if (this.#topology.learn(report, from, isLed)) this.#changed();
+  }
+
+  /** Fetches one node's report now, regardless of the rate limit. Resolves with false if there was none. */
+  async query(node: ClientNode): Promise<boolean> {
+    const { clock } = this.#environment;
+    const lane = node.lane(node.inFlight === 0 ? asConfigured : internalQueries);
+    try {
+      if ((await lane.open()) !== undefined) return false;
+      const askedMs = clock.monotonicMs();
+      const reply = await ask(lane, ["KVORUM", "STATUS"]);
+      if (this.#isClosed) return false;
+      node.answeredIn(clock.monotonicMs() - askedMs);
+      const report = lacksStatusCommand(reply) ? aloneAt(node, this.#shard) : reportIn(reply);
+      if (report === undefined) return false;
+      if ((report.shard ?? homeShard) === this.#shard) this.learn(report, node.name);
+      this.#sink.reported(report, node.name, this);
+      return true;
+    } catch {
+      // The node has already recorded the failure, and the caller tries other nodes.
+      return false;
+    }
   }
 
   /** Returns the node that a redirect names as the leader, and starts a refresh to verify that. */
@@ -178,9 +273,10 @@ export class ClientCluster {
     for (const node of this.#nodes.values()) node.destroy(error);
   }
 
-  /** Returns the member nodes and the seed nodes from the options. */
+  /** Returns the member nodes, the seed nodes, and those from the map of shards while no leader is reachable. */
   #all(): ClientNode[] {
-    return [...new Set([...this.nodes, ...this.#seeds.map((seed) => this.node(seed))])];
+    const others = [...this.seeds, ...(this.isLeaderless || this.isLeaderUntested ? this.#located : [])];
+    return [...new Set([...this.nodes, ...others.map((name) => this.node(name))])];
   }
 
   async #refresh(): Promise<void> {
@@ -196,11 +292,10 @@ export class ClientCluster {
       leader !== undefined && this.healthy.includes(leader) && (await this.#queryTopology(leader));
     if (this.#isClosed) return;
     const others = this.#all().filter((node) => node !== leader);
-    const asked = (): Promise<boolean>[] =>
-      some(others, askedMax, this.#random).map((node) => this.#queryTopology(node));
-    if (!knows) await firstTrue(asked());
+    if (!knows) await this.#queryAny(others);
     // With readFrom "nearest", also query the other nodes to measure their latency.
-    else if (this.#settings.readFrom === "nearest") await Promise.all(asked());
+    else if (this.#settings.readFrom === "nearest")
+      await Promise.all(some(others, askedMax, this.#random).map((node) => this.query(node)));
     const isLed = this.leader?.breaker.isClosed === true;
     this.#refreshGapMs = isLed ? refreshGapMsMin : Math.min(refreshGapMsMax, 2 * this.#refreshGapMs);
   }
@@ -210,27 +305,12 @@ export class ClientCluster {
    * closed.
    */
   async #queryTopology(node: ClientNode): Promise<boolean> {
-    const { clock } = this.#environment;
-    const lane = node.lane(node.inFlight === 0 ? asConfigured : internalQueries);
-    try {
-      if ((await lane.open()) !== undefined) return false;
-      const askedMs = clock.monotonicMs();
-      const reply = await ask(lane, ["KVORUM", "STATUS"]);
-      if (this.#isClosed) return false;
-      node.answeredIn(clock.monotonicMs() - askedMs);
-      const report = lacksStatusCommand(reply)
-        ? aloneAt(node)
-        : reply instanceof ReplyError
-          ? undefined
-          : reportIn(reply);
-      if (report === undefined) return false;
-      const isLed = this.leader !== undefined && this.healthy.includes(this.leader);
-      if (this.#topology.learn(report, node.name, isLed)) this.#changed();
-      return this.leader?.breaker.isClosed === true;
-    } catch {
-      // The node has already recorded the failure, and the caller tries other nodes.
-      return false;
-    }
+    return (await this.query(node)) && this.leader?.breaker.isClosed === true;
+  }
+
+  /** Queries several nodes, until one of them names a usable leader or all have finished. */
+  #queryAny(nodes: readonly ClientNode[]): Promise<void> {
+    return firstTrue(some(nodes, askedMax, this.#random).map((node) => this.#queryTopology(node)));
   }
 
   #changed(): void {
@@ -241,7 +321,8 @@ export class ClientCluster {
     // read.
     if (this.leader !== undefined && !this.#isReached(this.leader)) void this.#probe(this.leader);
     const { term, leader, members } = this.#topology.view;
-    this.#events.emit("topology", { term, leader, members: [...members.values()] });
+    const shard = this.#shard === homeShard ? {} : { shard: this.#shard };
+    this.#events.emit("topology", { ...shard, term, leader, members: [...members.values()] });
   }
 
   /** Closes nodes that are neither members nor seeds, once they are no longer in use. */
@@ -302,7 +383,7 @@ export class ClientCluster {
   }
 
   #isReached(node: ClientNode): boolean {
-    return node.hasAnswered || this.#seeds.includes(node.name);
+    return node.hasAnswered || this.#topology.seeds.has(node.name);
   }
 
   /** Tries to connect to a node whose backoff has elapsed, or that has never been connected. */
@@ -315,8 +396,9 @@ export class ClientCluster {
 /**
  * Builds the status report for a server that is not kvorum, treating it as a single node and its own leader.
  */
-function aloneAt(node: ClientNode): NonNullable<ReturnType<typeof reportIn>> {
+function aloneAt(node: ClientNode, shard: number): Report {
   return {
+    shard,
     id: node.name,
     cluster: "",
     term: 0,

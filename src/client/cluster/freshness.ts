@@ -2,6 +2,7 @@ import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import { ask } from "../operations/ask.ts";
 import { type Consistency, linearizable } from "../options/consistency.ts";
 import type { ClientNode } from "./node.ts";
+import { keyInSlot } from "./slots.ts";
 
 /** The maximum time to wait for a node to catch up to a revision. */
 const awaitMsMax = 1_000;
@@ -11,7 +12,7 @@ const awaitMsMax = 1_000;
 const awaitConnection: Consistency = { key: "await", isStale: false, setup: [] };
 
 /**
- * Provides read-your-writes consistency for stale reads. It tracks which nodes have applied all of this
+ * Provides read-your-writes consistency for stale reads in one shard. It tracks which nodes have applied all of this
  * client's writes and all revisions that it has seen, and stale reads go only to those nodes.
  *
  * Before a stale read, the client fetches the current revision from the nodes that acknowledged its writes,
@@ -31,13 +32,19 @@ export class Freshness {
    * such write.
    */
   readonly #acknowledgers = new Map<ClientNode, number>();
+  /** The acknowledgers whose last query failed. */
+  readonly #failed = new WeakSet<ClientNode>();
+  /** The sequence number of the last write that no known member acknowledged; 0 once a member has it. */
+  #indirect = 0;
+  readonly #firstSlot: number;
   #learning: Promise<void> | undefined;
   readonly #catchingUp = new Set<ClientNode>();
   /** The highest revision seen while `#checkRevisionReset` is running; undefined otherwise. */
   #seenDuringCheck: number | undefined;
 
   /** `silenceMs` is the connection's read timeout. CONSISTENCY AWAIT must block for less than that. */
-  constructor(silenceMs: number) {
+  constructor(silenceMs: number, firstSlot: number) {
+    this.#firstSlot = firstSlot;
     this.#awaitMs = Math.min(awaitMsMax, Math.ceil(silenceMs / 2));
   }
 
@@ -51,11 +58,23 @@ export class Freshness {
   }
 
   /**
-   * Records that `node` has applied this client's first `writes` writes. Nodes that acknowledged only those
-   * no longer need to be queried.
+   * Records a write that may have reached this shard through another one, so that no member is known to have
+   * applied it. Stale reads are then sent as linearizable reads, until one of those has succeeded.
+   */
+  wroteIndirectly(): void {
+    this.#indirect = ++this.#writes;
+  }
+
+  /**
+   * Records that `node` has answered a linearizable read after this client's first `writes` writes. It replaces
+   * the nodes that acknowledged only those and have failed. The others remain, because `node` may have
+   * forwarded the read to a shard that this client does not know yet.
    */
   sawAll(node: ClientNode, writes: number): void {
-    for (const [other, last] of this.#acknowledgers) if (last <= writes) this.#acknowledgers.delete(other);
+    if (this.#indirect <= writes) this.#indirect = 0;
+    for (const [other, last] of this.#acknowledgers)
+      if (last <= writes && (this.#failed.has(other) || !other.breaker.isClosed))
+        this.#acknowledgers.delete(other);
     this.#acknowledgers.set(node, Math.max(writes, this.#acknowledgers.get(node) ?? 0));
   }
 
@@ -91,13 +110,18 @@ export class Freshness {
   }
 
   async #learn(): Promise<void> {
+    if (this.#indirect > 0) throw new Error("no member is known to have applied the writes");
     const writes = this.#writes;
     await Promise.all([...this.#acknowledgers].map(([node, last]) => this.#ask(node, last)));
     this.#covered = writes;
   }
 
   async #ask(node: ClientNode, last: number): Promise<void> {
-    const revision = await this.#revisionAt(node, 0);
+    this.#failed.delete(node);
+    const revision = await this.#revisionAt(node, 0).catch((error: unknown) => {
+      this.#failed.add(node);
+      throw error;
+    });
     node.appliedRevision = Math.max(node.appliedRevision, revision);
     this.#raiseFloor(revision);
     if (this.#acknowledgers.get(node) === last) this.#acknowledgers.delete(node);
@@ -129,7 +153,7 @@ export class Freshness {
       const lane = node.lane(linearizable);
       // The commands are pipelined, so the second executes right after the first.
       const [read, revision] = await Promise.all([
-        ask(lane, ["EXISTS", ""]),
+        ask(lane, ["EXISTS", keyInSlot(this.#firstSlot)]),
         ask(lane, ["CONSISTENCY", "AWAIT", 0, 1]),
       ]);
       if (read instanceof ReplyError || typeof revision !== "number") return;

@@ -1,5 +1,6 @@
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import { isShardLocation, type ShardLocation } from "../../protocol/shard-map.ts";
 
 /** What one node reports about the cluster. */
 export interface Report {
@@ -11,6 +12,11 @@ export interface Report {
   /** The leader's ID, or undefined if the node knows no leader. */
   readonly leaderId: string | undefined;
   readonly members: readonly { readonly id: string; readonly client: Address | undefined }[];
+  /** In a sharded cluster, the node's shard, and all shards that it knows, sorted by first slot. */
+  readonly shard?: number;
+  readonly shards?: readonly ShardLocation[];
+  /** Set if the node runs with `redirect moved`. */
+  readonly redirects?: true;
 }
 
 /** Parses the reply to KVORUM STATUS. Returns undefined if it has an unexpected shape. */
@@ -18,7 +24,7 @@ export function reportIn(reply: Reply): Report | undefined {
   if (!(reply instanceof Map)) return undefined;
   const id = textIn(reply, "id");
   const listed = reply.get("members");
-  const members = (Array.isArray(listed) ? listed : []).filter((one) => one instanceof Map);
+  const members = (Array.isArray(listed) ? listed : []).filter(isServing);
   // A node started with --memory reports no members and is its own leader.
   const isAlone = members.length === 0 && reply.get("role") === "leader";
   return {
@@ -29,7 +35,25 @@ export function reportIn(reply: Reply): Report | undefined {
     members: isAlone
       ? [{ id, client: undefined }]
       : members.map((one) => ({ id: textIn(one, "id"), client: parseAddress(textIn(one, "client")) })),
+    ...shardsIn(reply),
+    ...(reply.get("redirect") === "moved" && { redirects: true }),
   };
+}
+
+/** Whether an entry of `members` is a node for clients. The learners of a split are about to leave the shard. */
+function isServing(member: Reply): member is Map<Reply, Reply> {
+  return member instanceof Map && !member.has("split");
+}
+
+function shardsIn(status: ReadonlyMap<Reply, Reply>): Pick<Report, "shard" | "shards"> {
+  if (!status.has("shards")) return {};
+  const shard = Number(status.get("shard"));
+  try {
+    const shards = (JSON.parse(textIn(status, "shards")) as unknown[]).filter(isShardLocation);
+    return shards.some((one) => one.shard === shard) ? { shard, shards } : {};
+  } catch {
+    return {};
+  }
 }
 
 /**
@@ -68,12 +92,12 @@ export class Topology {
    * they are known to be reachable.
    */
   readonly #given = new Map<string, string>();
-  readonly #seeds: ReadonlySet<string>;
+  readonly seeds: Set<string>;
   /** Member IDs, keyed by the client addresses that the servers advertise. */
   #idsByAddress: ReadonlyMap<string, string> = new Map();
 
   constructor(seeds: readonly string[], translate: (address: string) => string) {
-    this.#seeds = new Set(seeds);
+    this.seeds = new Set(seeds);
     this.#translate = translate;
   }
 
@@ -86,7 +110,7 @@ export class Topology {
     const isOther = report.cluster !== "" && this.view.cluster !== "" && report.cluster !== this.view.cluster;
     if (isOther && isLeaderReachable && from !== this.view.leader) return false;
     if (isOther) this.#given.clear();
-    if (this.#seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
+    if (this.seeds.has(from) && report.id !== "") this.#given.set(report.id, from);
     const { view } = this;
     if (!isOther && report.term < view.term) return false;
     // The reporting node does not know this term's leader yet. Keep the current view.

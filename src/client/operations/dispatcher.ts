@@ -2,10 +2,8 @@ import { limits } from "../../base/limits.ts";
 import { stayAwake } from "../../platform/awake.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { RequestArgument } from "../../protocol/request-encoder.ts";
-import type { ClientCluster } from "../cluster/cluster.ts";
-import { Freshness } from "../cluster/freshness.ts";
 import type { ClientNode } from "../cluster/node.ts";
-import { Router } from "../cluster/route.ts";
+import type { ClientShard, ClientShards } from "../cluster/shards.ts";
 import type { ClientEnvironment } from "../connection/connection.ts";
 import {
   answeredError,
@@ -22,16 +20,17 @@ import { Deadlines } from "./deadlines.ts";
 import type { Operation, Owner } from "./operation.ts";
 import { outcomeOf } from "./outcome.ts";
 import { Retries } from "./retries.ts";
-import { type OpenSession, WriteNumbering } from "./session.ts";
+import { type Opening, WriteNumbering } from "./session.ts";
+import { Spanner } from "./spanner.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 export interface DispatcherParts {
   readonly settings: Settings;
   readonly environment: ClientEnvironment;
   readonly random: () => number;
-  readonly cluster: ClientCluster;
+  readonly shards: ClientShards;
   readonly telemetry: Telemetry;
-  readonly openSession: OpenSession;
+  readonly openSession: (shard: ClientShard) => Opening;
 }
 
 /** The number of attempts made without delay. Later attempts use exponential backoff. */
@@ -42,19 +41,20 @@ const delayMsMax = 500;
 /**
  * Executes operations, retrying them on other nodes and connections if necessary. An operation's steps:
  *
- * 1. A write is assigned a session sequence number, so that it is safe to retry.
- * 2. The router picks a node, and the operation is sent on a shared connection to it.
+ * 1. A write is assigned a sequence number in its shard's session, so that it is safe to retry.
+ * 2. The shard's router picks a node, and the operation is sent on a shared connection to it.
  * 3. If it was not applied, or its outcome is unknown but a retry is safe, step 2 is repeated, immediately or
  *    after a backoff.
  * 4. Otherwise it succeeds, or fails with an error that says whether it may have been applied.
  */
 export class Dispatcher implements Owner {
-  readonly #freshness: Freshness;
   readonly #parts: DispatcherParts;
-  readonly #router: Router;
+  readonly #spanner: Spanner;
   readonly #deadlines: Deadlines;
   readonly #retries: Retries<Operation>;
-  readonly #sessions: WriteNumbering<Operation>;
+  readonly #sessions = new WeakMap<ClientShard, WriteNumbering<Operation>>();
+  /** The entry of `#sessions` for the home shard, which saves the lookup in a cluster that was never split. */
+  readonly #homeSessions: WriteNumbering<Operation>;
   /** Number of unfinished operations. `#bytes` is the total size of their commands. */
   #count = 0;
   #bytes = 0;
@@ -62,27 +62,27 @@ export class Dispatcher implements Owner {
   #whenIdle: (() => void) | undefined;
 
   constructor(parts: DispatcherParts) {
-    const { settings, environment, random, cluster, openSession } = parts;
-    const { clock } = environment;
+    const { clock } = parts.environment;
     this.#parts = parts;
-    this.#freshness = new Freshness(settings.silenceMs);
-    this.#router = new Router(cluster, this.#freshness, settings.readFrom, random);
     this.#deadlines = new Deadlines(clock, stayAwake);
     this.#retries = new Retries(clock, (operation) => this.#begin(operation));
-    this.#sessions = new WriteNumbering(
-      openSession,
-      () => this.#deadlines.nowMs,
-      (operation) => this.#try(operation),
-      (operation, error) => operation.fail(failureOf(error)),
-    );
+    this.#spanner = new Spanner({
+      shards: parts.shards,
+      database: parts.settings.database,
+      random: parts.random,
+      owner: this,
+      start: (part) => this.start(part, 0, undefined),
+      sendWhole: (operation) => this.#begin(operation),
+    });
+    this.#homeSessions = this.#createSessions(parts.shards.home);
   }
 
   get pending(): number {
     return this.#count;
   }
 
-  get sessionId(): number | bigint | undefined {
-    return this.#sessions.current?.id;
+  sessionIdIn(shard: ClientShard): number | bigint | undefined {
+    return this.#sessions.get(shard)?.current?.id;
   }
 
   /**
@@ -105,13 +105,12 @@ export class Dispatcher implements Owner {
       operation.signal = signal;
       aborts.add(operation, signal);
     }
-    operation.writesBefore = this.#freshness.writes;
-    this.#begin(operation);
+    if (!this.#spanner.takes(operation)) this.#begin(operation);
   }
 
-  /** Records that a node has acknowledged a write sent over an acquired connection. */
+  /** Records that a node has acknowledged a write to any shard, sent over an acquired connection. */
   wrote(node: ClientNode): void {
-    this.#freshness.wrote(node);
+    for (const shard of this.#parts.shards.all) this.#wrote(shard, node);
   }
 
   /** Stops accepting operations. Resolves when all pending ones have finished. */
@@ -145,7 +144,7 @@ export class Dispatcher implements Owner {
       return;
     }
     this.#noteSeen(operation);
-    this.#freshness.saw(operation.revisionIn(reply));
+    this.#ownerOf(operation).freshness.saw(operation.revisionIn(reply));
     operation.succeed(reply);
   }
 
@@ -163,7 +162,8 @@ export class Dispatcher implements Owner {
   }
 
   expired(operation: Operation): void {
-    const lastError = operation.isQueued ? this.#sessions.lastError : operation.lastError;
+    const [waiting = operation] = operation.parts ?? [];
+    const lastError = waiting.isQueued ? this.#sessionsOf(waiting).lastError : waiting.lastError;
     const reason = lastError === undefined ? "" : `; last: ${lastError.message}`;
     const message = `${operation.name} was not over in time${reason}`;
     if (appliedTo(operation) === "maybe") this.#unknown(operation, message);
@@ -173,19 +173,24 @@ export class Dispatcher implements Owner {
   over(operation: Operation): void {
     this.#deadlines.remove(operation);
     this.#leave(operation);
-    this.#sessions.leave(operation);
+    if (operation.isQueued) this.#sessionsOf(operation).leave(operation);
     if (operation.signal !== undefined) aborts.remove(operation, operation.signal);
     this.#count--;
     this.#bytes -= operation.bytes;
     this.#parts.telemetry.ended(operation);
-    if (operation.number !== undefined) this.#sessions.release(operation.number);
+    if (operation.number !== undefined) this.#sessionsOf(operation).release(operation.number);
     if (this.#count === 0) this.#whenIdle?.();
   }
 
-  #refusalOf({ kind }: Operation, bytes: number, signal: AbortSignal | undefined): KvClientError | undefined {
+  #refusalOf(
+    { kind, isPart }: Operation,
+    bytes: number,
+    signal: AbortSignal | undefined,
+  ): KvClientError | undefined {
     if (bytes < 0) return new KvClientError("ERR", "an argument is neither text, bytes nor a number");
-    // Allow SESSION OPEN (kind "harmless") while closing, because pending writes may still need a session.
-    if (this.#isClosing && kind !== "harmless") return new KvClientError("CLOSED", "the client is closed");
+    // While closing, pending operations may still need their parts, and SESSION OPEN (kind "harmless").
+    if (this.#isClosing && kind !== "harmless" && !isPart)
+      return new KvClientError("CLOSED", "the client is closed");
     if (signal?.aborted)
       return new KvClientError("ABORTED", "the operation was aborted", "no", { cause: signal.reason });
     if (this.#count <= limits.clientOperationsMax && this.#bytes <= limits.clientBytesMax) return undefined;
@@ -196,26 +201,73 @@ export class Dispatcher implements Owner {
   #begin(operation: Operation): void {
     if (operation.isOver) return;
     const isNumbered = operation.kind === "write" && this.#parts.settings.exactlyOnce;
-    if (isNumbered && operation.number === undefined) this.#sessions.number(operation);
+    if (isNumbered && operation.number === undefined) this.#number(operation);
     else this.#try(operation);
+  }
+
+  #number(operation: Operation): void {
+    const shard = this.#ownerOf(operation);
+    operation.numberedIn = shard;
+    const sessions = this.#sessionsOf(operation);
+    // Another shard has opened the session, because this one was not reachable yet.
+    if (sessions.isGuest && shard.cluster.healthy.length > 0) sessions.lost(sessions.current!);
+    sessions.number(operation);
+  }
+
+  #sessionsOf({ numberedIn: shard }: Operation): WriteNumbering<Operation> {
+    if (shard === this.#parts.shards.home) return this.#homeSessions;
+    return this.#sessions.get(shard!) ?? this.#createSessions(shard!);
+  }
+
+  #createSessions(shard: ClientShard): WriteNumbering<Operation> {
+    const sessions = new WriteNumbering<Operation>(
+      () => this.#parts.openSession(shard),
+      () => this.#deadlines.nowMs,
+      (operation) => this.#try(operation),
+      (operation, error) => operation.fail(failureOf(error)),
+    );
+    this.#sessions.set(shard, sessions);
+    return sessions;
+  }
+
+  /** Returns the shard that owns the operation's slot according to the current map. */
+  #ownerOf(operation: Operation): ClientShard {
+    const { shards, settings } = this.#parts;
+    if (!shards.isSharded) return shards.home;
+    operation.slot ??= operation.findSlot(settings.database);
+    return shards.ownerOf(operation.slot);
   }
 
   #try(operation: Operation): void {
     if (operation.isOver) return;
-    if (!operation.consistency.isStale) this.#sendTo(operation, this.#router.pick(operation));
-    else if (this.#freshness.covers(operation.writesBefore)) this.#sendToFresh(operation);
+    const shard = this.#ownerOf(operation);
+    if (shard !== operation.shard) {
+      operation.shard = shard;
+      operation.writesBefore = shard.freshness.writes;
+    }
+    // A write that is in doubt keeps its number when its slot moves: only that prevents a second execution.
+    if (operation.number !== undefined && operation.numberedIn !== shard && !operation.isInDoubt) {
+      this.#giveNumberBack(operation);
+      this.#number(operation);
+    } else if (!operation.consistency.isStale) this.#sendTo(operation, this.#pick(operation));
+    else if (shard.freshness.covers(operation.writesBefore)) this.#sendToFresh(operation);
     else this.#tryWhenKnown(operation);
   }
 
+  #pick(operation: Operation): ClientNode | undefined {
+    const shard = operation.shard!;
+    return this.#parts.shards.forwarderTo(shard) ?? shard.router.pick(operation);
+  }
+
   #tryWhenKnown(operation: Operation): void {
-    this.#freshness.learn().then(
+    operation.shard!.freshness.learn().then(
       () => this.#try(operation),
       () => this.#sendToAny(operation),
     );
   }
 
   #sendToFresh(operation: Operation): void {
-    const node = this.#router.pickFresh(operation);
+    const node = operation.shard!.router.pickFresh(operation);
     if (node === undefined) this.#sendToAny(operation);
     else this.#sendTo(operation, node);
   }
@@ -225,14 +277,25 @@ export class Dispatcher implements Owner {
    * writes.
    */
   #sendToAny(operation: Operation): void {
-    if (!operation.isOver) this.#sendTo(operation, this.#router.pick(operation), linearizable);
+    if (!operation.isOver) this.#sendTo(operation, this.#pick(operation), linearizable);
   }
 
   /** Records which of this client's writes the node is known to have applied, based on its reply. */
   #noteSeen(operation: Operation): void {
     const node = operation.node!;
-    if (!operation.changesNothing) this.#freshness.wrote(node);
-    else if (operation.sentUnder === linearizable) this.#freshness.sawAll(node, operation.writesBefore);
+    const shard = this.#ownerOf(operation);
+    if (!operation.changesNothing) this.#wrote(shard, node);
+    else if (operation.sentUnder === linearizable && shard === operation.shard && this.#isIn(shard, node))
+      shard.freshness.sawAll(node, operation.writesBefore);
+  }
+
+  #wrote(shard: ClientShard, node: ClientNode): void {
+    if (this.#isIn(shard, node)) shard.freshness.wrote(node);
+    else shard.freshness.wroteIndirectly();
+  }
+
+  #isIn(shard: ClientShard, node: ClientNode): boolean {
+    return !this.#parts.shards.isSharded || shard.cluster.has(node);
   }
 
   #sendTo(operation: Operation, node: ClientNode | undefined, consistency = operation.consistency): void {
@@ -269,7 +332,9 @@ export class Dispatcher implements Owner {
     if (operation.lastError.applied === "yes") this.#noteSeen(operation);
     switch (outcome.type) {
       case "elsewhere":
-        this.#redirect(operation, outcome.leader && this.#parts.cluster.hinted(outcome.leader));
+        // The map may already have the shard that the redirect leads to.
+        if (this.#ownerOf(operation) !== operation.shard) this.#try(operation);
+        else this.#redirect(operation, outcome.leader && operation.shard.cluster.hinted(outcome.leader));
         break;
       case "refused":
         // Retry immediately, since another node may be ready or know the leader. BUSY and NOREPLICAS apply to
@@ -289,7 +354,10 @@ export class Dispatcher implements Owner {
         else operation.fail(operation.lastError);
         break;
       case "final":
-        operation.fail(operation.lastError);
+        // A split that this client does not know of may have separated the keys.
+        if (reply.code === "CROSSSLOT" && !operation.isInDoubt && this.#spanner.divides(operation))
+          this.#giveNumberBack(operation);
+        else operation.fail(operation.lastError);
     }
   }
 
@@ -323,8 +391,8 @@ export class Dispatcher implements Owner {
       return;
     }
     operation.number = undefined;
-    this.#sessions.lost(number.session);
-    this.#sessions.number(operation);
+    this.#sessionsOf(operation).lost(number.session);
+    this.#number(operation);
   }
 
   /** Retries an operation: immediately for the first attempts, then with backoff. */
@@ -332,7 +400,7 @@ export class Dispatcher implements Owner {
     if (operation.isOver) return;
     const { attempts } = operation;
     this.#parts.telemetry.retried();
-    if (attempts > 1) void this.#parts.cluster.refresh();
+    if (attempts > 1) void operation.shard!.cluster.refresh();
     const isPrompt = mayBePrompt && attempts < promptTries && operation.node !== undefined;
     const delayMs = Math.min(delayMsMax, delayMsMin * 2 ** Math.max(0, attempts - promptTries));
     if (isPrompt) {
@@ -351,7 +419,7 @@ export class Dispatcher implements Owner {
     const { number } = operation;
     if (number === undefined) return;
     operation.number = undefined;
-    this.#sessions.release(number);
+    this.#sessionsOf(operation).release(number);
   }
 
   #unknown(operation: Operation, message: string): void {
@@ -363,8 +431,8 @@ export class Dispatcher implements Owner {
 }
 
 /** Returns "maybe" if an operation that fails now may have been applied, and "no" otherwise. */
-function appliedTo({ changesNothing, isInDoubt, isSent }: Operation): "maybe" | "no" {
-  return !changesNothing && (isInDoubt || isSent) ? "maybe" : "no";
+function appliedTo({ mayBeApplied }: Operation): "maybe" | "no" {
+  return mayBeApplied ? "maybe" : "no";
 }
 
 /** Returns a command's approximate size in bytes, or -1 if an argument cannot be sent. */

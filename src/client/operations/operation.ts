@@ -3,6 +3,8 @@ import type { BulkForm } from "../../protocol/reply-decoder.ts";
 import type { RequestArgument, RequestWriter } from "../../protocol/request-encoder.ts";
 import type { Command } from "../api/commands.ts";
 import type { ClientNode } from "../cluster/node.ts";
+import type { ClientShard } from "../cluster/shards.ts";
+import { homeSlot, slotOfCommand } from "../cluster/slots.ts";
 import { type ConnectionError, KvClientError } from "../errors.ts";
 import type { Consistency } from "../options/consistency.ts";
 import { Expirable } from "./deadlines.ts";
@@ -36,6 +38,15 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   isOver = false;
   number: WriteNumber | undefined;
   isQueued = false;
+  /** The slot by which the operation is routed. Unless it is given, it is computed once the cluster is sharded. */
+  slot: number | undefined;
+  /** The shard of the most recent attempt. */
+  shard: ClientShard | undefined;
+  /** The shard whose session the write has a number of, or is queued for. */
+  numberedIn: ClientShard | undefined;
+  /** For an operation that spans shards, its unfinished parts. */
+  parts: Set<Operation> | undefined;
+  isPart = false;
   /** The node of the most recent attempt. */
   node: ClientNode | undefined;
   /**
@@ -90,6 +101,10 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
     this.#reject = reject;
   }
 
+  findSlot(database: number): number {
+    return slotOfCommand(this.words, database) ?? homeSlot;
+  }
+
   /** Returns the revision in the reply, or 0 if there is none. */
   revisionIn(reply: Reply): number {
     return this.#command.revisionIn?.(reply) ?? 0;
@@ -118,6 +133,12 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   /** Whether the operation can be retried even if an earlier attempt may have been applied. */
   get isRepeatable(): boolean {
     return this.changesNothing || this.number !== undefined;
+  }
+
+  /** Whether an attempt, or one of the parts, may have been applied if the operation fails now. */
+  get mayBeApplied(): boolean {
+    if (this.changesNothing) return false;
+    return this.isInDoubt || this.isSent || [...(this.parts ?? [])].some((part) => part.mayBeApplied);
   }
 
   get changesNothing(): boolean {
@@ -152,7 +173,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
 
   /** Fails the operation with ABORTED. Called when its signal aborts. */
   abort(): void {
-    const applied = this.isInDoubt || this.isSent ? "maybe" : "no";
+    const applied = this.mayBeApplied ? "maybe" : "no";
     this.fail(
       new KvClientError("ABORTED", "the operation was aborted", applied, { cause: this.signal?.reason }),
     );
@@ -195,6 +216,7 @@ export class Operation extends Expirable implements Waiter, NumberedWrite {
   #end(error: KvClientError | undefined): void {
     this.isOver = true;
     this.error = error;
+    if (this.parts !== undefined) for (const part of this.parts) part.fail(error!);
     this.#owner.over(this);
   }
 }
@@ -225,6 +247,14 @@ export class TransactionOperation extends Operation {
     const names = new Set(this.#commands.map(([word]) => String(word)));
     if (this.#commands.length === 1) return super.name;
     return names.size === 1 ? `MULTI ${super.name}` : "MULTI";
+  }
+
+  override findSlot(database: number): number {
+    for (const words of this.#commands) {
+      const slot = slotOfCommand(words, database);
+      if (slot !== undefined) return slot;
+    }
+    return homeSlot;
   }
 
   override encode(writer: RequestWriter): number {

@@ -28,8 +28,8 @@ const byCode: ReadonlyMap<string, Outcome> = new Map<string, Outcome>([
   ["LOADING", refused],
   ["BUSY", refused],
   ["MISCONF", refused],
-  // Error codes that only Redis returns.
   ["TRYAGAIN", refused],
+  // Error codes that only Redis returns.
   ["MASTERDOWN", refused],
   ["READONLY", elsewhere],
   ["UNKNOWN_OUTCOME", unknown],
@@ -49,6 +49,7 @@ const refusedByServer = new RegExp(
     "^LOADING (?:kvorum|this member|the configured users|Redis|Valkey)",
     "^MISCONF (?:the disk|this member|.*takes no more writes)",
     "^NOSESSION (?:session \\d+ is|the session has)",
+    "^TRYAGAIN a split is moving",
     "^READONLY You can't",
     "^MASTERDOWN Link",
   ].join("|"),

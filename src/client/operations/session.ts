@@ -83,9 +83,11 @@ export interface Opening {
   readonly id: Promise<number | bigint | undefined>;
   /** Why the last attempt to open the session failed. */
   readonly lastError: Error | undefined;
+  /** Whether the session was opened in another shard than the one that it is for. Valid once `id` has resolved. */
+  readonly isGuest?: boolean;
   giveUp(): void;
 }
-export type OpenSession = () => Opening;
+type OpenSession = () => Opening;
 
 /** A write that needs a sequence number. */
 export interface NumberedWrite {
@@ -117,6 +119,7 @@ export class WriteNumbering<W extends NumberedWrite> {
   #opening: Opening | undefined;
   /** Whether the server lacks session support, in which case writes get no sequence numbers. */
   #isUnsupported = false;
+  #isGuest = false;
 
   constructor(
     open: OpenSession,
@@ -132,6 +135,11 @@ export class WriteNumbering<W extends NumberedWrite> {
 
   get current(): WriteSession | undefined {
     return this.#session;
+  }
+
+  /** Whether the current session was opened in another shard. */
+  get isGuest(): boolean {
+    return this.#isGuest && this.#session !== undefined;
   }
 
   /** Assigns a sequence number to a write and calls `ready`, synchronously if possible. */
@@ -164,7 +172,7 @@ export class WriteNumbering<W extends NumberedWrite> {
     if (this.#queue.size > 0) this.#serve();
   }
 
-  /** Discards a session that the server no longer knows. */
+  /** Stops using a session for new writes, for example because the server no longer knows it. */
   lost(session: WriteSession): void {
     if (session === this.#session) this.#session = undefined;
   }
@@ -194,6 +202,7 @@ export class WriteNumbering<W extends NumberedWrite> {
   }
 
   #opened(id: number | bigint | undefined): void {
+    this.#isGuest = this.#opening?.isGuest === true;
     this.#opening = undefined;
     if (id === undefined) this.#isUnsupported = true;
     else this.#session = new WriteSession(id, this.#nowMs());

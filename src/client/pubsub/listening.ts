@@ -13,6 +13,8 @@ export interface Listener {
   readonly consistency?: Consistency;
   /** Whether the connection must close as soon as a reply is overdue, even if the server is only busy. */
   readonly isTimeCritical?: boolean;
+  /** A slot whose shard the member must belong to. By default, any member that can reach the home shard will do. */
+  readonly slot?: number;
   pushed(items: readonly Reply[]): void;
 }
 

@@ -12,8 +12,18 @@ import { keepListening, type Listening } from "./listening.ts";
 /** The cached replies for one key, indexed by command name and remaining arguments. */
 type CachedReplies = Map<string, string | number | null>;
 
+/** What the cache needs to know about shards. A member sends invalidations only for the keys of its own. */
+export interface CacheShards {
+  /** Returns the first slot of the shard that owns a command's key. */
+  firstSlotOf(words: readonly RequestArgument[]): number;
+  /** Called when a member has invalidated all keys, which it does after a split. */
+  flushed(firstSlot: number): void;
+}
+
+const oneShard: CacheShards = { firstSlotOf: () => 0, flushed() {} };
+
 /**
- * A client-side read cache that the server invalidates (CLIENT TRACKING). All cached reads use the connection
+ * A client-side read cache that the server invalidates (CLIENT TRACKING). The cached reads of a shard use the connection
  * that also receives the invalidations, so an invalidation always arrives after the reply that it affects.
  * While that connection is down, nothing is cached and reads take the normal path.
  *
@@ -26,13 +36,20 @@ export class ReadCache {
   /** The cached replies by key, oldest first. */
   readonly #keys: Map<string, CachedReplies> = new Map();
   #bytes = 0;
-  #connection: Connection | undefined;
-  #isRunning = false;
+  /** The tracking connection of each shard that has been read, by first slot; undefined while it is down. */
+  readonly #connections = new Map<number, Connection | undefined>();
+  readonly #shards: CacheShards;
   readonly #clock: Pick<Clock, "nextTurn">;
   /** The number of cache hits in this event loop iteration. */
   #hitsThisIteration = 0;
 
-  constructor(client: Listening, signal: AbortSignal, clock: Pick<Clock, "nextTurn">) {
+  constructor(
+    client: Listening,
+    signal: AbortSignal,
+    clock: Pick<Clock, "nextTurn">,
+    shards: CacheShards = oneShard,
+  ) {
+    this.#shards = shards;
     this.#client = client;
     this.#signal = signal;
     this.#clock = clock;
@@ -45,12 +62,13 @@ export class ReadCache {
   async read(command: Command<unknown>, options: OperationOptions = {}): Promise<Reply | undefined> {
     const { words, bulkForm } = command;
     const { consistency, r, maxLag, signal, timeout } = options;
-    this.#start();
+    const slot = this.#shards.firstSlotOf(words);
+    if (!this.#connections.has(slot)) this.#start(slot);
     const [name, key, ...others] = words;
     const isPlain = consistency === undefined && r === undefined && maxLag === undefined && !signal?.aborted;
     // Do not cache keys that are not valid Unicode: their invalidations would decode to a different string.
     const isText = typeof key === "string" && !/\p{Surrogate}/u.test(key) && bulkForm !== "bytes";
-    const connection = this.#connection;
+    const connection = this.#connections.get(slot);
     if (connection === undefined || !isPlain || !isText || !definitionOf(words)?.isCacheable)
       return undefined;
     if (others.some((word) => typeof word === "object")) return undefined;
@@ -102,32 +120,35 @@ export class ReadCache {
     this.#bytes = 0;
   }
 
-  /** Opens the tracking connection on the first read. */
-  #start(): void {
-    if (this.#isRunning) return;
-    this.#isRunning = true;
+  /** Opens the tracking connection to the shard that begins at `slot`. */
+  #start(slot: number): void {
+    this.#connections.set(slot, undefined);
     keepListening(this.#client, this.#signal, {
+      slot,
       // A busy member sends no invalidations while other members may accept writes, so do not wait for it.
       isTimeCritical: true,
       bulkForm: "text",
       pushed: ([kind, keys]) => {
         if (kind !== "invalidate") return;
-        if (keys === null) this.clear();
-        else for (const key of keys as readonly string[]) this.#drop(key);
+        if (keys === null) {
+          this.clear();
+          this.#shards.flushed(slot);
+        } else for (const key of keys as readonly string[]) this.#drop(key);
       },
       begin: async (connection) => {
         const reply = await connection.call(["CLIENT", "TRACKING", "ON"]);
         // If the server does not support tracking, caching stays off.
-        if (!(reply instanceof ReplyError) && connection.protocol === 3) this.#connection = connection;
+        if (!(reply instanceof ReplyError) && connection.protocol === 3)
+          this.#connections.set(slot, connection);
       },
       broken: () => {
-        this.#connection = undefined;
+        this.#connections.set(slot, undefined);
         this.clear();
       },
     }).catch(() => {
       // The server has rejected this client. Normal reads report that to their callers, and the next read
       // retries.
-      this.#isRunning = false;
+      this.#connections.delete(slot);
     });
   }
 

@@ -1,0 +1,168 @@
+import type { Reply } from "../../protocol/reply.ts";
+import type { RequestArgument } from "../../protocol/request-encoder.ts";
+import { definitionOf, lower } from "../api/call.ts";
+import { list, whole } from "../api/commands.ts";
+import { KvClientError } from "../errors.ts";
+import type { Operation } from "../operations/operation.ts";
+import type { ClientNode } from "./node.ts";
+import type { ClientShard, ClientShards } from "./shards.ts";
+import { slotOfKey } from "./slots.ts";
+
+/** The reply to a part of a command, and the node that sent it. */
+export interface PartReply {
+  readonly reply: Reply;
+  readonly node: ClientNode;
+}
+
+/** Executes one command in as many parts as necessary, and resolves with their combined reply. */
+export type Span = (call: SpanningCall) => Promise<Reply>;
+
+interface SpanningCall {
+  readonly command: Pick<Operation, "words" | "kind" | "bulkForm">;
+  readonly shards: ClientShards;
+  /** Executes a part in the shard that owns `slot`. */
+  readonly run: (words: readonly RequestArgument[], slot: number) => Promise<PartReply>;
+  /** Updates the map with what `node`, which has answered for `slot`, knows now. */
+  readonly verify: (node: ClientNode, slot: number) => Promise<void>;
+  readonly random: () => number;
+}
+
+/** Returns how to execute a command that has no keys and concerns all shards; undefined for other commands. */
+export function spanOfKeyless(words: readonly RequestArgument[], database: number): Span | undefined {
+  const name = definitionOf(words)?.fullName ?? "";
+  return forAllDatabases.get(name) ?? (database === 0 ? forDatabase0.get(name) : undefined);
+}
+
+/** Whether a command has several keys, and can be executed separately for each of them. */
+export function isDivisible(words: readonly RequestArgument[]): boolean {
+  return words.length > 2 && divisible.has(lower(words[0]));
+}
+
+const divisible: ReadonlySet<string> = new Set(["mget", "del", "unlink", "exists", "touch"]);
+
+const sum = (replies: readonly Reply[]): number => replies.reduce<number>((all, one) => all + whole(one), 0);
+const broadcast: Span = async (call) => (await everyShard(call))[0]!;
+
+const forDatabase0: ReadonlyMap<string, Span> = new Map<string, Span>([
+  ["scan", scan],
+  ["dbsize", async (call) => sum(await everyShard(call))],
+  ["keys", async (call) => (await everyShard(call)).flatMap(list)],
+  ["randomkey", randomKey],
+  ["flushdb", broadcast],
+]);
+
+const forAllDatabases: ReadonlyMap<string, Span> = new Map<string, Span>([
+  ["script|exists", scriptsExist],
+  ...["flushall", "script|load", "script|flush"].map((name) => [name, broadcast] as const),
+  ...["load", "delete", "flush", "restore"].map((name) => [`function|${name}`, broadcast] as const),
+]);
+
+/** Executes MGET, DEL or a similar command with one part for each shard that has some of its keys. */
+export async function byKeys(call: SpanningCall): Promise<Reply> {
+  const [name, ...keys] = call.command.words;
+  const values: Reply[] = [];
+  let count = 0;
+  const slots = keys.map(slotOfKey);
+  const runGroup = async (positions: readonly number[]): Promise<void> => {
+    try {
+      const { reply } = await call.run([name!, ...positions.map((at) => keys[at]!)], slots[positions[0]!]!);
+      if (!Array.isArray(reply)) count += whole(reply);
+      else for (const [i, at] of positions.entries()) values[at] = reply[i]!;
+    } catch (error) {
+      if (!isCrossSlot(error)) throw error;
+      await runGroups(await regrouped(positions, error));
+    }
+  };
+  /** Divides keys that a split has separated since the client last fetched the map. */
+  const regrouped = async (positions: readonly number[], error: KvClientError): Promise<number[][]> => {
+    await call.shards.ownerOf(slots[positions[0]!]!).cluster.refresh();
+    const groups = grouped(positions, (at) => groupOf(slots[at]!));
+    const finest = groups.length > 1 ? groups : grouped(positions, (at) => slots[at]!);
+    if (finest.length === 1) throw error;
+    return finest;
+  };
+  // With `redirect moved`, the keys of a command must have the same slot, as in Redis Cluster.
+  const groupOf = (slot: number): number =>
+    call.shards.redirects && call.shards.isSharded ? slot : call.shards.ownerOf(slot).first;
+  const runGroups = (groups: readonly number[][]): Promise<unknown> => settled(groups, runGroup);
+  await runGroups(grouped([...keys.keys()], (at) => groupOf(slots[at]!)));
+  return lower(name) === "mget" ? values : count;
+}
+
+/** Whether a command was rejected because its keys are in several shards, and no attempt can have been applied. */
+function isCrossSlot(error: unknown): error is KvClientError {
+  return error instanceof KvClientError && error.code === "CROSSSLOT" && error.applied === "no";
+}
+
+function grouped(positions: readonly number[], groupOf: (at: number) => number): number[][] {
+  const groups = new Map<number, number[]>();
+  for (const at of positions) {
+    const group = groups.get(groupOf(at));
+    if (group === undefined) groups.set(groupOf(at), [at]);
+    else group.push(at);
+  }
+  return [...groups.values()];
+}
+
+/**
+ * Executes a command in every shard. The map is verified afterwards, so a split adds the new shard. A read
+ * is repeated in its parent, whose reply may have included the moved keys.
+ */
+async function everyShard(call: SpanningCall): Promise<Reply[]> {
+  const { command, shards } = call;
+  const done = new Map<ClientShard, { readonly reply: Reply; readonly next: ClientShard | undefined }>();
+  const isPending = (shard: ClientShard): boolean =>
+    !done.has(shard) || (command.kind === "read" && done.get(shard)!.next !== shards.after(shard));
+  for (let rest = shards.all; rest.length > 0; rest = shards.all.filter(isPending))
+    await settled(rest, async (shard) => {
+      const next = shards.after(shard);
+      const { reply, node } = await call.run(command.words, shard.first);
+      await call.verify(node, shard.first);
+      done.set(shard, { reply, next });
+    });
+  return shards.all.map((shard) => done.get(shard)!.reply);
+}
+
+async function randomKey(call: SpanningCall): Promise<Reply> {
+  const keys = (await everyShard(call)).filter((key) => key !== null);
+  return keys[Math.floor(call.random() * keys.length)] ?? null;
+}
+
+/** A script counts as cached only if every shard has it. */
+async function scriptsExist(call: SpanningCall): Promise<Reply> {
+  const replies = (await everyShard(call)).map(list);
+  return replies[0]!.map((_, i) => Number(replies.every((found) => found[i] === 1)));
+}
+
+/** A node's SCAN cursors are below this. The client adds the shard's first slot as a multiple of it. */
+const cursorsPerShard = 2 ** 32;
+
+/**
+ * Executes one step of a SCAN that visits the shards in slot order. A split moves keys only to a later shard, so
+ * the scan misses none, provided that it knows of the split when it leaves the parent.
+ */
+async function scan({ command, shards, run, verify }: SpanningCall): Promise<Reply> {
+  const [name, given, ...options] = command.words;
+  const cursor = Number(lower(given));
+  if (!Number.isSafeInteger(cursor) || cursor < 0) return (await run(command.words, 0)).reply;
+  const slot = Math.floor(cursor / cursorsPerShard);
+  const { reply, node } = await run([name!, cursor % cursorsPerShard, ...options], slot);
+  const [own, keys] = list(reply);
+  const isFinished = String(own) === "0";
+  if (isFinished) await verify(node, slot);
+  const next = isFinished
+    ? (shards.after(shards.ownerOf(slot))?.first ?? 0) * cursorsPerShard
+    : slot * cursorsPerShard + Number(String(own));
+  return [command.bulkForm === "bytes" ? Buffer.from(String(next)) : String(next), keys!];
+}
+
+/** The number of parts of one command in flight. It stays well below `limits.clientOperationsMax`. */
+const partsAtOnce = 1_000;
+
+/** Runs `part` for each item. If one fails, rejects after the others in flight have finished. */
+async function settled<T>(items: readonly T[], part: (item: T) => Promise<void>): Promise<void> {
+  for (let from = 0; from < items.length; from += partsAtOnce) {
+    const results = await Promise.allSettled(items.slice(from, from + partsAtOnce).map(part));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+}
