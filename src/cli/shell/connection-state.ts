@@ -7,6 +7,8 @@ export class ConnectionState {
   target: Target;
   /** Whether MULTI has begun a transaction. */
   isInTransaction = false;
+  /** Whether WATCH is in effect. */
+  isWatching = false;
 
   constructor(target: Target) {
     this.target = target;
@@ -15,17 +17,20 @@ export class ConnectionState {
   /** Updates the state after a command has received its reply. */
   track(words: readonly Buffer[], reply: Reply): void {
     const name = upper(words[0]);
+    if ((name === "EXEC" || name === "DISCARD") && this.isInTransaction) this.isWatching = false;
     if (name === "EXEC" || name === "DISCARD") this.isInTransaction = false;
     if (name === "RESET" && reply === "RESET") this.#reset();
     if (reply instanceof ReplyError || reply === "QUEUED") return;
     this.target = { ...this.target, ...credentialsOf(words) };
     if (reply !== "OK") return;
     if (name === "MULTI") this.isInTransaction = true;
+    if (name === "WATCH" || name === "UNWATCH") this.isWatching = name === "WATCH";
     if (name === "SELECT") this.target = { ...this.target, db: Number(words[1]) };
   }
 
   #reset(): void {
     this.isInTransaction = false;
+    this.isWatching = false;
     this.target = { ...this.target, db: 0, username: undefined, password: undefined };
   }
 }

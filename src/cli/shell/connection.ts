@@ -1,8 +1,9 @@
 import { type Address, parseAddressOrPath } from "../../base/address.ts";
 import { isRead } from "../../client/api/call.ts";
 import { KvClientError } from "../../client/errors.ts";
+import { outcomeOf } from "../../client/operations/outcome.ts";
 import { nameOf } from "../../client/options/options.ts";
-import type { Reply } from "../../protocol/reply.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { Target } from "../target.ts";
 import { ConnectionState, type Credentials, credentialsOf } from "./connection-state.ts";
 import { dial, type ServerConnection } from "./server-connection.ts";
@@ -18,6 +19,9 @@ export interface ShellEvents {
   /** Prints the output of subscriptions and MONITOR. */
   readonly messages?: MessagePrinter;
 }
+
+/** A stale map names an ancestor of the owner, whose member names the next, so a command may need several. */
+const redirectsMax = 8;
 
 /**
  * The shell's connection. All commands except stream commands share it, because some depend on connection state (MULTI, WAIT,
@@ -67,10 +71,10 @@ export class ShellConnection {
     return this.#line.address;
   }
 
-  async #dial(credentials: Credentials | undefined): Promise<ServerConnection> {
+  async #dial(credentials: Credentials | undefined, addresses = this.#addresses): Promise<ServerConnection> {
     this.#connecting = new AbortController();
     const { signal } = this.#connecting;
-    const target = { ...this.#state.target, ...credentials, addresses: this.#addresses };
+    const target = { ...this.#state.target, ...credentials, addresses };
     const line = await dial(target, { callMs: 0, onLost: (error) => this.#lost(error), signal });
     if (signal.aborted) {
       line.destroy("interrupted");
@@ -134,12 +138,32 @@ export class ShellConnection {
     if (this.#line === undefined) await this.#reconnect(credentialsOf(words));
     this.#isWaiting = true;
     try {
-      const reply = await this.#line!.call(words);
+      let reply = await this.#line!.call(words);
+      for (let hops = 0; hops < redirectsMax && (await this.#follows(reply)); hops++)
+        reply = await this.#line!.call(words);
       this.#state.track(words, reply);
       return reply;
     } finally {
       this.#isWaiting = false;
     }
+  }
+
+  /**
+   * Moves the connection to the node that a MOVED reply of a sharded cluster names, and returns true. A transaction
+   * or WATCH would not survive that, so the reply is then shown instead.
+   */
+  async #follows(reply: Reply): Promise<boolean> {
+    const outcome = reply instanceof ReplyError && reply.code === "MOVED" ? outcomeOf(reply) : undefined;
+    const address = outcome?.type === "elsewhere" ? outcome.leader : undefined;
+    if (address === undefined || this.#state.isInTransaction || this.#state.isWatching) return false;
+    const previous = this.#line!;
+    const status = await previous.call(["KVORUM", "STATUS"]);
+    if (!(status instanceof Map) || ![...status.keys()].some((name) => String(name) === "shards"))
+      return false;
+    this.#line = await this.#dial(undefined, [address]);
+    previous.destroy("redirected");
+    this.#events.notice(`redirected to ${this.#line.address}`);
+    return true;
   }
 
   #lost({ message }: Error): void {
@@ -153,6 +177,7 @@ export class ShellConnection {
     this.#line = undefined;
     if (this.#state.isInTransaction) this.#events.notice("the transaction is lost with the connection");
     this.#state.isInTransaction = false;
+    this.#state.isWatching = false;
   }
 
   #streamLost({ message }: Error): void {
