@@ -136,6 +136,7 @@ export class DurableMember implements Persistence, FailureHandler {
     const supervisor = new Supervisor(this.#parts, await this.#loader.fork(fork, state));
     this.#supervisor = supervisor;
     this.replica.attach(supervisor.member);
+    if (this.#isShortOfSpace) supervisor.maintenance.beginShort();
     void supervisor.start();
     electSoon(supervisor.member.consensus, clock);
     options.cluster?.memberReplaced?.();

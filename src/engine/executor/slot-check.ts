@@ -26,8 +26,24 @@ export function slotRefusal(state: State, command: Command, args: Arguments, db:
     return refusalOfSlots(shard, slot, slot);
   }
   span.clear();
-  const refusal = collect(state, command, args, db);
-  return refusal !== "" || span.isEmpty ? refusal : refusalOfSlots(shard, span.min, span.max);
+  const refusal =
+    collect(state, command, args, db) || (span.isEmpty ? "" : refusalOfSlots(shard, span.min, span.max));
+  return refusal === "" || isAnsweredBySession(state, command, args, refusal) ? "" : refusal;
+}
+
+/**
+ * Whether SESSION ID must answer a retry itself, which executes nothing. A write that was applied before a
+ * split may span shards afterwards, and CROSSSLOT would claim that it was not applied.
+ */
+function isAnsweredBySession(
+  { sessions }: State,
+  command: Command,
+  args: Arguments,
+  refusal: string,
+): boolean {
+  if (command.wrappedCommandAt === undefined) return false;
+  const session = sessions.find(Number(args.integer(2)));
+  return session === undefined ? refusal === crossSlot : session.replies.has(Number(args.integer(3)));
 }
 
 /** Adds a command's keys in database 0 to `span`. Returns an error if the command is refused for another reason. */

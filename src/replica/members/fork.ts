@@ -73,6 +73,8 @@ const attemptsMsMax = 1_000;
 /** Starts the first election of a new shard without waiting for the election timeout, since its slots are frozen. */
 export function electSoon(consensus: Consensus, clock: Clock): void {
   const { id, term, configuration } = consensus.status();
+  // A sole voter has campaigned already.
+  if (configuration.members.length === 1) return;
   const rank = configuration.members.findIndex((member) => member.id === id);
   const startMs = clock.monotonicMs();
   const timer = clock.every(attemptMs, () => {

@@ -8,6 +8,7 @@ import { KeptReplyWriter, writeKept } from "../../../protocol/kept-reply.ts";
 import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
 import type { EngineCommands } from "../../executor/engine-command.ts";
 import type { Execution } from "../../executor/execution.ts";
+import { slotsMoving } from "../../executor/slot-check.ts";
 import { keepReply } from "../../state/sessions/keep-reply.ts";
 import type { Session } from "../../state/sessions/session.ts";
 import { takeOver } from "../../state/waiters/replies.ts";
@@ -34,7 +35,8 @@ function open(x: Execution): void {
     return;
   }
   const { state } = x;
-  const refusal = state.sessions.openRefusal;
+  // If the split is canceled, the next attempt gets the same shard number and could issue the same IDs.
+  const refusal = state.shard.ownership.parent === undefined ? state.sessions.openRefusal : slotsMoving;
   if (refusal !== "") {
     x.out.error(refusal);
     return;

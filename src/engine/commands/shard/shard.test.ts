@@ -216,6 +216,24 @@ test("a numbered write is applied once across a split, and a rejection does not 
   assert.deepEqual([write(child, 1), write(child, 2), write(child, 2)], ["1", "2", "2"]);
 });
 
+test("a numbered write that spans shards after a split is answered from its session", () => {
+  const parent = newestClient();
+  const id = parent.run("SESSION", "OPEN", 1000);
+  const write = (sequence: number) => parent.run("SESSION", "ID", id, sequence, 1, "MSET", kept, 1, moved, 1);
+  write(1);
+  split(parent);
+  assert.equal(write(1), "OK");
+  assert.match(write(2), /^-CROSSSLOT/);
+  parent.now += 1000;
+  assert.match(write(1), /^-NOSESSION/);
+});
+
+test("a new shard opens no session until it has its slots", () => {
+  const parent = newestClient();
+  freeze(parent);
+  assert.match(forkOf(parent).run("KVORUM", "SESSION", 1000, "user"), /^-TRYAGAIN/);
+});
+
 test("shards never issue the same session ID", () => {
   const parent = newestClient();
   const before = parent.run("SESSION", "OPEN", 1000);
