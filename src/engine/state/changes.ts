@@ -67,6 +67,8 @@ export class Changes {
    * applied before. One-time effects, such as Pub/Sub messages, are skipped for such an entry.
    */
   isRepeated = false;
+  /** Whether this member has submitted the write that is being applied. Always true for a node with --memory. */
+  isOwn = true;
   /** Pub/Sub messages from scripts and transactions, held until the commit. */
   readonly messages: ScriptMessages = new ScriptMessages(() => this.#pending.length);
   readonly #listeners: Set<ChangeListener> = new Set();

@@ -201,6 +201,7 @@ export class ApplyLoop {
     // Flag entries that may have been applied before the restart. An entry with a later term than
     // `#lastAtStart` replaced an uncommitted one, so it is new.
     changes.isRepeated = index <= this.#lastAtStart.index && term <= this.#lastAtStart.term;
+    changes.isOwn = false;
     const isApplied = isOurs ? this.#applyOurs(batch) : this.#applyEntry(index);
     if (changes.isRepeated) this.recoveredVersion = this.#parts.engine.version;
     changes.isRepeated = false;
@@ -217,6 +218,7 @@ export class ApplyLoop {
   #applyOurs(batch: Batch): boolean {
     const { queue } = this.#parts;
     this.#begun = batch;
+    this.#parts.engine.changes.isOwn = true;
     if (batch.isDone) {
       // The clients already got a disk failure error. The entry must still be applied completely, exactly
       // once.
