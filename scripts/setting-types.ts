@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { optionNameOf } from "../src/node/embedded/option-name.ts";
+import { supervisorSettings } from "../src/node/embedded/options.ts";
 import { type Setting, settings } from "../src/settings/table.ts";
 
 export const settingTypesPath: string = join(import.meta.dirname, "../../src/node/embedded/settings.ts");
@@ -22,7 +23,10 @@ import type { OptionValue } from "./option-value.ts";
 
 /** The settings of docs/reference/configuration.md, in camel case. */
 export interface NodeSettings {
-${settings.map(propertyOf).join("")}}
+${settings
+  .filter(({ name }) => !supervisorSettings.includes(name))
+  .map(propertyOf)
+  .join("")}}
 `;
 }
 

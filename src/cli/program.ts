@@ -55,6 +55,7 @@ const commands: readonly (readonly [names: string, load: () => Promise<AddComman
   ["lock", async () => (await import("./commands/lock.ts")).addLockCommand],
   ["lease", async () => (await import("./commands/lock.ts")).addLeaseCommand],
   ["member", async () => (await import("./commands/member.ts")).addMemberCommand],
+  ["shard", async () => (await import("./commands/shard.ts")).addShardCommand],
   ["transfer", async () => (await import("./commands/member.ts")).addTransferCommand],
   ["config", async () => (await import("./commands/config.ts")).addConfigCommand],
   ["backup", async () => (await import("./commands/backup.ts")).addBackupCommand],

@@ -1,5 +1,6 @@
 import { isLoopback, isWildcardHost } from "../base/address.ts";
 import { limits } from "../base/limits.ts";
+import { nodeIdPattern } from "../base/node-id.ts";
 import { isS3, s3KeysMissing } from "../platform/s3/location.ts";
 import { requiresPassword } from "../settings/acl-file.ts";
 import type { NodeConfig } from "./node-config.ts";
@@ -39,7 +40,37 @@ export function refusalsOf(config: NodeConfig): string[] {
   if (!memory) refusals.push(...clusterRefusalsOf(config));
   refusals.push(...tlsRefusalsOf(config));
   refusals.push(...quorumRefusalsOf(config));
+  refusals.push(...shardRefusalsOf(config));
   return refusals;
+}
+
+/** Checks that the members of all shards can derive distinct IDs and ports from those of their machine. */
+function shardRefusalsOf(config: NodeConfig): string[] {
+  const { sharding, sources, id, place, port, peerListen, httpListen, etcdListen, sentinelListen } = config;
+  if (sharding === undefined) return [];
+  const refusal = (text: string): string[] => [`shards (${sources.shards}): ${text}`];
+  if (!place.wantsVote) return refusal("a read replica belongs to one shard; leave out shards or replica-of");
+  if (!nodeIdPattern.test(`${id}.${limits.shardsMax - 1}`))
+    return refusal(`the number of a shard is appended to the id, so ${id} is too long`);
+  const shifted = { listen: port, "peer-listen": peerListen.port, "http-listen": httpListen?.port };
+  const owners = new Map([
+    [etcdListen?.port, "etcd-listen"],
+    [sentinelListen?.port, "sentinel-listen"],
+  ]);
+  for (const [name, first] of Object.entries(shifted)) {
+    if (first === 0) return refusal(`the ports of all shards derive from ${name}, so its port cannot be 0`);
+    for (let shard = 0; first !== undefined && shard < sharding.shards; shard++) {
+      const own = first + shard * sharding.portStep;
+      const problem =
+        own > 65_535 ? "is not a valid port" : owners.has(own) && `is used for ${owners.get(own)}`;
+      if (problem && shard > 0)
+        return refusal(
+          `shard ${shard} needs port ${own} for ${name}, which ${problem}; change a port or shard-port-step`,
+        );
+      owners.set(own, name);
+    }
+  }
+  return [];
 }
 
 /** Checks that the TLS settings are complete and consistent. */

@@ -70,6 +70,7 @@ function toConfig(
       previousSecret: values.previousClusterSecret,
       containerBytes: values.containerBytes,
     },
+    ...(values.shards > 0 && { sharding: { shards: values.shards, portStep: values.shardPortStep } }),
     tls: tlsOf(values),
     writeQuorum: values.writeQuorum,
     writeTimeoutMs: values.writeTimeoutMs,

@@ -59,7 +59,7 @@ export async function join(parts: JoiningParts): Promise<Binding> {
  * Returns the addresses to try: the given one and, since users usually give a client port, the default peer
  * ports derived from it.
  */
-function candidateAddresses(address: Address): Address[] {
+export function candidateAddresses(address: Address): Address[] {
   const ports = [address.port, peerPortFor(address.port), formerPeerPortFor(address.port)];
   return ports.filter((port) => port !== undefined).map((port) => ({ ...address, port }));
 }

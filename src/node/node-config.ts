@@ -35,6 +35,8 @@ export interface NodeConfig {
   /** The master name by which Sentinel clients ask for the leader. */
   readonly sentinelName: string;
   readonly place: ClusterLinkConfig;
+  /** The `shards` and `shard-port-step` settings, which only `kvorum start` acts on; undefined for a single node. */
+  readonly sharding?: { readonly shards: number; readonly portStep: number } | undefined;
   /** The TLS settings; undefined if the node has no certificate. */
   readonly tls: TlsConfig | undefined;
   /** The number of voters that must store a write before the reply; 0 means a majority. */

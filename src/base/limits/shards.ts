@@ -23,4 +23,17 @@ export const shardLimits = {
    * of the database reads about 10 million keys per second.
    */
   splitPreparedMsMax: 60_000,
+  /** How often the controller attempts a split that is canceled for a transient reason, such as a crash. */
+  splitAttemptsMax: 5,
+  /**
+   * How long a new member may take to join, or be down while it copies, before its split or move is undone. It
+   * allows for a restart of its machine's supervisor.
+   */
+  newMemberStalledMsMax: 30_000,
+  /** How long the controller holds the reply to a supervisor that has nothing to do. Requests time out after 10 s. */
+  machineReportHeldMs: 4_000,
+  /** A machine counts as down after this time without a report, which is twice their interval. */
+  machineSilenceMsMax: 8_000,
+  /** Leaders are spread only after none has changed for this long, so that a failover can settle first. */
+  leadersStableMs: 2_000,
 } as const;

@@ -5,6 +5,8 @@ import { textOfLine } from "../logger.ts";
 export interface ChildExit {
   /** The exit code, signal or spawn error as text. Undefined after a clean exit. */
   readonly problem: string | undefined;
+  /** The exit code; absent after a signal or a spawn error. */
+  readonly code?: number;
 }
 
 export interface ChildOptions {
@@ -14,6 +16,8 @@ export interface ChildOptions {
   readonly environment: NodeJS.ProcessEnv;
   /** Called with each line of the node's output, without the newline. */
   readonly onOutput: (line: string) => void;
+  /** Whether log lines are passed on as JSON, instead of as text. */
+  readonly isRaw?: boolean;
   readonly onReady: () => void;
 }
 
@@ -27,7 +31,7 @@ export class ChildNode {
   hasEnded = false;
   readonly #process: ChildProcess;
 
-  constructor({ id, args, environment, onOutput, onReady }: ChildOptions) {
+  constructor({ id, args, environment, onOutput, isRaw, onReady }: ChildOptions) {
     this.id = id;
     const child = spawn(process.execPath, [process.argv[1]!, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -37,13 +41,13 @@ export class ChildNode {
     this.#process = child;
     child.on("message", onReady);
     new Lines(child.stdout!, onOutput);
-    new Lines(child.stderr!, (line) => onOutput(textOfLine(line, process.stderr)));
+    new Lines(child.stderr!, (line) => onOutput(isRaw ? line : textOfLine(line, process.stderr)));
     this.ended = new Promise((resolve) => {
-      child.once("error", (error) => this.#end(resolve, `cannot be started: ${error.message}`));
+      child.once("error", (error) => this.#end(resolve, { problem: `cannot be started: ${error.message}` }));
       // Use "close" rather than "exit", because it fires after all output has been read.
       child.once("close", (code, signal) => {
         const how = signal === null ? `exit code ${code}` : signal;
-        this.#end(resolve, code === 0 ? undefined : how);
+        this.#end(resolve, { problem: code === 0 ? undefined : how, ...(code !== null && { code }) });
       });
     });
   }
@@ -65,9 +69,9 @@ export class ChildNode {
     this.#process.kill("SIGKILL");
   }
 
-  #end(resolve: (end: ChildExit) => void, problem: string | undefined): void {
+  #end(resolve: (end: ChildExit) => void, exit: ChildExit): void {
     this.hasEnded = true;
-    resolve({ problem });
+    resolve(exit);
   }
 }
 

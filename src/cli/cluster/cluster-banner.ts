@@ -1,6 +1,7 @@
 import type { Colors } from "picocolors/types.js";
 import { formatAddress } from "../../base/address.ts";
 import { version } from "../../base/version.ts";
+import { type ListedShard, shardTable } from "../shards/shard-list.ts";
 import type { PlannedNode } from "./cluster-plan.ts";
 import { columns } from "./status-text.ts";
 
@@ -19,6 +20,8 @@ export interface ClusterBannerInfo {
   readonly program: string;
   readonly hasPassword: boolean;
   readonly ports: ServicePorts;
+  /** The shards, if there are several. */
+  readonly shards?: readonly ListedShard[];
 }
 
 /**
@@ -26,18 +29,23 @@ export interface ClusterBannerInfo {
  * commands to try.
  */
 export function clusterBanner(info: ClusterBannerInfo, colors: Colors): string {
-  const { nodes, leader, ports } = info;
+  const { nodes, leader, ports, shards = [] } = info;
   const rows = nodes.map(({ id, client, data, pid }) => [
     ...["", id, formatAddress(client), data, String(pid)],
     id === leader ? "leader" : "",
   ]);
   const [title, ...lines] = columns([["", "NODE", "CLIENTS", "DATA", "PID", ""], ...rows]);
   const majority = Math.floor(nodes.length / 2) + 1;
+  const table = [
+    colors.dim(title!.trimEnd()),
+    ...lines.map((line, i) => (nodes[i]!.id === leader ? colors.bold(line) : line.trimEnd())),
+  ];
+  const unsplit = nodes.length === 1 ? "a single-node cluster" : `a cluster of ${nodes.length} nodes`;
+  const isSharded = shards.length > 1;
   return `
-${colors.bold(`kvorum ${version}`)}: ${nodes.length === 1 ? "a single-node cluster is ready" : `a cluster of ${nodes.length} nodes is ready`}
+${colors.bold(`kvorum ${version}`)}: ${isSharded ? `a cluster of ${shards.length} shards` : unsplit} is ready
 
-${colors.dim(title!.trimEnd())}
-${lines.map((line, i) => (nodes[i]!.id === leader ? colors.bold(line) : line.trimEnd())).join("\n")}
+${(isSharded ? shardTable(shards, colors).map((line) => `  ${line}`) : table).join("\n")}
 
 Clients can connect to any node. A write is on ${disksText(majority)} before it is acknowledged.${servicesText(ports)}
 
@@ -72,7 +80,7 @@ function disksText(majority: number): string {
 /**
  * Returns example commands. With three or more nodes, the last one kills the leader to demonstrate failover.
  */
-function trialLines({ nodes, leader, program, hasPassword }: ClusterBannerInfo): string[] {
+function trialLines({ nodes, leader, program, hasPassword, shards = [] }: ClusterBannerInfo): string[] {
   const password = hasPassword ? " --askpass" : "";
   const [first, last] = [nodes[0]!.client, nodes.at(-1)!.client];
   const own = `${program} get greeting -c ${formatAddress(last)}`;
@@ -80,8 +88,8 @@ function trialLines({ nodes, leader, program, hasPassword }: ClusterBannerInfo):
   const lines: [string, string][] = [
     [`redis-cli${hostText(first.host)} -p ${first.port}${password} set greeting "hello world"`, ""],
     [own, ""],
-    nodes.length < 3 || leading === undefined
-      ? [`${program} status -c ${formatAddress(first)}`, ""]
+    nodes.length < 3 || leading === undefined || shards.length > 1
+      ? [`${program} ${shards.length > 1 ? "shard split" : "status"} -c ${formatAddress(first)}`, ""]
       : [`kill -9 ${leading.pid}`, `# ${leader}, the leader: the others take over`],
   ];
   const width = Math.max(...lines.map(([command]) => command.length));

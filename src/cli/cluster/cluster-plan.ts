@@ -6,7 +6,10 @@ import { type Identity, readIdentity } from "../../log/directory/identity.ts";
 import { isCode, listIfExists } from "../../log/file-helpers.ts";
 import { decodeAbout, peerPortFor } from "../../peers/about.ts";
 import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import { ownCommand } from "../print/banner.ts";
+import { MachineFiles } from "../shards/machine-files.ts";
+import { shardDirectory } from "../shards/member-config.ts";
 
 /** A node that `kvorum cluster` will start. */
 export interface PlannedNode {
@@ -20,6 +23,8 @@ export interface ClusterPlan {
   readonly nodes: readonly PlannedNode[];
   /** Nodes in the directory that joined the cluster later. The user starts them with `kvorum start`. */
   readonly others: readonly string[];
+  /** The number of shards. `nodes` are the members of shard 0, and each has one of every other shard beside it. */
+  readonly shards: number;
   readonly isNew: boolean;
 }
 
@@ -27,6 +32,8 @@ export interface PlanOptions {
   readonly directory: string;
   /** The number of nodes. Defaults to the number found in the directory, or 3 if it is empty. */
   readonly nodes: number | undefined;
+  /** The number of shards. Defaults to the number found in the directory, or 1 if it is empty. */
+  readonly shards: number | undefined;
   /** The first node's client port. Defaults to the port recorded in the directory, or 6379 if it is empty. */
   readonly basePort: number | undefined;
 }
@@ -41,12 +48,29 @@ export const defaultPort = 6379;
 export async function planCluster(options: PlanOptions): Promise<ClusterPlan> {
   const found = await nodesIn(options.directory);
   const bound = [...found].filter(([, { isUnbound }]) => !isUnbound);
-  if (bound.length === 0) return { nodes: newNodes(options), others: [], isNew: true };
+  if (bound.length === 0)
+    return { nodes: newNodes(options), others: [], shards: options.shards ?? 1, isNew: true };
   const founders = foundersOf(options.directory, bound);
   const nodes = founders.map(({ id, about }) => plannedNode(options.directory, id, about));
   rejectMismatch(options, nodes);
   const others = [...found.keys()].filter((id) => nodes.every((node) => node.id !== id));
-  return { nodes, others, isNew: false };
+  const stored = await shardsIn(nodes);
+  const { shards = stored } = options;
+  if (shards < stored)
+    throw new KvorumError(
+      "ERR",
+      `${options.directory} holds ${stored} shards, and shards cannot be merged: omit --shards, or choose another --dir`,
+    );
+  return { nodes, others, shards, isNew: false };
+}
+
+/** Counts the shards whose members have data in the directories of `nodes`. */
+async function shardsIn(nodes: readonly PlannedNode[]): Promise<number> {
+  const shards = new Set([homeShard]);
+  for (const { data } of nodes)
+    for (const shard of await new MachineFiles(data).shards())
+      if ((await identityIn(shardDirectory(data, shard)))?.group !== undefined) shards.add(shard);
+  return shards.size;
 }
 
 /** Returns the value of the --cluster flag for the planned nodes. */

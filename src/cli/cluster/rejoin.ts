@@ -32,7 +32,7 @@ export class Rejoin {
   async prepare(): Promise<void> {
     await systemDisk.makeDirectory(dirname(this.#marker));
     this.#hasHadLeader = (await systemDisk.list(dirname(this.#marker))).includes(basename(this.#marker));
-    if ((await listIfExists(systemDisk, this.#directory)).includes(erasingFile)) await this.erase();
+    await resumeErasure(this.#directory);
   }
 
   /** Creates the marker as soon as `node` has a leader. Resolves then, or when the node has stopped. */
@@ -59,17 +59,26 @@ export class Rejoin {
 
   /** Deletes the node's files from the data directory. The node must have stopped. */
   erase(): Promise<void> {
-    const directory = this.#directory;
-    return withDirectory(directory, true, async () => {
-      await touch(join(directory, erasingFile));
-      await clearClusterFiles(systemDisk, directory);
-      await removeIfExists(systemDisk, join(directory, "identity.json"));
-      await removeIfExists(systemDisk, join(directory, corruptionFile));
-      await systemDisk.syncDirectory(directory);
-      await systemDisk.remove(join(directory, erasingFile));
-      await systemDisk.syncDirectory(directory);
-    });
+    return eraseNode(this.#directory);
   }
+}
+
+/** Deletes the files of a node that has stopped from its data directory. */
+export function eraseNode(directory: string): Promise<void> {
+  return withDirectory(directory, true, async () => {
+    await touch(join(directory, erasingFile));
+    await clearClusterFiles(systemDisk, directory);
+    await removeIfExists(systemDisk, join(directory, "identity.json"));
+    await removeIfExists(systemDisk, join(directory, corruptionFile));
+    await systemDisk.syncDirectory(directory);
+    await systemDisk.remove(join(directory, erasingFile));
+    await systemDisk.syncDirectory(directory);
+  });
+}
+
+/** Completes an erasure that a crash has interrupted, if there is one. */
+export async function resumeErasure(directory: string): Promise<void> {
+  if ((await listIfExists(systemDisk, directory)).includes(erasingFile)) await eraseNode(directory);
 }
 
 /** Creates an empty file durably, unless it exists. */

@@ -130,7 +130,7 @@ export function lagText({ entries, bytes, ms }: NonNullable<MemberStatus["lag"]>
   return `${entries} ${entries === 1 ? "entry" : "entries"}, ${bytesText(bytes)}, ${time}`;
 }
 
-function bytesText(bytes: number): string {
+export function bytesText(bytes: number): string {
   if (bytes < 1024) return `${bytes} B`;
   const power = Math.min(4, Math.floor(Math.log2(bytes) / 10));
   return `${(bytes / 1024 ** power).toFixed(1)} ${"KMGT"[power - 1]}iB`;

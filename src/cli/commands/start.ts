@@ -1,15 +1,18 @@
-import { isatty } from "node:tty";
-import { type Command, Option } from "commander";
+import { type Command, Option, type OptionValues } from "commander";
 import { KvorumError } from "../../base/errors.ts";
+import type { Removal } from "../../node/membership.ts";
 import type { Node } from "../../node/node.ts";
 import type { NodeConfig } from "../../node/node-config.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { LossyOutput } from "../../platform/lossy-output.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
 import { ConfigError } from "../../settings/config-error.ts";
 import type { Rejoin } from "../cluster/rejoin.ts";
+import { onStopSignals } from "../cluster/stop-signals.ts";
 import { exitCodeOf, exitCodes, RemovedError, UsageError } from "../failure.ts";
 import { banner, ownCommand } from "../print/banner.ts";
 import { colorsFor, ignoreOutputErrors } from "../print/output.ts";
+import { type MemberRole, memberConfig, removedExitCodes } from "../shards/member-config.ts";
 
 /**
  * Registers `kvorum start`. `addOptions` adds a flag for each setting, but only when this command is being
@@ -19,6 +22,9 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
   addOptions(program.command("start"))
     .addOption(
       new Option("--supervised", "report readiness over IPC, and stop when the parent exits").hideHelp(),
+    )
+    .addOption(
+      new Option("--shard-member <JSON>", "run as a member that a supervisor has started").hideHelp(),
     )
     .option(
       "--reset-default-user",
@@ -36,10 +42,10 @@ export function addStartCommand(program: Command, addOptions: (command: Command)
         "exit with this code instead of 1 if the node is no longer a member of its cluster",
       ).env("KVORUM_REMOVED_EXIT_CODE"),
     )
-    .description("Run one node")
+    .description("Run one node, or with --shards this machine's member of each shard")
     .addHelpText(
       "after",
-      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000",
+      "\nExamples:\n  kvorum start --data ./data/n1\n  kvorum start --memory --listen 127.0.0.1:7000\n  kvorum start --shards 4",
     )
     .action((_options: unknown, command: Command) => start(command).catch(exitSoon));
 }
@@ -58,33 +64,54 @@ function exitSoon(error: unknown): never {
 
 async function start(command: Command): Promise<void> {
   const { readConfigOf } = await import("../setting-options.ts");
-  const { config, refusals, warnings, notes } = await readConfigOf(command);
+  const { config: machine, refusals, warnings, notes } = await readConfigOf(command);
   if (refusals.length > 0) throw new ConfigError(refusals);
+  const options = command.opts();
+  const role: MemberRole | undefined = options.shardMember && JSON.parse(options.shardMember);
+  const config = role === undefined ? machine : memberConfig(machine, role);
   // Imported only here, so that the other commands start faster.
   const { createLogger } = await import("../logger.ts");
-  const { startNode } = await import("../../node/node.ts");
-  const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
   ignoreOutputErrors();
-  tuneGarbageCollector();
   const logger = createLogger(config.loglevel, config.id);
+  if (role !== undefined) return runNode(config, logger, options, role);
   // Log warnings at error level, because the operator believes that the setting is in effect.
   for (const warning of warnings) logger.error(warning);
   for (const note of notes) logger.info(note);
   if (config.loglevel === "error" && notes.length > 0)
     logger.error("some options were not applied as written: `kvorum config check` lists them");
-  const removedExitCode = removedExitCodeOf(command.opts().removedExitCode);
-  const isSupervised = command.opts().supervised === true && process.send !== undefined;
-  const resetsDefaultUser = command.opts().resetDefaultUser === true;
-  const rejoin = await rejoinOf(command.opts().rejoinMarker, config);
+  if (config.sharding === undefined) return runNode(config, logger, options);
+  const { runMachine } = await import("../shards/run-machine.ts");
+  await runMachine(config, logger, removedExitCodeOf(options.removedExitCode));
+}
+
+/** Runs a node in this process. `role` is given if a supervisor has started it. */
+async function runNode(
+  config: NodeConfig,
+  logger: Logger,
+  options: OptionValues,
+  role?: MemberRole,
+): Promise<void> {
+  const { startNode } = await import("../../node/node.ts");
+  const { tuneGarbageCollector } = await import("../../platform/gc-tuning.ts");
+  tuneGarbageCollector();
+  const ownExitCode = removedExitCodeOf(options.removedExitCode);
+  const exitCodeAfter = (removal: Removal): number =>
+    role === undefined ? ownExitCode : removedExitCodes[removal];
+  const isSupervised = (options.supervised === true || role !== undefined) && process.send !== undefined;
+  const isHome = (role?.shard ?? homeShard) === homeShard;
+  const resetsDefaultUser = isHome && options.resetDefaultUser === true;
+  const rejoin = isHome ? await rejoinOf(options.rejoinMarker, config) : undefined;
   const launch = async (given: NodeConfig): Promise<Node> => {
     const node = await startNode(given, logger).catch(async (error: Error) => {
-      throw (await isOutdatedCopy(config)) ? new RemovedError(error.message, removedExitCode) : error;
+      throw (await isOutdatedCopy(config))
+        ? new RemovedError(error.message, exitCodeAfter("unconfirmed"))
+        : error;
     });
     rejoin?.mark(node).catch((error: unknown) => logger.error(`--rejoin-marker: ${String(error)}`));
     return node;
   };
   const current = new Current(await launch({ ...config, resetsDefaultUser }));
-  stopOnSignals(current, logger);
+  onStopSignals(logger, () => current.stop(), role !== undefined);
   if (isSupervised) stopWithParent(current);
   if (await current.node.ready) {
     // Pass a callback so that `send` does not throw if the parent has just died. `stopWithParent` handles
@@ -98,7 +125,8 @@ async function start(command: Command): Promise<void> {
         `${config.data} belongs to a member that was removed: erasing it to join the cluster again`,
       );
       await rejoin.erase();
-    } else if (ending.removal !== undefined) throw new RemovedError(ending.reason, removedExitCode);
+    } else if (ending.removal !== undefined)
+      throw new RemovedError(ending.reason, exitCodeAfter(ending.removal));
     else if (!ending.startsAgain) throw new KvorumError("ERR", ending.reason);
     if (current.isStopRequested) break;
     current.node = await launch(config);
@@ -156,30 +184,9 @@ function printBanner(node: Node, config: NodeConfig): void {
   new LossyOutput(process.stdout).write(banner(greeting, colorsFor(process.stdout)));
 }
 
-/** Stops the node when its parent, `kvorum cluster`, exits, because Ctrl-C could no longer reach it. */
+/** Stops the node when its parent, `kvorum cluster` or a supervisor, exits, because Ctrl-C could no longer reach it. */
 function stopWithParent(current: Current): void {
+  if (!process.connected) void current.stop();
   process.once("disconnect", () => void current.stop());
   process.channel?.unref();
-}
-
-/**
- * Installs signal handlers: the first signal stops the node gracefully, and a second one exits immediately.
- */
-function stopOnSignals(current: Current, logger: Logger): void {
-  let isStopping = false;
-  // Node.js exits on SIGHUP even under `nohup`. Without a terminal, ignore SIGHUP as daemons do.
-  const hasTerminal = [0, 1, 2].some(isatty);
-  if (!hasTerminal)
-    process.on("SIGHUP", () => logger.info("SIGHUP ignored: settings are only read at startup"));
-  for (const signal of ["SIGINT", "SIGTERM", ...(hasTerminal ? ["SIGHUP" as const] : [])] as const) {
-    process.on(signal, () => {
-      if (isStopping) process.exit(exitCodes.failed);
-      isStopping = true;
-      logger.info(`${signal}: answering accepted commands, then stopping; a second signal exits immediately`);
-      current.stop().catch((error: unknown) => {
-        logger.error(`the stop failed: ${String(error)}`);
-        process.exit(exitCodes.failed);
-      });
-    });
-  }
 }

@@ -35,6 +35,9 @@ export const singleNodeOptions = [
   "sentinelAnnounce",
 ] as const;
 
+/** The settings that only `kvorum start` has, because each member of a shard is a process. */
+export const supervisorSettings: readonly string[] = ["shards", "shard-port-step"];
+
 type BothSpellings<Settings> = Settings & {
   readonly [Name in keyof Settings as SettingNameOf<Name> & string]: Settings[Name];
 };

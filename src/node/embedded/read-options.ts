@@ -3,7 +3,7 @@ import { suggestSetting } from "../../settings/suggestions.ts";
 import { type Setting, settings } from "../../settings/table.ts";
 import { type ConfigReading, readConfig } from "../config.ts";
 import { optionNameOf } from "./option-name.ts";
-import type { HostOptions } from "./options.ts";
+import { type HostOptions, supervisorSettings } from "./options.ts";
 
 /** Values by the documented name of their setting. */
 export type NamedValues = Readonly<Record<string, unknown>>;
@@ -65,6 +65,8 @@ function unknownName(name: string): string {
 
 /** Rejects the values that would become valid text by accident, such as `false` for a password. */
 function problemOf({ name, type }: Setting, value: unknown, earlier: NamedValues): string | undefined {
+  if (supervisorSettings.includes(name))
+    return "an embedded node runs no shards; use `kvorum start --shards`";
   if (name in earlier) return `it is also given as ${optionNameOf(name)}; remove one of them`;
   if (name === "unixsocketperm" && typeof value === "number" && value !== 0)
     return 'expected octal digits in a string, such as "770", got a number';

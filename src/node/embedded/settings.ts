@@ -123,7 +123,7 @@ export interface NodeSettings {
   readonly clusterSecretPrevious?: OptionValue<"previousClusterSecret">;
   /**
    * `redis-mode MODE`: how a member of a cluster appears to Redis clients; cluster: as a node of a Redis
-   * Cluster with one shard; standalone: as a single master
+   * Cluster; standalone: as a single master
    */
   readonly redisMode?: OptionValue<"redisMode">;
   /**

@@ -11,6 +11,7 @@ import { helloHandlers } from "./client/hello.ts";
 import { clusterHandlers } from "./cluster/cluster.ts";
 import { kvorumHandlers } from "./cluster/kvorum.ts";
 import { replicationHandlers } from "./cluster/replication.ts";
+import { shardHandlers } from "./cluster/shard.ts";
 import { configHandlers } from "./config/config.ts";
 import { debugHandlers } from "./debug.ts";
 import { writeHelp } from "./help.ts";
@@ -71,6 +72,7 @@ export const localHandlers: LocalHandlers = {
   ...kvorumHandlers,
   ...replicationHandlers,
   ...clusterHandlers,
+  ...shardHandlers,
   ...consistencyHandlers,
   ...changesHandlers,
   ...lockHandlers,

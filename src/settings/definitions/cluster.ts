@@ -1,4 +1,5 @@
 import type { Address } from "../../base/address.ts";
+import { limits } from "../../base/limits.ts";
 import type { Definition } from "../definition.ts";
 import * as types from "../types.ts";
 
@@ -25,6 +26,22 @@ export class ClusterSettings {
     scope: "start",
     help: "on the first start, join the cluster of the node at this address as a learner (an asynchronous read replica)",
   };
+  readonly shards: Definition<number> = {
+    name: "shards",
+    type: types.integer(0, limits.shardsMax),
+    default: "0",
+    scope: "start",
+    placeholder: "COUNT",
+    help: "run this machine's member of each shard as a process, and split until there are at least this many shards; 0: run a single node",
+  };
+  readonly shardPortStep: Definition<number> = {
+    name: "shard-port-step",
+    type: types.integer(1, 10_000),
+    default: "1",
+    scope: "start",
+    placeholder: "STEP",
+    help: "the member of shard S adds S times this number to the client, peer and HTTP ports",
+  };
   readonly clusterSecret: Definition<string> = {
     name: "cluster-secret",
     type: types.secret,
@@ -46,7 +63,7 @@ export class ClusterSettings {
     type: types.oneOf(["cluster", "standalone"]),
     default: "cluster",
     scope: "start",
-    help: "how a member of a cluster appears to Redis clients; cluster: as a node of a Redis Cluster with one shard; standalone: as a single master",
+    help: "how a member of a cluster appears to Redis clients; cluster: as a node of a Redis Cluster; standalone: as a single master",
   };
   readonly redirect: Definition<"forward" | "moved"> = {
     name: "redirect",

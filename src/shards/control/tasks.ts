@@ -1,6 +1,9 @@
 import type { ShardParts, ShardTask } from "../parts.ts";
+import { Controller } from "./controller.ts";
+import { addMemberActions } from "./member-actions.ts";
 
 /** Creates the components that plan splits and place members on machines. */
-export function controlTasks(_parts: ShardParts): ShardTask[] {
-  return [];
+export function controlTasks(parts: ShardParts): ShardTask[] {
+  addMemberActions(parts);
+  return [new Controller(parts)];
 }

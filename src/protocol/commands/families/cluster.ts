@@ -9,12 +9,13 @@ const slotKeys = {
   reaches: "nothing",
   complexity: "O(N) where N is the number of keys in the shard",
 } as const;
+const shardControl = {
+  flags: ["admin", "noscript", "no_multi", "stale"],
+  complexity: "O(N) where N is the number of shards",
+} as const;
 const linearInMembers = "O(N) where N is the number of members";
 
-/**
- * Commands for Redis Cluster clients. A kvorum cluster presents itself as one shard whose slots all belong to
- * the leader.
- */
+/** Commands for Redis Cluster clients. Each shard's leader is the master of its slots. */
 export const clusterDefinitions: readonly CommandDefinition[] = family("cluster", [
   {
     ...container,
@@ -62,6 +63,14 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       },
       {
         ...query,
+        name: "myshardid",
+        arity: 2,
+        since: "7.2.0",
+        summary: "Returns the id of this node's shard",
+        complexity: "O(1)",
+      },
+      {
+        ...query,
         name: "nodes",
         arity: 2,
         summary: "Describes the members, one per line",
@@ -69,18 +78,76 @@ export const clusterDefinitions: readonly CommandDefinition[] = family("cluster"
       },
       {
         ...query,
+        name: "replicas",
+        arity: 3,
+        since: "5.0.0",
+        summary: "Describes the replicas of a master, one per element",
+        complexity: linearInMembers,
+        syntax: "node-id",
+      },
+      {
+        ...query,
+        name: "slaves",
+        arity: 3,
+        summary: "An older name of CLUSTER REPLICAS",
+        complexity: linearInMembers,
+        syntax: "node-id",
+      },
+      {
+        ...query,
         name: "shards",
         arity: 2,
         since: "7.0.0",
-        summary: "Returns the only shard, with its slots and members",
+        summary: "Returns the shards, with their slots and members",
         complexity: linearInMembers,
       },
       {
         ...query,
         name: "slots",
         arity: 2,
-        summary: "Returns the members that serve the slots, the leader first",
+        summary: "Returns the slot ranges and the members that serve each, the leader first",
         complexity: linearInMembers,
+      },
+    ],
+  },
+  {
+    ...container,
+    name: "shard",
+    since: "kvorum",
+    summary: "Lists, splits and rebalances the shards of the cluster",
+    subcommands: [
+      help("SHARD"),
+      {
+        ...shardControl,
+        name: "cancel",
+        arity: 2,
+        summary: "Cancels the split or rebalance in progress, and returns its status",
+      },
+      {
+        ...shardControl,
+        name: "list",
+        arity: 2,
+        summary: "Returns the slots, size, leader and members of each shard",
+      },
+      {
+        ...shardControl,
+        name: "rebalance",
+        arity: 2,
+        summary: "Starts to move members until all machines have about as many, and returns the status",
+      },
+      {
+        ...shardControl,
+        name: "split",
+        arity: -2,
+        summary:
+          "Starts to move the upper slots of a shard, by default the largest, to a new one, and returns the status",
+        syntax: "[shard] [AT slot]",
+      },
+      {
+        ...shardControl,
+        name: "status",
+        arity: 2,
+        summary: "Returns the progress of the current split or rebalance, or the outcome of the last one",
       },
     ],
   },

@@ -1,0 +1,146 @@
+import type { Command } from "commander";
+import { parseAddress } from "../../base/address.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { slotCount } from "../../protocol/key-slot.ts";
+import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { wholeNumberOf } from "../option-values.ts";
+import { colorsFor, write } from "../print/output.ts";
+import { followOperation, retrying, startOperation, stepText } from "../shards/follow-operation.ts";
+import { ShardClient } from "../shards/shard-client.ts";
+import { type ListedShard, shardTable } from "../shards/shard-list.ts";
+import { addServerOptions, targetOf } from "../target.ts";
+
+type Options = Readonly<Record<string, unknown>>;
+
+export function addShardCommand(program: Command): void {
+  const shard = program
+    .command("shard")
+    .description("List, split or rebalance the shards of a cluster")
+    .addHelpText("after", "\nExample:\n  kvorum shard split");
+  const subcommand = (usage: string, description: string, help: string): Command =>
+    addServerOptions(shard.command(usage))
+      .description(description)
+      .option("--json", "print as JSON")
+      .addHelpText("after", help);
+  subcommand(
+    "list",
+    "List the shards with their slots, size and members",
+    "\nExample:\n  kvorum shard list",
+  ).action(list);
+  subcommand("split [shard]", "Move the upper half of a shard's slots to a new shard", splitHelp)
+    .option("--at <SLOT>", "first slot of the new shard")
+    .action(split);
+  subcommand(
+    "rebalance",
+    "Move members onto added machines, until all have about as many",
+    rebalanceHelp,
+  ).action(rebalance);
+  subcommand(
+    "cancel",
+    "Cancel the split or rebalance in progress",
+    "\nExample:\n  kvorum shard cancel",
+  ).action(cancel);
+}
+
+const resumes =
+  "It continues in the cluster if this command is interrupted; run the command again to follow it.";
+
+const splitHelp = `
+Without an argument, the largest shard is split. ${resumes}
+
+Examples:
+  kvorum shard split
+  kvorum shard split 2 --at 9000`;
+
+const rebalanceHelp = `
+A rebalance also gives three voters to each shard that has fewer. ${resumes}
+
+Example:
+  kvorum start --id n4 --listen 127.0.0.1:7000 --shards 1 --join 127.0.0.1:6379
+  kvorum shard rebalance`;
+
+function list(options: Options): Promise<void> {
+  return withClient(options, async (client, shards) => {
+    // The list is useful even while shard 0 has no leader to report the operation.
+    const operation = await client.status().catch(() => undefined);
+    const running = operation?.state === "running" ? operation : undefined;
+    if (options.json === true) return say(JSON.stringify({ shards, operation: running ?? null }));
+    const note = running && `\nA ${running.kind} is in progress. ${stepText(running)}`.trimEnd();
+    await say([...shardTable(shards, colorsFor(process.stdout)), ...(note ? [note] : [])].join("\n"));
+  });
+}
+
+function split(given: string | undefined, options: Options): Promise<void> {
+  const shard = given === undefined ? undefined : wholeNumberOf("shard", given, 0, limits.shardsMax - 1);
+  const slot = options.at === undefined ? undefined : wholeNumberOf("--at", options.at, 1, slotCount - 1);
+  const words = [
+    "SPLIT",
+    ...(shard === undefined ? [] : [`${shard}`]),
+    ...(slot === undefined ? [] : ["AT", `${slot}`]),
+  ];
+  const isSame = (other: ShardOperation): boolean =>
+    other.kind === "split" && other.shard === (shard ?? other.shard) && other.first === (slot ?? other.first);
+  return withClient(options, async (client) =>
+    finish(client, await startOperation(client, words, isSame), "done", options),
+  );
+}
+
+function rebalance(options: Options): Promise<void> {
+  return withClient(options, async (client) => {
+    const operation = await startOperation(client, ["REBALANCE"], ({ kind }) => kind === "rebalance");
+    await finish(client, operation, "done", options);
+  });
+}
+
+function cancel(options: Options): Promise<void> {
+  return withClient(options, async (client) =>
+    finish(client, (await retrying(() => client.control(["CANCEL"])))!, "canceled", options),
+  );
+}
+
+/** Follows an operation to its end, and prints the outcome. Throws KvorumError unless it is the expected one. */
+async function finish(
+  client: ShardClient,
+  started: ShardOperation,
+  expected: "done" | "canceled",
+  options: Options,
+): Promise<void> {
+  const operation = await followOperation(client, started);
+  if (options.json === true) await say(JSON.stringify(operation));
+  const text = outcomeText(operation);
+  if (operation.state !== expected)
+    throw new KvorumError("ERR", operation.state === "done" ? `it was too late to cancel: ${text}` : text);
+  if (options.json !== true) await say(text);
+}
+
+function outcomeText({ kind, state, shard, newShard, first, last, moves, error }: ShardOperation): string {
+  const moved = `${moves} ${moves === 1 ? "member was" : "members were"} moved or added`;
+  const kept = kind === "split" ? `shard ${shard} keeps its slots` : moved;
+  if (state === "failed") return `the ${kind} has failed (${kept}): ${error}`;
+  if (state === "canceled") return `the ${kind} was canceled: ${kept}`;
+  if (kind === "split")
+    return `shard ${newShard} has taken over the slots ${first}-${last} from shard ${shard}`;
+  return moves === 0 ? "no member needs to be moved" : moved;
+}
+
+/** Runs `work` with a client that can fail over to any member. Fails at once if no server answers. */
+async function withClient(
+  options: Options,
+  work: (client: ShardClient, shards: readonly ListedShard[]) => Promise<void>,
+): Promise<void> {
+  const client = new ShardClient(targetOf(options));
+  try {
+    const shards = await client.list();
+    client.addAddresses(
+      shards.flatMap(({ members }) => members.flatMap((one) => parseAddress(one.client) ?? [])),
+    );
+    await work(client, shards);
+  } finally {
+    client.close();
+  }
+}
+
+function say(text: string): Promise<void> {
+  return write(process.stdout, `${text}\n`);
+}

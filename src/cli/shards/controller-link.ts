@@ -1,0 +1,137 @@
+import { type Address, formatAddress, isWildcardHost } from "../../base/address.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { candidateAddresses } from "../../node/joining.ts";
+import type { NodeConfig } from "../../node/node-config.ts";
+import { NodeTls } from "../../node/tls.ts";
+import { type Hello, protocolVersion } from "../../peers/hello.ts";
+import { ask, type PeerReply, type PeerRequest } from "../../peers/requests.ts";
+import { ClusterSecrets } from "../../peers/secrets.ts";
+import { silentLogger } from "../../platform/logger.ts";
+import type { Dialer, DialledStream } from "../../platform/net/net-connect.ts";
+import { systemPlatform } from "../../platform/platform.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
+import type { Assignments, MachineReport } from "../../shards/control/reports.ts";
+import { askShard, type ShardRequest } from "../../shards/requests.ts";
+
+const { clock, random } = systemPlatform;
+
+/** A supervisor's requests to the leader of shard 0. They use the peer port, with the members' secret and TLS. */
+export class ControllerLink {
+  /** The peer address of this machine's member of shard 0, as reached from this machine. */
+  readonly localPeer: string;
+  readonly #config: NodeConfig;
+  readonly #tls: NodeTls | undefined;
+  readonly #secrets: ClusterSecrets;
+  readonly #run: string = random.bytes(8).toString("hex");
+  /** The connections of the requests in progress. */
+  readonly #connections = new Set<DialledStream>();
+  /** The address that has answered the last report. */
+  #lastPeer: string | undefined;
+  #isOpen = true;
+
+  /** Throws KvorumError if the certificate cannot be used. */
+  constructor(config: NodeConfig) {
+    const { peerListen, tls, server, place } = config;
+    const loopback = peerListen.host.includes(":") ? "::1" : "127.0.0.1";
+    this.localPeer = formatAddress(
+      isWildcardHost(peerListen.host) ? { ...peerListen, host: loopback } : peerListen,
+    );
+    this.#config = config;
+    this.#tls = tls && new NodeTls(tls, server, systemPlatform, silentLogger);
+    this.#secrets = new ClusterSecrets(place.secret, place.previousSecret);
+  }
+
+  /** The peer address by which the controller tells this machine from another one with the same ID. */
+  get announcedPeer(): string {
+    const { peerAnnounce, peerListen, announce } = this.#config;
+    return formatAddress(peerAnnounce ?? { ...peerListen, host: announce?.host ?? peerListen.host });
+  }
+
+  /**
+   * Sends a report to each of `seeds` in turn, until one passes it to the controller. Resolves once the assignments
+   * differ from `known`, or after a few seconds. `cluster` is "" if the machine has no data yet.
+   */
+  async report(
+    seeds: readonly string[],
+    cluster: string,
+    report: MachineReport,
+    known: Assignments | undefined,
+  ): Promise<Assignments> {
+    const request = { to: homeShard, action: "report", fields: { report, known } };
+    const problems: string[] = [];
+    const tried = new Set<string>();
+    const tryAll = async (peers: readonly string[]): Promise<Assignments | undefined> => {
+      for (const peer of peers) {
+        if (tried.has(peer)) continue;
+        tried.add(peer);
+        const reply = await this.#ask(peer, cluster, request).catch(
+          ({ message }: Error) => void problems.push(message),
+        );
+        if (reply !== undefined) return reply as Assignments;
+      }
+      return undefined;
+    };
+    const assignments =
+      (await tryAll([...(this.#lastPeer === undefined ? [] : [this.#lastPeer]), ...seeds])) ??
+      (await tryAll(await this.#discover(cluster, problems)));
+    if (assignments === undefined) throw new KvorumError("CLUSTERDOWN", [...new Set(problems)].join("; "));
+    return assignments;
+  }
+
+  /** Ends the requests in progress. */
+  close(): void {
+    this.#isOpen = false;
+    this.#tls?.close();
+    for (const connection of this.#connections) connection.destroy();
+  }
+
+  /** Asks the member at --join, which may belong to any shard, for the addresses of shard 0. */
+  async #discover(cluster: string, problems: string[]): Promise<string[]> {
+    const { join } = this.#config.place;
+    for (const address of join === undefined ? [] : candidateAddresses(join)) {
+      const request = { to: undefined, action: "home", fields: {} };
+      const reply = await this.#ask(formatAddress(address), cluster, request).catch(
+        ({ message }: Error) => void problems.push(message),
+      );
+      if (reply !== undefined) return reply.seeds as string[];
+    }
+    return [];
+  }
+
+  #ask(peer: string, cluster: string, request: ShardRequest): Promise<PeerReply> {
+    const send = async (address: Address, question: PeerRequest): ReturnType<typeof ask> => {
+      if (!this.#isOpen) throw new KvorumError("ERR", "the supervisor is stopping");
+      const base = (this.#tls?.members ?? systemPlatform).dialer;
+      let connection: DialledStream | undefined;
+      const dialer: Dialer = {
+        connect: (options) => {
+          connection = base.connect(options);
+          this.#connections.add(connection);
+          return connection;
+        },
+      };
+      try {
+        const reply = await ask(address, question, {
+          own: this.#hello(cluster),
+          secrets: this.#secrets,
+          dialer,
+          clock,
+        });
+        if (request.to !== undefined && reply.answer.result !== undefined)
+          this.#lastPeer = formatAddress(address);
+        return reply;
+      } finally {
+        this.#connections.delete(connection!);
+      }
+    };
+    return askShard({ network: { ask: send }, clock }, [peer], request);
+  }
+
+  #hello(cluster: string): Hello {
+    const { id } = this.#config;
+    const [peer, run] = [this.announcedPeer, this.#run];
+    const nonce = random.bytes(16).toString("hex");
+    const identity = { cluster, id, incarnation: run, boot: 1, run, peer, client: peer };
+    return { protocol: protocolVersion, ...identity, purpose: "ask", twoProofs: true, nonce };
+  }
+}

@@ -1,0 +1,106 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { KvorumError } from "../../base/errors.ts";
+import { ConnectionError, KvClientError } from "../../client/errors.ts";
+import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { write } from "../print/output.ts";
+import { PhaseBars } from "../print/progress.ts";
+import type { ShardClient } from "./shard-client.ts";
+
+const pollMs = 100;
+/** How long the cluster may be unavailable before the command gives up. It allows for elections and restarts. */
+const outageMsMax = 30_000;
+const transientCodes: ReadonlySet<string> = new Set(["CLUSTERDOWN", "LOADING", "UNKNOWN_OUTCOME", "BUSY"]);
+
+/** Whether an error may go away by itself. The command that has caused it may have been executed. */
+function isTransient(error: unknown): boolean {
+  if (error instanceof KvorumError) return transientCodes.has(error.code);
+  return error instanceof ConnectionError || error instanceof KvClientError;
+}
+
+/** Calls `work` until it succeeds, fails for good, or has failed for too long. */
+export async function retrying<T>(work: () => Promise<T>): Promise<T> {
+  for (const endMs = performance.now() + outageMsMax; ; await sleep(pollMs))
+    try {
+      return await work();
+    } catch (error) {
+      if (!isTransient(error) || performance.now() > endMs) throw error;
+    }
+}
+
+/**
+ * Starts an operation with the subcommand `words`. If `isSame` accepts the one in progress, returns that instead.
+ * After a lost reply it checks whether the operation has started, so that it is never started twice.
+ */
+export async function startOperation(
+  client: ShardClient,
+  words: readonly string[],
+  isSame: (operation: ShardOperation) => boolean,
+): Promise<ShardOperation> {
+  const before = await retrying(() => client.status());
+  if (before?.state === "running" && isSame(before)) {
+    await write(process.stderr, `attaching to the ${before.kind} in progress\n`);
+    return before;
+  }
+  return retrying(async () => {
+    const current = await client.status();
+    if (current !== undefined && current.id !== before?.id && isSame(current)) return current;
+    if (current?.state === "running")
+      throw new KvorumError(
+        "ERR",
+        `another ${current.kind} is in progress: wait for it, or run kvorum shard cancel`,
+      );
+    return (await client.control(words))!;
+  });
+}
+
+/** Shows the progress of an operation on standard error, and resolves with its final status. */
+export async function followOperation(client: ShardClient, started: ShardOperation): Promise<ShardOperation> {
+  const bars = new PhaseBars();
+  let shown = "";
+  try {
+    for (let operation = started; ; await sleep(pollMs)) {
+      if (operation.state !== "running") return operation;
+      const text = stepText(operation);
+      if (text !== shown && text !== "") {
+        bars.stop();
+        await write(process.stderr, `${text}\n`);
+        if (operation.phase === "copying") await bars.begin("copying");
+        shown = text;
+      }
+      bars.update(operation.percent, 100);
+      operation = (await retrying(() => client.status()).catch(lostTrack))!;
+      if (operation.id !== started.id)
+        throw new KvorumError(
+          "ERR",
+          `the ${started.kind} has ended, and another operation has begun: see kvorum shard list`,
+        );
+    }
+  } finally {
+    bars.stop();
+  }
+}
+
+function lostTrack({ message }: Error): never {
+  throw new KvorumError("ERR", `${message}; the operation continues in the cluster: see kvorum shard list`);
+}
+
+/** Describes what a running operation is doing; "" between two moves. */
+export function stepText({
+  kind,
+  phase,
+  shard,
+  newShard,
+  first,
+  last,
+  from,
+  to,
+  error,
+}: ShardOperation): string {
+  if (shard < 0) return "";
+  const split = `moving the slots ${first}-${last} from shard ${shard} to shard ${newShard} on ${to.replaceAll(",", ", ")}`;
+  const move =
+    from === ""
+      ? `adding a member of shard ${shard} on ${to}`
+      : `moving a member of shard ${shard} from ${from} to ${to}`;
+  return `${kind === "split" ? split : move}: ${phase}${error === "" ? "" : ` (waiting: ${error})`}`;
+}

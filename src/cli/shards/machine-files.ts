@@ -1,0 +1,76 @@
+import { join } from "node:path";
+import { readIdentity } from "../../log/directory/identity.ts";
+import { readSmallFile, replaceSmallFile } from "../../log/directory/small-file.ts";
+import { listIfExists, removeIfExists } from "../../log/file-helpers.ts";
+import { systemDisk } from "../../platform/disk/disk-system.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
+import { eraseNode, resumeErasure } from "../cluster/rejoin.ts";
+import { shardDirectory } from "./member-config.ts";
+
+/** In the data directory: the last known peer addresses of shard 0. */
+const machineFile = "machine.json";
+/** In the directory of a shard: the ticket of the split for which it was created. */
+const splitFile = "split.json";
+const format = 1;
+
+/** What the data directory of a member says about it. */
+export interface StoredMember {
+  /** The cluster ID; undefined if the directory is empty, or its node has not joined yet. */
+  readonly cluster: string | undefined;
+  readonly split: number | undefined;
+}
+
+/** The data directory of a machine. It is that of its member of shard 0, with a subdirectory for each other shard. */
+export class MachineFiles {
+  readonly #data: string;
+
+  constructor(data: string) {
+    this.#data = data;
+  }
+
+  /** Returns the shards other than 0 that have a directory. Completes interrupted erasures. */
+  async shards(): Promise<number[]> {
+    const names = await listIfExists(systemDisk, this.#data);
+    const shards = names.flatMap((name) => /^shard-([1-9]\d*)$/.exec(name)?.[1] ?? []).map(Number);
+    for (const shard of shards) await resumeErasure(shardDirectory(this.#data, shard));
+    return shards.sort((a, b) => a - b);
+  }
+
+  async read(shard: number): Promise<StoredMember> {
+    const directory = shardDirectory(this.#data, shard);
+    const names = await listIfExists(systemDisk, directory);
+    const identity = names.length === 0 ? undefined : await readIdentity(systemDisk, directory);
+    const marker = names.includes(splitFile)
+      ? await readSmallFile(systemDisk, directory, splitFile, format)
+      : undefined;
+    return {
+      cluster: identity === undefined || identity.isUnbound ? undefined : identity.clusterId,
+      split: marker?.ticket as number | undefined,
+    };
+  }
+
+  /** Prepares the directory of a member that has not joined yet. */
+  async prepare(shard: number, split: number | undefined): Promise<void> {
+    const directory = shardDirectory(this.#data, shard);
+    await systemDisk.makeDirectory(directory);
+    if (split === undefined) await removeIfExists(systemDisk, join(directory, splitFile));
+    else await replaceSmallFile(systemDisk, directory, splitFile, { format, ticket: split });
+    await systemDisk.syncDirectory(directory);
+  }
+
+  /** Erases the data of a member that has stopped. */
+  async erase(shard: number): Promise<void> {
+    await eraseNode(shardDirectory(this.#data, shard));
+    if (shard !== homeShard) await this.prepare(shard, undefined);
+  }
+
+  async readSeeds(): Promise<string[]> {
+    if (!(await listIfExists(systemDisk, this.#data)).includes(machineFile)) return [];
+    return ((await readSmallFile(systemDisk, this.#data, machineFile, format))?.seeds ?? []) as string[];
+  }
+
+  async saveSeeds(seeds: readonly string[]): Promise<void> {
+    await systemDisk.makeDirectory(this.#data);
+    await replaceSmallFile(systemDisk, this.#data, machineFile, { format, seeds });
+  }
+}

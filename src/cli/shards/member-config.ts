@@ -1,0 +1,100 @@
+import { join } from "node:path";
+import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
+import type { NodeConfig } from "../../node/node-config.ts";
+import { homeShard, type ShardMember } from "../../protocol/shard-map.ts";
+import { type Join, memberIdOf } from "../../shards/control/reports.ts";
+
+/** What a supervisor tells a member's process with --shard-member. All other settings are those of the machine. */
+export interface MemberRole {
+  readonly shard: number;
+  /** How the member joins its shard; absent if it has joined, or founds the cluster. */
+  readonly join?: Join | undefined;
+  /** Peer addresses of members of shard 0. */
+  readonly seeds: readonly string[];
+  /** The member's share of the container's memory; absent if there is no limit to share. */
+  readonly containerBytes?: number | undefined;
+  /** Whether the machine had no data when its supervisor started. */
+  readonly isNew: boolean;
+}
+
+/** The exit codes with which a member tells its supervisor that its shard has removed it. */
+export const removedExitCodes = { unconfirmed: 3, confirmed: 4 } as const;
+
+/** The database for etcd clients in a cluster that is founded with several shards. They cannot use database 0. */
+export const shardedEtcdDatabase = 1;
+
+/** Returns the data directory of a machine's member of a shard. */
+export function shardDirectory(data: string, shard: number): string {
+  return shard === homeShard ? data : join(data, `shard-${shard}`);
+}
+
+/** Derives the configuration of one member from that of its machine. */
+export function memberConfig(machine: NodeConfig, role: MemberRole): NodeConfig {
+  const { shard, join: joining, seeds, containerBytes = machine.server.containerBytes } = role;
+  const config = shard === homeShard ? homeConfig(machine, role) : otherConfig(machine, shard);
+  const place: NodeConfig["place"] = {
+    ...config.place,
+    shardSeeds: seeds.flatMap((seed) => parseAddress(seed) ?? []),
+    ...(containerBytes !== undefined && { containerBytes }),
+    ...(machine.memory && { memoryShards: memoryShardsOf(machine) }),
+    ...(joining && { join: parseAddress(joining.peer), wantsVote: joining.wantsVote }),
+    ...(joining?.split !== undefined && { split: joining.split }),
+  };
+  return {
+    ...config,
+    place,
+    server: { ...config.server, ...(containerBytes !== undefined && { containerBytes }) },
+  };
+}
+
+function homeConfig(machine: NodeConfig, { isNew, join: joining }: MemberRole): NodeConfig {
+  const { etcdListen, sources, server } = machine;
+  const movesEtcd =
+    isNew && !joining && machine.sharding!.shards > 1 && etcdListen && sources["etcd-database"] === "default";
+  return movesEtcd ? { ...machine, server: { ...server, etcdDatabase: shardedEtcdDatabase } } : machine;
+}
+
+function otherConfig(machine: NodeConfig, shard: number): NodeConfig {
+  const { server, place, backups } = machine;
+  const offset = shard * machine.sharding!.portStep;
+  const shift = (address: Address): Address => ({ ...address, port: address.port + offset });
+  const [id, data] = [memberIdOf(machine.id, shard), shardDirectory(machine.data, shard)];
+  const listen = shift({ host: machine.host, port: machine.port });
+  const addresses = {
+    peerListen: shift(machine.peerListen),
+    announce: machine.announce && shift(machine.announce),
+    peerAnnounce: machine.peerAnnounce && shift(machine.peerAnnounce),
+    httpListen: machine.httpListen && shift(machine.httpListen),
+    httpAnnounce: machine.httpAnnounce && shift(machine.httpAnnounce),
+    etcdListen: undefined,
+    etcdAnnounce: undefined,
+    sentinelListen: undefined,
+    sentinelAnnounce: undefined,
+  };
+  const asSettings = Object.fromEntries(
+    Object.entries(addresses).map(([key, address]) => [key, address ?? ""]),
+  );
+  const listed = new Map([...place.listed].map(([member, peer]) => [memberIdOf(member, shard), shift(peer)]));
+  return {
+    ...machine,
+    ...{ id, data, port: listen.port, formerPeerPort: undefined },
+    ...addresses,
+    place: { ...place, listed, join: undefined },
+    backups: backups && { ...backups, directory: `${backups.directory.replace(/\/$/, "")}/shard-${shard}` },
+    server: { ...server, ...asSettings, id, data, listen, port: listen.port, unixSocket: "", aclFile: "" },
+  };
+}
+
+function memoryShardsOf(machine: NodeConfig): ShardMember[] {
+  return Array.from({ length: machine.sharding!.shards }, (_, shard) => {
+    const config = shard === homeShard ? machine : otherConfig(machine, shard);
+    const http = config.httpAnnounce ?? config.httpListen;
+    return {
+      id: config.id,
+      isVoter: true,
+      client: formatAddress(config.announce ?? config),
+      peer: formatAddress(config.peerListen),
+      ...(http && { http: formatAddress(http) }),
+    };
+  });
+}

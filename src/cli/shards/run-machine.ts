@@ -1,0 +1,87 @@
+import { formatAddress } from "../../base/address.ts";
+import { KvorumError } from "../../base/errors.ts";
+import { version } from "../../base/version.ts";
+import type { NodeConfig } from "../../node/node-config.ts";
+import type { Logger } from "../../platform/logger.ts";
+import { LossyOutput } from "../../platform/lossy-output.ts";
+import { systemProcess } from "../../platform/process.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
+import { containerBytesOf } from "../../server/memory/container.ts";
+import { onStopSignals } from "../cluster/stop-signals.ts";
+import { RemovedError, ReportedError } from "../failure.ts";
+import { lossText } from "../logger.ts";
+import { ownCommand } from "../print/banner.ts";
+import { colorsFor } from "../print/output.ts";
+import type { MemberProcess } from "./member-process.ts";
+import { Supervisor } from "./supervisor.ts";
+
+/** Runs `kvorum start --shards` until a signal arrives, or until no member is left that can run. */
+export async function runMachine(config: NodeConfig, logger: Logger, removedExitCode: number): Promise<void> {
+  const output = new LossyOutput(process.stderr, (lines, code) => logger.error(lossText(lines, code)));
+  const isRaw = !process.stderr.isTTY;
+  let end = (_failure?: Error): void => {};
+  const ended = new Promise<Error | undefined>((resolve) => {
+    end = resolve;
+  });
+  let hasBanner = false;
+  const check = (): void => {
+    const { processes } = supervisor.members;
+    const failure = failureOf(processes, config.memory, removedExitCode);
+    if (failure !== undefined) end(failure);
+    if (hasBanner || failure !== undefined || [...processes.values()].some(({ isReady }) => !isReady)) return;
+    hasBanner = true;
+    new LossyOutput(process.stdout).write(machineBanner(config));
+  };
+  const supervisor: Supervisor = new Supervisor({
+    ...{ config, logger, isRaw },
+    args: process.argv.slice(2),
+    environment: process.env,
+    containerBytes: containerBytesOf(config.server, systemProcess),
+    onOutput: (id, line) => output.write(isRaw ? `${line}\n` : `${id} ${line}\n`),
+    onChange: check,
+  });
+  onStopSignals(logger, async () => end());
+  await supervisor.start().then(check, end);
+  const failure = await ended;
+  const isClean = await supervisor.stop();
+  if (failure !== undefined) throw failure;
+  if (!isClean) throw new ReportedError("a member did not stop cleanly");
+  logger.info("stopped");
+}
+
+/**
+ * Returns why the supervisor should exit, as a single node would: none of its members can start, or its only member
+ * was removed. With --memory, one shard that cannot start is enough.
+ */
+function failureOf(
+  processes: ReadonlyMap<number, MemberProcess>,
+  isInMemory: boolean,
+  removedExitCode: number,
+): Error | undefined {
+  const home = processes.get(homeShard);
+  if (home === undefined) return undefined;
+  if (home.removal !== undefined && processes.size === 1)
+    return new RemovedError(home.problem!, removedExitCode);
+  const failed = [...processes.values()].filter(
+    ({ wasReady, problem }) => !wasReady && problem !== undefined,
+  );
+  const isFatal = failed.length === processes.size || (isInMemory && failed.length > 0);
+  return isFatal ? new KvorumError("ERR", failed[0]!.problem!) : undefined;
+}
+
+function machineBanner({ id, host, port, memory, data, sharding, place }: NodeConfig): string {
+  const { bold } = colorsFor(process.stdout);
+  const address = formatAddress({ host, port });
+  const connect = formatAddress(place.join ?? { host, port });
+  const next = place.join === undefined ? "list" : "rebalance";
+  return `
+${bold(`kvorum ${version}`)} serves on ${bold(address)} (machine ${id}, pid ${process.pid})
+Each shard's member is a process. Shard 0 uses port ${port}, shard 1 port ${port + sharding!.portStep}, and so on.
+${memory ? "Everything is kept in memory: it is gone when the machine stops." : `Data is kept in ${data}.`}
+
+Try next:
+  ${ownCommand()} shard ${next} -c ${connect}
+
+Ctrl-C stops all members.
+`;
+}

@@ -1,0 +1,86 @@
+import { KvorumError } from "../../base/errors.ts";
+import { type Reply, ReplyError } from "../../protocol/reply.ts";
+import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import { dial, type ServerConnection } from "../shell/server-connection.ts";
+import type { Target } from "../target.ts";
+import type { ListedShard } from "./shard-list.ts";
+
+/** The timeout for one command. It exceeds that of a request between members. */
+const callMs = 15_000;
+
+/** Sends SHARD commands. It never repeats one, and connects again after a connection is lost. */
+export class ShardClient {
+  #target: Target;
+  #connection: Promise<ServerConnection> | undefined;
+
+  constructor(target: Target) {
+    this.#target = target;
+  }
+
+  async list(): Promise<ListedShard[]> {
+    const shards = ((await this.#call(["LIST"])) as Reply[]).map((reply) => {
+      const { reachable, members, ...fields } = fieldsOf(reply);
+      return { ...fields, isReachable: reachable === 1, members: (members as Reply[]).map(fieldsOf) };
+    });
+    return shards as unknown as ListedShard[];
+  }
+
+  /** Returns the running operation, or else the last one; undefined if there has been none. */
+  status(): Promise<ShardOperation | undefined> {
+    return this.control(["STATUS"]);
+  }
+
+  /** Sends a subcommand that replies with the status of an operation. */
+  async control(words: readonly string[]): Promise<ShardOperation | undefined> {
+    const reply = await this.#call(words);
+    if (reply === null) return undefined;
+    const { new_shard: newShard, ...fields } = fieldsOf(reply);
+    return { ...fields, newShard } as ShardOperation;
+  }
+
+  /** Adds servers to fail over to. */
+  addAddresses(addresses: Target["addresses"]): void {
+    this.#target = { ...this.#target, addresses: [...this.#target.addresses, ...addresses] };
+  }
+
+  close(): void {
+    this.#connection?.then(
+      (connection) => connection.destroy("closed"),
+      () => {},
+    );
+    this.#connection = undefined;
+  }
+
+  /** Rejects with KvorumError for an error reply, and with the client's error if there is no reply. */
+  async #call(words: readonly string[]): Promise<Reply> {
+    this.#connection ??= dial(this.#target, { callMs });
+    const reply = await this.#connection
+      .then((connection) => connection.call(["SHARD", ...words]))
+      .catch((error: unknown) => {
+        this.close();
+        throw error;
+      });
+    if (!(reply instanceof ReplyError)) return reply;
+    if (/^ERR unknown command/i.test(reply.message))
+      throw new KvorumError(
+        "ERR",
+        "that server is not kvorum, or an older release: upgrade all members first",
+      );
+    const [, code, text] = /^(\S+) ?(.*)/s.exec(reply.message)!;
+    throw new KvorumError(
+      code as KvorumError["code"],
+      code === "ERR" || code === "BUSY" ? text! : reply.message,
+    );
+  }
+}
+
+/** Converts a map, which RESP2 sends as a flat array, into an object with text instead of bytes. */
+function fieldsOf(reply: Reply): Record<string, unknown> {
+  const flat: Reply[] = reply instanceof Map ? [...reply].flat(1) : (reply as Reply[]);
+  const fields: Record<string, unknown> = {};
+  for (let at = 0; at < flat.length; at += 2) {
+    const value = flat[at + 1];
+    fields[String(flat[at])] = Buffer.isBuffer(value) ? value.toString() : value;
+  }
+  return fields;
+}

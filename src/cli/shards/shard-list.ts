@@ -1,0 +1,32 @@
+import type { Colors } from "picocolors/types.js";
+import { bytesText, columns } from "../cluster/status-text.ts";
+
+/** A shard in the reply to SHARD LIST. */
+export interface ListedShard {
+  readonly shard: number;
+  readonly first: number;
+  readonly last: number;
+  readonly isReachable: boolean;
+  readonly leader: string;
+  readonly keys: number;
+  readonly bytes: number;
+  readonly members: readonly {
+    readonly id: string;
+    readonly kind: "voter" | "learner";
+    readonly client: string;
+  }[];
+}
+
+/** Returns the lines of a table with one row per shard. */
+export function shardTable(shards: readonly ListedShard[], colors: Colors): string[] {
+  const rows = shards.map(({ shard, first, last, isReachable, leader, keys, bytes, members }) => [
+    ...[String(shard), `${first}-${last}`],
+    ...(isReachable ? [String(keys), bytesText(bytes), leader || "none"] : ["?", "?", "unreachable"]),
+    members
+      .toSorted((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }))
+      .map(({ id, kind, client }) => `${id} ${client}${kind === "voter" ? "" : " (learner)"}`)
+      .join(", "),
+  ]);
+  const [title, ...lines] = columns([["SHARD", "SLOTS", "KEYS", "SIZE", "LEADER", "MEMBERS"], ...rows]);
+  return [colors.dim(title!), ...lines];
+}

@@ -1,0 +1,203 @@
+import { formatAddress } from "../../base/address.ts";
+import { systemClock } from "../../platform/clock.ts";
+import { homeShard } from "../../protocol/shard-map.ts";
+import {
+  type Assignments,
+  type Join,
+  type MachineReport,
+  type MemberReport,
+  memberIdOf,
+} from "../../shards/control/reports.ts";
+import { ControllerLink } from "./controller-link.ts";
+import { MachineFiles } from "./machine-files.ts";
+import { MachineMembers, type MachineOptions } from "./machine-members.ts";
+
+/** The delay before a failed report is repeated. */
+const retryMs = 250;
+/** Reports fail during every start and election, so a failure is logged only after it has lasted this long. */
+const quietMs = 10_000;
+
+/**
+ * Runs the members of one machine. It starts those that have a data directory on its own, and learns from the
+ * controller which ones to add. It erases a directory only if the cluster has confirmed that it is not needed.
+ */
+export class Supervisor {
+  readonly members: MachineMembers;
+  readonly #options: MachineOptions;
+  readonly #files: MachineFiles;
+  readonly #link: ControllerLink;
+  /** The cluster ID in the data directories; "" if they have none. */
+  #cluster = "";
+  #storedSeeds: readonly string[] = [];
+  /** Ends the current wait for the controller, because there is something new to report. */
+  #interrupt = (): void => {};
+  #loop: Promise<void> | undefined;
+  #isStopping = false;
+
+  /** Throws KvorumError if the certificate cannot be used. */
+  constructor(options: MachineOptions) {
+    this.#options = options;
+    this.#files = new MachineFiles(options.config.data);
+    this.#link = new ControllerLink(options.config);
+    this.members = new MachineMembers(options, () => {
+      this.refresh();
+      options.onChange?.();
+    });
+  }
+
+  /** Starts the members that the machine already has, or the first member of a new cluster. */
+  async start(): Promise<void> {
+    const { config, isHomeReady } = this.#options;
+    const { members } = this;
+    if (config.memory) {
+      Object.assign(members, { isNew: true, expected: config.sharding!.shards });
+      for (let shard = 0; shard < config.sharding!.shards; shard++) members.start(shard);
+      return;
+    }
+    this.#storedSeeds = await this.#files.readSeeds();
+    const shards: number[] = [];
+    for (const shard of [homeShard, ...(await this.#files.shards())])
+      if (await this.#hasData(shard)) shards.push(shard);
+    members.isNew = shards.length === 0 && this.#storedSeeds.length === 0;
+    // Without --cluster, an empty directory becomes a cluster of its own.
+    const founds = config.place.join === undefined && (members.isNew || config.place.listed.size > 1);
+    if (founds && !shards.includes(homeShard)) shards.unshift(homeShard);
+    members.expected = members.isNew ? config.sharding!.shards : shards.length;
+    members.seeds = this.#seedsWith(this.#storedSeeds, shards.includes(homeShard));
+    for (const shard of shards) if (shard !== homeShard || isHomeReady === undefined) members.start(shard);
+    this.#loop = this.#run();
+  }
+
+  /** Sends a new report at once. */
+  refresh(): void {
+    this.#interrupt();
+  }
+
+  /** Stops the members. Resolves with whether all of them have stopped cleanly. */
+  async stop(): Promise<boolean> {
+    this.#isStopping = true;
+    this.#link.close();
+    this.#interrupt();
+    const [isClean] = await Promise.all([this.members.stopAll(), this.#loop]);
+    return isClean;
+  }
+
+  /** Whether a shard's directory belongs to a member. If it is damaged, the member's process reports that. */
+  #hasData(shard: number): Promise<boolean> {
+    return this.#files.read(shard).then(
+      ({ cluster }) => cluster !== undefined,
+      () => true,
+    );
+  }
+
+  #seedsWith(seeds: readonly string[], hasHome: boolean): string[] {
+    const listed = [...this.#options.config.place.listed.values()].map(formatAddress);
+    return [...new Set([...(hasHome ? [this.#link.localPeer] : []), ...seeds, ...listed])];
+  }
+
+  async #run(): Promise<void> {
+    const { logger } = this.#options;
+    let known: Assignments | undefined;
+    let [answeredMs, logged] = [systemClock.monotonicMs(), ""];
+    while (!this.#isStopping) {
+      const interrupted = new Promise<undefined>((resolve) => {
+        this.#interrupt = () => resolve(undefined);
+      });
+      try {
+        if (await this.#eraseRemoved()) known = undefined;
+        const report = await this.#report();
+        const reply = this.#link.report(this.members.seeds, this.#cluster, report, known);
+        const assignments = await Promise.race([reply, interrupted]);
+        if (assignments === undefined || this.#isStopping) continue;
+        known = undefined;
+        await this.#apply(assignments);
+        [known, answeredMs, logged] = [assignments, systemClock.monotonicMs(), ""];
+      } catch (error) {
+        const { message } = error as Error;
+        if (systemClock.monotonicMs() - answeredMs > quietMs && logged === "" && !this.#isStopping) {
+          logger.info(
+            `${this.#options.config.id} cannot report to the leader of shard 0, and keeps trying: ${message}`,
+          );
+          logged = message;
+        }
+        await new Promise((resolve) => setTimeout(resolve, this.#isStopping ? 0 : retryMs));
+      }
+    }
+  }
+
+  async #report(): Promise<MachineReport> {
+    const { config, isHomeReady } = this.#options;
+    const members: MemberReport[] = [];
+    if (isHomeReady) members.push({ shard: homeShard, state: isHomeReady() ? "ready" : "starting" });
+    for (const [shard, { isReady, problem }] of this.members.processes) {
+      const stored = await this.#files.read(shard).catch(() => undefined);
+      const isJoining = stored !== undefined && stored.cluster === undefined;
+      this.#cluster ||= stored?.cluster ?? "";
+      const state = isJoining ? "joining" : isReady ? "ready" : "starting";
+      members.push({ shard, state, split: stored?.split, problem });
+    }
+    return { id: config.id, peer: this.#link.announcedPeer, shards: config.sharding!.shards, members };
+  }
+
+  /** Erases the members whose removal their shard has confirmed. Returns whether there were any. */
+  async #eraseRemoved(): Promise<boolean> {
+    const removed = [...this.members.processes].filter(
+      ([shard, { removal }]) => removal === "confirmed" && shard !== homeShard,
+    );
+    for (const [shard] of removed) await this.#erase(shard, "is no longer a member");
+    return removed.length > 0;
+  }
+
+  async #apply({ cluster, seeds, joins, canceled }: Assignments): Promise<void> {
+    const { members } = this;
+    const hasHome = members.processes.has(homeShard) || this.#options.isHomeReady !== undefined;
+    members.seeds = this.#seedsWith(seeds, hasHome);
+    // A machine with a member of shard 0 finds the others through it.
+    if (!hasHome && seeds.join() !== this.#storedSeeds.join()) {
+      await this.#files.saveSeeds(seeds);
+      this.#storedSeeds = seeds;
+    }
+    for (const shard of [...members.processes.keys()]) {
+      const stored = await this.#files.read(shard).catch(() => undefined);
+      const [current, next] = [members.joins.get(shard), joins.find((join) => join.shard === shard)];
+      if (
+        stored?.split !== undefined &&
+        canceled.includes(stored.split) &&
+        (stored.cluster ?? cluster) === cluster
+      )
+        await this.#erase(shard, "was started for a split that is canceled");
+      else if (
+        stored &&
+        stored.cluster === undefined &&
+        current &&
+        JSON.stringify(current) !== JSON.stringify(next)
+      )
+        await this.#abandonJoin(shard);
+    }
+    for (const join of joins)
+      if (!members.processes.has(join.shard) && !(join.shard === homeShard && hasHome))
+        await this.#join(join);
+  }
+
+  async #join(join: Join): Promise<void> {
+    const { shard, split } = join;
+    // A directory may have appeared since the start, and must not be marked as the copy for a split.
+    if (await this.#hasData(shard)) return this.members.start(shard);
+    await this.#files.prepare(shard, split);
+    this.members.start(shard, join);
+  }
+
+  /** Stops a member that is no longer wanted or must join elsewhere, unless it has joined at the last moment. */
+  async #abandonJoin(shard: number): Promise<void> {
+    await this.members.stop(shard);
+    if (await this.#hasData(shard)) this.members.start(shard);
+  }
+
+  async #erase(shard: number, reason: string): Promise<void> {
+    const { config, logger } = this.#options;
+    await this.members.processes.get(shard)?.stop();
+    await this.#files.erase(shard);
+    await this.members.stop(shard);
+    logger.info(`${memberIdOf(config.id, shard)} ${reason}: its data was erased`);
+  }
+}

@@ -1,0 +1,26 @@
+/** A split or rebalance, as SHARD STATUS and the action "operation" of shard 0 report it. */
+export type ShardOperation = {
+  /** Increases by one with each operation of a cluster. */
+  readonly id: number;
+  readonly kind: "split" | "rebalance";
+  readonly state: "running" | "done" | "failed" | "canceled";
+  /** What a running operation is doing; "" once it has ended. */
+  readonly phase: "joining" | "copying" | "switching" | "canceling" | "";
+  /** How much of the data the new members have copied. */
+  readonly percent: number;
+  /** The shard that is being split, or whose member is being moved; -1 between two moves. */
+  readonly shard: number;
+  /** The shard that a split creates; -1 for a rebalance. */
+  readonly newShard: number;
+  /** The slots that a split moves; -1 for a rebalance. */
+  readonly first: number;
+  readonly last: number;
+  /** The machine that loses a member; "" if a voter is only added, and for a split. */
+  readonly from: string;
+  /** The machines that get a member, separated by commas. */
+  readonly to: string;
+  /** The number of members that a rebalance has moved or added so far. */
+  readonly moves: number;
+  /** Why the operation has failed, or what it is waiting for; otherwise "". */
+  readonly error: string;
+};

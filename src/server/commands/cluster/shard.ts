@@ -1,0 +1,116 @@
+import { KvorumError } from "../../../base/errors.ts";
+import type { PeerReply } from "../../../peers/requests.ts";
+import type { Arguments } from "../../../protocol/arguments.ts";
+import { slotCount } from "../../../protocol/key-slot.ts";
+import type { ReplyWriter } from "../../../protocol/reply-writer.ts";
+import { homeShard } from "../../../protocol/shard-map.ts";
+import type { ShardOperation } from "../../../protocol/shard-operation.ts";
+import type { ClientContext, LocalHandler } from "../../context.ts";
+import type { Shards } from "../../shards.ts";
+import { errorOf, syntaxError } from "../parsing.ts";
+
+/** SHARD: lists the shards, and controls splits and rebalances. Any member passes them to the leader of shard 0. */
+export const shardHandlers: Readonly<Record<string, LocalHandler>> = {
+  "shard|list": (connection) => reply(connection, list),
+  "shard|status": (connection) => reply(connection, (shards) => control(shards, "operation")),
+  "shard|split": split,
+  "shard|rebalance": (connection) =>
+    reply(connection, (shards) => control(shards, "start-rebalance", { token: tokenOf(connection) })),
+  "shard|cancel": (connection) => reply(connection, cancel),
+};
+
+type Value = string | number | undefined | readonly Value[] | { readonly [name: string]: Value };
+
+async function list(shards: Shards): Promise<Value> {
+  await shards.refresh();
+  return shards.map.map((info) => ({
+    shard: info.shard,
+    first: info.first,
+    last: info.last,
+    reachable: Number(info.isReachable),
+    leader: info.leader,
+    keys: info.keys,
+    bytes: info.bytes,
+    members: info.members.map(({ id, isVoter, client }) => ({
+      id,
+      kind: isVoter ? "voter" : "learner",
+      client,
+    })),
+  }));
+}
+
+/** SHARD SPLIT [shard] [AT slot] */
+function split(connection: ClientContext, args: Arguments): void {
+  const hasShard = args.count % 2 === 1;
+  const at = hasShard ? 3 : 2;
+  const hasSlot = args.count > at;
+  const shard = hasShard ? Number(args.integer(2)) : undefined;
+  const slot = hasSlot ? Number(args.integer(at + 1)) : undefined;
+  if (hasSlot && (args.count !== at + 2 || !args.is(at, "at"))) connection.out.error(syntaxError);
+  else if (shard !== undefined && !(shard >= 0)) connection.out.error("ERR Invalid shard");
+  else if (slot !== undefined && !(slot >= 0 && slot < slotCount)) connection.out.error("ERR Invalid slot");
+  else {
+    const fields = { token: tokenOf(connection), shard, slot };
+    reply(connection, (shards) => control(shards, "start-split", fields));
+  }
+}
+
+async function cancel(shards: Shards): Promise<Value> {
+  const operation = await control(shards, "operation");
+  if (operation?.state !== "running") throw new KvorumError("ERR", "no split or rebalance is in progress");
+  return control(shards, "cancel-operation", { id: operation.id });
+}
+
+async function control(
+  shards: Shards,
+  action: string,
+  fields?: PeerReply,
+): Promise<ShardOperation | undefined> {
+  const { operation } = await shards.ask(homeShard, action, fields).catch((error: Error) => {
+    if (!/unknown question/.test(error.message)) throw error;
+    throw new KvorumError(
+      "ERR",
+      "the leader runs an older release of kvorum: upgrade all members, then try again",
+    );
+  });
+  return operation as ShardOperation | undefined;
+}
+
+let requests = 0;
+
+/** Returns a unique name for a request, which may reach the controller more than once. */
+function tokenOf({ server }: ClientContext): string {
+  return `${server.parts.runId}-${++requests}`;
+}
+
+function reply({ out, server, late }: ClientContext, work: (shards: Shards) => Promise<Value>): void {
+  if (server.shards === undefined) {
+    out.error("ERR this node was started with --memory and without --shards");
+    return;
+  }
+  let result: Value;
+  const done = work(server.shards).then((value) => {
+    result = value;
+  });
+  late.when(done, (failure) => {
+    if (failure === undefined) writeValue(out, result);
+    // NOT_LEADER would make clients look for the leader of this member's shard.
+    else out.error(errorOf(failure).replace(/^NOT_LEADER/, "CLUSTERDOWN"));
+  });
+}
+
+function writeValue(out: ReplyWriter, value: Value): void {
+  if (value === undefined) out.null();
+  else if (typeof value === "string") out.bulkText(value);
+  else if (typeof value === "number") out.integer(value);
+  else if (Array.isArray(value)) {
+    out.array(value.length);
+    for (const item of value) writeValue(out, item);
+  } else {
+    out.map(Object.keys(value).length);
+    for (const [name, item] of Object.entries(value)) {
+      out.bulkText(name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+      writeValue(out, item);
+    }
+  }
+}

@@ -1,0 +1,249 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { PeerReply } from "../../peers/requests.ts";
+import { pause } from "../../platform/clock.ts";
+import { homeShard, type ShardInfo } from "../../protocol/shard-map.ts";
+import type { ShardParts } from "../parts.ts";
+import { LeaderSpread } from "./leader-spread.ts";
+import { Machines } from "./machines.ts";
+import {
+  type Cut,
+  growthCut,
+  machinesForSplit,
+  nextShardNumber,
+  requestedCut,
+  votersOf,
+} from "./placement.ts";
+import type { MachineReport } from "./reports.ts";
+import { OperationRunner } from "./runner.ts";
+import { ControlRecord, type ControlState, type Operation, runningOf } from "./state.ts";
+
+/** The engine version that has introduced shards. */
+const shardsSince = 8;
+/** The time in which the supervisors find a new leader. Until then, a missing machine may be up. */
+const discoveryMs = 2_000;
+const pollMs = 50;
+/** The delay before the `shards` setting causes another split, after one was refused or has failed. */
+const growthRetryMs = 30_000;
+
+/**
+ * Starts and executes splits and rebalances, one at a time. It acts only on the leader of shard 0, and is idle
+ * until a supervisor reports or an operator asks.
+ */
+export class Controller {
+  readonly #parts: ShardParts;
+  readonly #record: ControlRecord;
+  readonly #machines: Machines;
+  readonly #runner: OperationRunner;
+  readonly #leaders: LeaderSpread;
+  /** When this leader got its first report or request; undefined while it is idle. */
+  #activeMs: number | undefined;
+  #isStepping = false;
+  /** When the `shards` setting may cause the next split. */
+  #growthMs = 0;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+    this.#record = new ControlRecord(parts);
+    this.#machines = new Machines(parts, this.#record);
+    this.#runner = new OperationRunner(parts, this.#record, this.#machines);
+    this.#leaders = new LeaderSpread(parts, this.#machines);
+    const { requests } = parts;
+    requests.onLeaderAction("report", ({ report, known }) => {
+      this.#activate();
+      return this.#machines.receive(report as MachineReport, known);
+    });
+    requests.onLeaderAction("operation", () => this.#status());
+    requests.onLeaderAction("start-split", ({ token, shard, slot }) =>
+      this.#start(String(token), (state) => {
+        const cut = (): Cut =>
+          requestedCut(parts.directory.map, shard as number | undefined, slot as number | undefined);
+        return this.#beginSplit(state, String(token), cut);
+      }),
+    );
+    requests.onLeaderAction("start-rebalance", ({ token }) =>
+      this.#start(String(token), (state) => this.#beginRebalance(state, String(token))),
+    );
+    requests.onLeaderAction("cancel-operation", ({ id }) => this.#cancel(Number(id)));
+  }
+
+  tick(): void {
+    if (this.#activeMs === undefined || this.#isStepping) return;
+    const { own, server } = this.#parts;
+    if (!own.leads || own.number !== homeShard) {
+      this.#activeMs = undefined;
+      this.#machines.clear();
+      this.#runner.reset();
+      return;
+    }
+    this.#isStepping = true;
+    this.#step()
+      .catch((error: Error) => server.parts.logger.debug(`shard controller: ${error.message}`))
+      .finally(() => {
+        this.#isStepping = false;
+      });
+  }
+
+  close(): void {
+    this.#machines.close();
+  }
+
+  get #nowMs(): number {
+    return this.#parts.server.clock.monotonicMs();
+  }
+
+  get #knowsMachines(): boolean {
+    return this.#nowMs - (this.#activeMs ?? this.#nowMs) >= discoveryMs;
+  }
+
+  #activate(): void {
+    this.#activeMs ??= this.#nowMs;
+  }
+
+  async #step(): Promise<void> {
+    const state = this.#record.read();
+    const operation = runningOf(state);
+    if (operation?.kind === "rebalance" && !this.#knowsMachines) return;
+    if (operation !== undefined) return this.#runner.step(state, operation);
+    if (this.#machines.isEmpty) return;
+    if (!(await this.#grow(state))) await this.#leaders.step();
+  }
+
+  #status(): PeerReply {
+    const { operation } = this.#record.read();
+    if (operation?.state === "running") this.#activate();
+    return { operation: operation && this.#runner.statusOf(operation), machines: this.#machines.available };
+  }
+
+  /** Starts an operation with `begin`, unless the request with this token has done so already. */
+  async #start(token: string, begin: (state: ControlState) => Promise<void>): Promise<PeerReply> {
+    this.#activate();
+    try {
+      const state = this.#record.read();
+      const running = runningOf(state);
+      if (running !== undefined)
+        throw new KvorumError("BUSY", `a ${running.kind} is in progress: wait for it, or cancel it`);
+      if (state.operation?.token !== token) await begin(state);
+    } catch (error) {
+      if (this.#record.read().operation?.token !== token) throw error;
+    }
+    return this.#status();
+  }
+
+  async #cancel(id: number): Promise<PeerReply> {
+    const state = this.#record.read();
+    const operation = runningOf(state);
+    if (operation?.id !== id || operation.ending !== undefined) return this.#status();
+    const { declinedShards } = state;
+    const wanted = operation.kind === "split" ? operation.wantedShards : undefined;
+    await this.#record.update(state, {
+      operation: { ...operation, ending: "canceled" },
+      declinedShards: wanted ?? declinedShards,
+    });
+    return this.#status();
+  }
+
+  /**
+   * Starts a split if the machines of all voters of shard 0 ask for more shards, so that a new value of `shards`
+   * takes effect at the end of a rolling restart. Returns whether it has.
+   */
+  async #grow(state: ControlState): Promise<boolean> {
+    const { directory, own, server } = this.#parts;
+    const most = Math.max(...this.#machines.available.map((id) => this.#machines.get(id)!.shards));
+    if (most <= Math.max(1, state.lastShard + 1) || this.#nowMs < this.#growthMs) return false;
+    const wanted = Math.min(...votersOf(own.info).map((id) => this.#machines.get(id)?.shards ?? 0));
+    const isDue = wanted > directory.map.length && wanted !== state.declinedShards;
+    if (!isDue || server.replica.store.version < shardsSince) return false;
+    const { operation } = state;
+    if (operation?.state === "failed" && this.#growthMs === 0) {
+      this.#growthMs = this.#nowMs + growthRetryMs;
+      return false;
+    }
+    this.#growthMs = 0;
+    try {
+      const cut = (): Cut | undefined =>
+        directory.map.length < wanted ? growthCut(directory.map, wanted) : undefined;
+      await this.#beginSplit(state, "", cut, wanted);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== "ERR") throw error;
+      this.#growthMs = this.#nowMs + growthRetryMs;
+      server.parts.logger.error(`shards is ${wanted}, but no shard can be added: ${error.message}`);
+    }
+    return true;
+  }
+
+  /** Checks a split and stores it. `choose` is called once the map is current. */
+  async #beginSplit(
+    state: ControlState,
+    token: string,
+    choose: () => Cut | undefined,
+    wantedShards?: number,
+  ): Promise<void> {
+    const { directory, server } = this.#parts;
+    await this.#checkCluster();
+    const cut = choose();
+    if (cut === undefined) return;
+    const { parent, first } = cut;
+    await directory.ask(parent.shard, "check-split");
+    await this.#awaitMachines(directory.map);
+    const { map } = directory;
+    const machines = machinesForSplit(map, parent, this.#machines.available);
+    const shard = nextShardNumber(map, state.lastShard);
+    const ticket = Math.max(state.lastTicket, ...map.map((info) => info.ticket)) + 1;
+    const plan = { parent: parent.shard, shard, first, last: parent.last, machines, ticket, wantedShards };
+    const operation: Operation = { ...this.#newOperation(state, token), kind: "split", ...plan, attempts: 1 };
+    await this.#record.update(state, { lastTicket: ticket, operation });
+    server.parts.logger.info(
+      `splitting shard ${parent.shard}: the slots ${first} to ${parent.last} move to shard ${shard} on ${machines.join(", ")}`,
+    );
+  }
+
+  async #beginRebalance(state: ControlState, token: string): Promise<void> {
+    await this.#checkCluster();
+    await this.#awaitMachines(this.#parts.directory.map);
+    if (this.#machines.available.length === 0)
+      throw new KvorumError(
+        "ERR",
+        "no machine was started with --shards: restart one member at a time with --shards 1",
+      );
+    const operation: Operation = { ...this.#newOperation(state, token), kind: "rebalance", moves: 0 };
+    await this.#record.update(state, { operation });
+  }
+
+  #newOperation(state: ControlState, token: string): Pick<Operation, "id" | "token" | "cluster" | "state"> {
+    const { cluster } = this.#parts.network.self;
+    return { id: (state.operation?.id ?? 0) + 1, token, cluster, state: "running" };
+  }
+
+  /** Refreshes the map. Throws KvorumError if the cluster cannot run an operation now. */
+  async #checkCluster(): Promise<void> {
+    const { server, directory, network, own } = this.#parts;
+    if (server.replica.administration === undefined)
+      throw new KvorumError("ERR", "the shards of --memory are fixed: restart with another --shards");
+    if (server.replica.store.version < shardsSince) {
+      const isOld = (id: string): boolean =>
+        id !== own.id && (network.engineVersionOf(id) ?? 0) < shardsSince;
+      const old = own.info.members.map(({ id }) => id).filter(isOld);
+      if (old.length === 0) throw new KvorumError("BUSY", "the cluster is completing its upgrade; try again");
+      throw new KvorumError(
+        "ERR",
+        `${old.join(", ")} must be running this release of kvorum: upgrade one member at a time, then try again`,
+      );
+    }
+    await directory.refresh();
+    const down = directory.map.find(({ isReachable }) => !isReachable);
+    if (down !== undefined)
+      throw new KvorumError(
+        "ERR",
+        `no member of shard ${down.shard} can be reached: start them, then try again`,
+      );
+  }
+
+  /** Waits until the machines of all voters have reported, or have had the time to. */
+  async #awaitMachines(map: readonly ShardInfo[]): Promise<void> {
+    const { clock } = this.#parts.server;
+    const voters = map.flatMap(votersOf);
+    const endMs = this.#nowMs + discoveryMs;
+    while (this.#nowMs < endMs && voters.some((id) => this.#machines.get(id) === undefined))
+      await pause(clock, pollMs);
+  }
+}

@@ -1,0 +1,147 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { homeShard, type ShardInfo, type ShardMember } from "../../protocol/shard-map.ts";
+import type { ShardParts } from "../parts.ts";
+import { type Assignments, type Join, type MachineReport, type MemberReport, memberIdOf } from "./reports.ts";
+import { type ControlRecord, runningOf } from "./state.ts";
+
+/**
+ * The machines whose supervisors report to this leader. This is not replicated: they report to a new leader at
+ * once. A reply is held until the machine has something to do, so that an idle cluster exchanges few of them.
+ */
+export class Machines {
+  readonly #parts: ShardParts;
+  readonly #record: ControlRecord;
+  readonly #reports = new Map<string, { readonly report: MachineReport; readonly atMs: number }>();
+  /** Callbacks that make the held reports check their assignments again. */
+  readonly #held = new Set<() => void>();
+  #isOpen = true;
+
+  constructor(parts: ShardParts, record: ControlRecord) {
+    this.#parts = parts;
+    this.#record = record;
+    parts.own.state.listen(() => this.#wake());
+    parts.directory.onChange(() => this.#wake());
+  }
+
+  get isEmpty(): boolean {
+    return this.#reports.size === 0;
+  }
+
+  /** The IDs of the machines that are up, sorted. */
+  get available(): string[] {
+    return [...this.#reports.keys()].filter((id) => this.get(id) !== undefined).sort();
+  }
+
+  /** Returns the last report of a machine; undefined if it is not up. */
+  get(id: string): MachineReport | undefined {
+    const known = this.#reports.get(id);
+    const nowMs = this.#parts.server.clock.monotonicMs();
+    return known !== undefined && nowMs - known.atMs < limits.machineSilenceMsMax ? known.report : undefined;
+  }
+
+  memberOn(machine: string, shard: number): MemberReport | undefined {
+    return this.get(machine)?.members.find((member) => member.shard === shard);
+  }
+
+  /** Executes the action "report". `known` is the last reply that the supervisor has acted on. */
+  async receive(report: MachineReport, known: unknown): Promise<Assignments> {
+    const { clock } = this.#parts.server;
+    const other = this.get(report.id);
+    if (other !== undefined && other.peer !== report.peer)
+      throw new KvorumError(
+        "ERR",
+        `${report.id} is running at ${other.peer}: give this machine another --id`,
+      );
+    const entry = { report, atMs: clock.monotonicMs() };
+    this.#reports.set(report.id, entry);
+    for (;;) {
+      const assignments = await this.#assignmentsOf(report);
+      const restMs = entry.atMs + limits.machineReportHeldMs - clock.monotonicMs();
+      const isCurrent = this.#isOpen && this.#reports.get(report.id) === entry;
+      if (!isCurrent || restMs <= 0 || JSON.stringify(assignments) !== JSON.stringify(known))
+        return assignments;
+      await this.#nextChange(restMs);
+    }
+  }
+
+  /** Forgets all machines and answers their reports, so that they look for the new leader. */
+  clear(): void {
+    this.#reports.clear();
+    this.#wake();
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.clear();
+  }
+
+  #wake(): void {
+    for (const wake of this.#held) wake();
+  }
+
+  #nextChange(timeoutMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel();
+        this.#held.delete(wake);
+        resolve();
+      };
+      const timer = this.#parts.server.clock.after(timeoutMs, wake);
+      this.#held.add(wake);
+    });
+  }
+
+  async #assignmentsOf(report: MachineReport): Promise<Assignments> {
+    const { directory, network, own } = this.#parts;
+    const hasJoined = (shard: number): boolean =>
+      report.members.some((member) => member.shard === shard && member.state !== "joining");
+    const lost = directory.map.filter((info) => !hasJoined(info.shard) && lists(info, report.id));
+    const rejoins = await Promise.all(lost.map((info) => this.#rejoinOf(info, report.id)));
+    const planned = this.#plannedJoinOf(report.id);
+    const { canceled } = this.#record.read();
+    return {
+      cluster: network.self.cluster,
+      seeds: own.info.members.map(({ peer }) => peer).sort(),
+      joins: [planned, ...rejoins.filter((join) => join?.shard !== planned?.shard)].flatMap(
+        (join) => join ?? [],
+      ),
+      canceled: canceled.filter((ticket) => report.members.some(({ split }) => split === ticket)),
+    };
+  }
+
+  /** Returns the member that the running operation adds to a machine, if any. */
+  #plannedJoinOf(machine: string): Join | undefined {
+    const operation = runningOf(this.#record.read());
+    if (operation === undefined || operation.ending !== undefined) return undefined;
+    if (operation.kind === "rebalance") {
+      const { move } = operation;
+      return move?.to === machine ? this.#joinAt(move.shard, { shard: move.shard }) : undefined;
+    }
+    const { parent, shard, ticket, machines } = operation;
+    const exists = this.#parts.directory.map.some((info) => info.shard === shard);
+    return machines.includes(machine) && !exists ? this.#joinAt(parent, { shard, split: ticket }) : undefined;
+  }
+
+  #joinAt(shard: number, join: Pick<Join, "shard" | "split">): Join | undefined {
+    const members = this.#parts.directory.map.find((info) => info.shard === shard)?.members;
+    return members?.[0] && { ...join, peer: members[0].peer, wantsVote: false };
+  }
+
+  /**
+   * Returns how a member that has lost its data directory joins again. The shard's leader must confirm that it is
+   * a member, because the map may still list one that was removed.
+   */
+  async #rejoinOf({ shard }: ShardInfo, machine: string): Promise<Join | undefined> {
+    const reply = await this.#parts.directory.ask(shard, "members").catch(() => undefined);
+    const members = (reply?.members ?? []) as ShardMember[];
+    const member = members.find(({ id }) => id === memberIdOf(machine, shard));
+    const leader = members[0];
+    if (member === undefined || member === leader) return undefined;
+    return { shard, peer: leader!.peer, wantsVote: member.isVoter || shard !== homeShard };
+  }
+}
+
+function lists({ shard, members }: ShardInfo, machine: string): boolean {
+  return members.some(({ id }) => id === memberIdOf(machine, shard));
+}

@@ -1,0 +1,158 @@
+import { KvorumError } from "../../base/errors.ts";
+import { limits } from "../../base/limits.ts";
+import { evenFirstSlot, homeShard, ownerOf, type ShardInfo } from "../../protocol/shard-map.ts";
+import { machineOf } from "./reports.ts";
+import type { Move } from "./state.ts";
+
+type ShardMap = readonly ShardInfo[];
+
+/** A shard to split, and the first slot of the new shard. */
+export interface Cut {
+  readonly parent: ShardInfo;
+  readonly first: number;
+}
+
+/** A rebalance adds voters to a shard until it has this many, the fewest that tolerate a failure. */
+const votersMin = 3;
+
+/** Returns the machines that run the voters of a shard. */
+export function votersOf({ shard, members }: ShardInfo): string[] {
+  return members.filter(({ isVoter }) => isVoter).map(({ id }) => machineOf(id, shard));
+}
+
+/**
+ * Returns the cut that an operator has asked for: by default of the shard that owns `slot`, or else of the largest
+ * one, in the middle of its slots. Throws KvorumError if it is impossible.
+ */
+export function requestedCut(map: ShardMap, shard: number | undefined, slot: number | undefined): Cut {
+  const implied = slot === undefined ? largestOf(map) : ownerOf(map, slot);
+  const parent = shard === undefined ? implied : map.find((one) => one.shard === shard);
+  if (parent === undefined) throw new KvorumError("ERR", `there is no shard ${shard}`);
+  const { first, last } = parent;
+  if (first === last)
+    throw new KvorumError(
+      "ERR",
+      `shard ${parent.shard} has only the slot ${first}, and a slot cannot be split`,
+    );
+  if (slot !== undefined && (slot <= first || slot > last))
+    throw new KvorumError(
+      "ERR",
+      `shard ${parent.shard} has the slots ${first} to ${last}: the new shard must begin at a slot from ${first + 1} to ${last}`,
+    );
+  return { parent, first: slot ?? middleOf(parent) };
+}
+
+/**
+ * Returns the next cut on the way to `count` shards. They get even ranges if the existing boundaries allow that.
+ * Otherwise the widest range is halved, because shards are never merged.
+ */
+export function growthCut(map: ShardMap, count: number): Cut {
+  const even = Array.from({ length: count }, (_, at) => evenFirstSlot(at, count));
+  if (map.every(({ first }) => even.includes(first))) {
+    const first = even.find((slot) => map.every((one) => one.first !== slot))!;
+    return { parent: ownerOf(map, first)!, first };
+  }
+  const parent = map.toSorted((a, b) => widthOf(b) - widthOf(a))[0]!;
+  return { parent, first: middleOf(parent) };
+}
+
+/**
+ * Chooses the machines for a new shard: as many as its parent has voters, and those with the fewest members. Throws
+ * KvorumError if `available` has too few.
+ */
+export function machinesForSplit(map: ShardMap, parent: ShardInfo, available: readonly string[]): string[] {
+  const voters = votersOf(parent);
+  if (available.length < voters.length) {
+    const missing = voters.filter((machine) => !available.includes(machine));
+    throw new KvorumError(
+      "ERR",
+      `the new shard needs ${voters.length === 1 ? "a machine" : `${voters.length} machines`}, but ${missing.join(", ")} ${missing.length === 1 ? "is down or was" : "are down or were"} not started with --shards: restart one member at a time with --shards 1`,
+    );
+  }
+  const cost = (machine: string): number => 2 * membersOn(map, machine) + Number(!voters.includes(machine));
+  return available.toSorted((a, b) => cost(a) - cost(b)).slice(0, voters.length);
+}
+
+/** Returns the number for a new shard. Throws KvorumError if there is none left. */
+export function nextShardNumber(map: ShardMap, lastShard: number): number {
+  const shard = Math.max(lastShard, ...map.map((one) => one.shard)) + 1;
+  if (shard < limits.shardsMax) return shard;
+  throw new KvorumError("ERR", `a cluster may have ${limits.shardsMax} shards`);
+}
+
+/**
+ * Returns the next step of a rebalance; undefined if none is left. Members of shard 0 are added but never moved,
+ * because clients are configured with their ports.
+ */
+export function nextMove(map: ShardMap, available: readonly string[]): Move | undefined {
+  const machines = available.toSorted((a, b) => membersOn(map, a) - membersOn(map, b));
+  for (const info of map) {
+    const missing = votersMin - votersOf(info).length;
+    const free = machines.filter((machine) => !hasMember(info, machine));
+    // Two voters tolerate no failure either, and are down twice as often as one.
+    if (missing > 0 && free.length >= missing) return { shard: info.shard, to: free[0]! };
+  }
+  const movable = map.filter(({ shard }) => shard !== homeShard).sort((a, b) => a.bytes - b.bytes);
+  for (const to of machines)
+    for (const from of machines.toReversed()) {
+      if (membersOn(map, from) - membersOn(map, to) < 2) break;
+      const info = movable.find((one) => votersOf(one).includes(from) && !hasMember(one, to));
+      if (info !== undefined) return { shard: info.shard, to, from };
+    }
+  return undefined;
+}
+
+/**
+ * Returns a leadership transfer that makes the numbers of leaders more even; undefined if there is none.
+ *
+ * It searches for the shortest chain of transfers from one machine to another that has at least two leaders
+ * fewer, and returns its last link. Each transfer shortens or completes such a chain, so they come to an end.
+ */
+export function nextTransfer(
+  map: ShardMap,
+  mayLead: (machine: string, info: ShardInfo) => boolean,
+): { readonly shard: number; readonly to: string } | undefined {
+  const ledBy = new Map<string, ShardInfo[]>();
+  // Shard 0 comes last, because its transfer also moves the controller.
+  for (const info of map.toSorted((a, b) => b.shard - a.shard)) {
+    const machine = machineOf(info.leader, info.shard);
+    if (info.leader !== "") ledBy.set(machine, [...(ledBy.get(machine) ?? []), info]);
+  }
+  const countOf = (machine: string): number => ledBy.get(machine)?.length ?? 0;
+  for (const count of [...new Set([...ledBy.keys()].map(countOf))].sort((a, b) => b - a)) {
+    const reached = new Set([...ledBy.keys()].filter((machine) => countOf(machine) === count));
+    // A Set also iterates over the elements that are added meanwhile, so this is a breadth-first search.
+    for (const from of reached)
+      for (const info of ledBy.get(from) ?? [])
+        for (const to of votersOf(info).sort((a, b) => countOf(a) - countOf(b))) {
+          if (!mayLead(to, info)) continue;
+          if (countOf(to) <= count - 2) return { shard: info.shard, to };
+          if (countOf(to) === count - 1) reached.add(to);
+        }
+  }
+  return undefined;
+}
+
+/** Returns the shard with the most data. Sizes are compared in MiB, since memory is allocated in pages. */
+function largestOf(map: ShardMap): ShardInfo {
+  const mebibytesOf = ({ bytes }: ShardInfo): number => Math.floor(bytes / 2 ** 20);
+  return map
+    .filter((info) => widthOf(info) > 1)
+    .sort((a, b) => mebibytesOf(b) - mebibytesOf(a) || b.keys - a.keys || widthOf(b) - widthOf(a))[0]!;
+}
+
+function widthOf({ first, last }: ShardInfo): number {
+  return last - first + 1;
+}
+
+function middleOf({ first, last }: ShardInfo): number {
+  return Math.ceil((first + last) / 2);
+}
+
+function hasMember({ shard, members }: ShardInfo, machine: string): boolean {
+  return members.some(({ id }) => machineOf(id, shard) === machine);
+}
+
+function membersOn(map: ShardMap, machine: string): number {
+  return map.filter((info) => hasMember(info, machine)).length;
+}

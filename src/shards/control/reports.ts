@@ -1,0 +1,56 @@
+import { homeShard } from "../../protocol/shard-map.ts";
+
+/** What a supervisor tells the controller: the fields of the action "report". */
+export type MachineReport = {
+  /** The `id` setting of the machine. */
+  readonly id: string;
+  /** The peer address that a member of shard 0 has on this machine, whether or not there is one. */
+  readonly peer: string;
+  /** The `shards` setting of the machine. */
+  readonly shards: number;
+  readonly members: readonly MemberReport[];
+};
+
+/** A member that has a data directory or a process on a machine. */
+export interface MemberReport {
+  readonly shard: number;
+  /** "joining" means that the directory belongs to no cluster yet. */
+  readonly state: "joining" | "starting" | "ready";
+  /** The ticket of the split for which the directory was created, if any. */
+  readonly split?: number | undefined;
+  /** The last error of a process that keeps exiting. */
+  readonly problem?: string | undefined;
+}
+
+/** The controller's reply to a report. */
+export type Assignments = {
+  readonly cluster: string;
+  /** The peer addresses of the members of shard 0. */
+  readonly seeds: readonly string[];
+  /** The members that the machine should have, but that have not joined their shard yet. */
+  readonly joins: readonly Join[];
+  /** The tickets in the report whose splits were canceled. Their directories hold only copies. */
+  readonly canceled: readonly number[];
+};
+
+/** How a new member joins its shard. */
+export interface Join {
+  readonly shard: number;
+  /** The peer address of a member to ask. */
+  readonly peer: string;
+  /** Whether the member becomes a voter as soon as it has caught up, without waiting for the controller. */
+  readonly wantsVote: boolean;
+  /** The ticket of the split that will create the shard. `peer` is then a member of the parent. */
+  readonly split?: number | undefined;
+}
+
+/** Returns the ID of a machine's member of a shard. */
+export function memberIdOf(machine: string, shard: number): string {
+  return shard === homeShard ? machine : `${machine}.${shard}`;
+}
+
+/** Returns the ID of the machine that runs a member of a shard. */
+export function machineOf(member: string, shard: number): string {
+  const suffix = `.${shard}`;
+  return shard !== homeShard && member.endsWith(suffix) ? member.slice(0, -suffix.length) : member;
+}

@@ -1,0 +1,189 @@
+import { limits } from "../../base/limits.ts";
+import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import type { ShardParts } from "../parts.ts";
+import type { SplitPlan, SplitProgress } from "../split-parent.ts";
+import type { Machines } from "./machines.ts";
+import type { MoveProgress, MoveRequest } from "./member-actions.ts";
+import { nextMove } from "./placement.ts";
+import { memberIdOf } from "./reports.ts";
+import type { ControlRecord, ControlState, Operation, RebalanceOperation, SplitOperation } from "./state.ts";
+
+type Progress = Pick<ShardOperation, "phase" | "percent" | "error">;
+
+/** The number of canceled tickets in the record. A machine that is down for more of them keeps its copy. */
+const canceledKept = 100;
+
+/** Executes the running operation in idempotent steps, so that any leader can continue it. */
+export class OperationRunner {
+  readonly #parts: ShardParts;
+  readonly #record: ControlRecord;
+  readonly #machines: Machines;
+  /** Identifies the attempt or move that `#progress` and `#healthyMs` belong to. */
+  #current = "";
+  #progress: Progress = { phase: "joining", percent: 0, error: "" };
+  /** When the new members were last seen working, or else when this leader began the attempt or move. */
+  #healthyMs = 0;
+
+  constructor(parts: ShardParts, record: ControlRecord, machines: Machines) {
+    this.#parts = parts;
+    this.#record = record;
+    this.#machines = machines;
+  }
+
+  statusOf(operation: Operation): ShardOperation {
+    const { id, kind, state, ending, error = "" } = operation;
+    const running = this.#progressOf(operation);
+    const progress: Progress =
+      state === "running"
+        ? { ...running, ...(ending && { phase: "canceling" }) }
+        : { phase: "", percent: state === "done" ? 100 : 0, error };
+    const none = { shard: -1, newShard: -1, first: -1, last: -1, from: "", to: "", moves: 0 };
+    const common = { id, kind, state, ...progress, ...none };
+    if (operation.kind === "rebalance") {
+      const { move, moves } = operation;
+      return { ...common, ...move, from: move?.from ?? "", moves };
+    }
+    const { parent, shard, first, last, machines } = operation;
+    return { ...common, shard: parent, newShard: shard, first, last, to: machines.join(",") };
+  }
+
+  /** Restarts the timeouts. Call it when this node has lost the leadership. */
+  reset(): void {
+    this.#current = "";
+  }
+
+  /** Takes one step. Rejects if it has to be repeated. */
+  async step(state: ControlState, operation: Operation): Promise<void> {
+    this.#progress = this.#progressOf(operation);
+    if (this.#current !== keyOf(operation)) this.#healthyMs = this.#nowMs;
+    this.#current = keyOf(operation);
+    try {
+      if (operation.kind === "split") await this.#split(state, operation);
+      else await this.#rebalance(state, operation);
+    } catch (error) {
+      this.#progress = { ...this.#progress, error: (error as Error).message };
+      throw error;
+    }
+  }
+
+  get #nowMs(): number {
+    return this.#parts.server.clock.monotonicMs();
+  }
+
+  #progressOf(operation: Operation): Progress {
+    return this.#current === keyOf(operation) ? this.#progress : { phase: "joining", percent: 0, error: "" };
+  }
+
+  async #split(state: ControlState, operation: SplitOperation): Promise<void> {
+    const { directory } = this.#parts;
+    const { parent, shard, first, ticket, machines, ending } = operation;
+    const plan: SplitPlan = { ticket, shard, first, members: machines.map((id) => memberIdOf(id, shard)) };
+    const progress = (await directory.ask(parent, ending ? "cancel-split" : "split", plan)) as SplitProgress;
+    if (progress.phase === "canceled") return this.#endAttempt(state, operation, progress);
+    if (progress.phase === "released") {
+      this.#progress = { phase: "switching", percent: 100, error: "" };
+      await directory.refresh(parent);
+      // Only the leader of a shard that has adopted its slots answers this.
+      await directory.ask(shard, "members");
+      await directory.refresh(shard);
+      return this.#finish(state, { ...operation, state: "done", error: undefined }, { lastShard: shard });
+    }
+    const percent = progress.phase === "copying" ? progress.percent : progress.phase === "joining" ? 0 : 100;
+    this.#progress = { phase: progress.phase, percent, error: "" };
+    await this.#failIfStalled(state, operation, shard, machines);
+  }
+
+  /** Records a canceled attempt, and begins the next one if that may succeed. */
+  async #endAttempt(
+    state: ControlState,
+    operation: SplitOperation,
+    { reason, isRefused }: Extract<SplitProgress, { phase: "canceled" }>,
+  ): Promise<void> {
+    const { ticket, attempts, ending, error = ending ? undefined : reason } = operation;
+    const canceled = [...state.canceled, ticket].slice(-canceledKept);
+    if (ending !== undefined || isRefused || attempts >= limits.splitAttemptsMax)
+      return this.#finish(state, { ...operation, state: ending ?? "failed", error }, { canceled });
+    const lastTicket = state.lastTicket + 1;
+    const next = { ...operation, ticket: lastTicket, attempts: attempts + 1 };
+    await this.#record.update(state, { canceled, lastTicket, operation: next });
+  }
+
+  async #rebalance(state: ControlState, operation: RebalanceOperation): Promise<void> {
+    const { move, moves, ending } = operation;
+    if (move === undefined) return this.#planMove(state, operation);
+    const { shard, to, from } = move;
+    // A member that is still joining could be added after it was found absent.
+    if (ending && this.#machines.memberOn(to, shard)?.state === "joining") return;
+    const request: MoveRequest = {
+      add: memberIdOf(to, shard),
+      remove: from && memberIdOf(from, shard),
+      undo: ending !== undefined,
+    };
+    const progress = (await this.#parts.directory.ask(shard, "move-member", request).catch(async (error) => {
+      await this.#failIfStalled(state, operation, shard, [to]);
+      throw error;
+    })) as MoveProgress;
+    const { phase, percent = phase === "joining" ? 0 : 100 } = progress;
+    if (phase === "moved" || phase === "undone") {
+      const next = { ...operation, move: undefined, moves: moves + Number(phase === "moved") };
+      return this.#record.update(state, { operation: next });
+    }
+    this.#progress = { phase, percent, error: "" };
+    await this.#failIfStalled(state, operation, shard, [to]);
+  }
+
+  async #planMove(state: ControlState, operation: RebalanceOperation): Promise<void> {
+    const { directory } = this.#parts;
+    if (operation.ending) return this.#finish(state, { ...operation, state: operation.ending });
+    // The members come from the leaders, because a follower may not know of the last move yet.
+    await directory.refresh();
+    const map = await Promise.all(
+      directory.map.map(async (info) => ({ ...info, ...(await directory.ask(info.shard, "members")) })),
+    );
+    const move = nextMove(map, this.#machines.available);
+    if (move === undefined) await this.#finish(state, { ...operation, state: "done" });
+    else await this.#record.update(state, { operation: { ...operation, move } });
+  }
+
+  /** Begins to undo an operation whose new members cannot start, or have not worked for too long. */
+  async #failIfStalled(
+    state: ControlState,
+    operation: Operation,
+    shard: number,
+    machines: readonly string[],
+  ): Promise<void> {
+    if (operation.ending !== undefined) return;
+    const members = machines.map((id) => ({
+      ...this.#machines.memberOn(id, shard),
+      id: memberIdOf(id, shard),
+    }));
+    const isJoining = this.#progress.phase === "joining";
+    const broken = members.find(({ problem }) => problem !== undefined);
+    const absent = members.filter(({ state }) => state === undefined || state === "joining");
+    if (!isJoining && broken === undefined && absent.length === 0) this.#healthyMs = this.#nowMs;
+    const isOverdue = this.#nowMs - this.#healthyMs > limits.newMemberStalledMsMax;
+    if (!isOverdue && !(isJoining && broken?.state === "joining")) return;
+    const late = (absent.length > 0 ? absent : members).map(({ id }) => id).join(", ");
+    const error =
+      broken === undefined
+        ? `${late} did not join or respond for ${limits.newMemberStalledMsMax / 1000} s: check the supervisor's log, and that other machines can reach the peer port`
+        : `${broken.id} keeps exiting: ${broken.problem}`;
+    await this.#record.update(state, { operation: { ...operation, ending: "failed", error } });
+  }
+
+  async #finish(
+    state: ControlState,
+    operation: Operation,
+    changes: Partial<ControlState> = {},
+  ): Promise<void> {
+    await this.#record.update(state, { ...changes, operation });
+    const { logger } = this.#parts.server.parts;
+    const name = operation.kind === "split" ? `the split of shard ${operation.parent}` : "the rebalance";
+    if (operation.state === "failed") logger.error(`${name} has failed: ${operation.error}`);
+    else logger.info(`${name} is ${operation.state}`);
+  }
+}
+
+function keyOf(operation: Operation): string {
+  return `${operation.id} ${operation.kind === "split" ? operation.ticket : operation.moves}`;
+}

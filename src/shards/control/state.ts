@@ -1,0 +1,101 @@
+import { KvorumError } from "../../base/errors.ts";
+import type { ShardOperation } from "../../protocol/shard-operation.ts";
+import type { ShardParts } from "../parts.ts";
+
+/** The controller's replicated state. Each step of an operation is stored before it is taken. */
+export interface ControlState {
+  readonly lastTicket: number;
+  /** The highest number of a shard that a split has created. */
+  readonly lastShard: number;
+  /** The tickets of the most recent canceled splits. */
+  readonly canceled: readonly number[];
+  /** The value of the `shards` setting whose automatic splits an operator has canceled. */
+  readonly declinedShards?: number | undefined;
+  /** The running operation, or else the last one. */
+  readonly operation?: Operation | undefined;
+}
+
+export type Operation = SplitOperation | RebalanceOperation;
+
+interface OperationBase {
+  readonly id: number;
+  /** Identifies the request that started the operation, so that a duplicate starts no second one. */
+  readonly token: string;
+  /** The cluster ID. A backup may contain a running operation, which the restored cluster must not resume. */
+  readonly cluster: string;
+  readonly state: ShardOperation["state"];
+  /** Set once the operation is being undone: the state in which it will end. */
+  readonly ending?: "failed" | "canceled" | undefined;
+  readonly error?: string | undefined;
+}
+
+export interface SplitOperation extends OperationBase {
+  readonly kind: "split";
+  readonly parent: number;
+  readonly shard: number;
+  readonly first: number;
+  readonly last: number;
+  /** The machines that run the members of the new shard. */
+  readonly machines: readonly string[];
+  /** The ticket of the current attempt. */
+  readonly ticket: number;
+  readonly attempts: number;
+  /** The value of the `shards` setting that has caused the split; absent if an operator has requested it. */
+  readonly wantedShards?: number | undefined;
+}
+
+export interface RebalanceOperation extends OperationBase {
+  readonly kind: "rebalance";
+  readonly move?: Move | undefined;
+  /** The number of completed moves. */
+  readonly moves: number;
+}
+
+/** Adds a voter of a shard on the machine `to`, then removes the one on the machine `from`, if there is one. */
+export interface Move {
+  readonly shard: number;
+  readonly to: string;
+  readonly from?: string | undefined;
+}
+
+const recordName = "control";
+const initial: ControlState = { lastTicket: 0, lastShard: 0, canceled: [] };
+
+/** Reads and changes the controller's record in shard 0. */
+export class ControlRecord {
+  readonly #parts: ShardParts;
+  /** The text from which each state was parsed. */
+  readonly #texts = new WeakMap<ControlState, string>();
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+  }
+
+  read(): ControlState {
+    const text = this.#parts.own.state.record(recordName);
+    const stored: ControlState = text === "" ? { ...initial } : JSON.parse(text);
+    const { operation } = stored;
+    const isRestored =
+      operation?.state === "running" && operation.cluster !== this.#parts.network.self.cluster;
+    const state: ControlState = isRestored
+      ? {
+          ...stored,
+          operation: { ...operation, state: "failed", error: "the cluster was restored meanwhile" },
+        }
+      : stored;
+    this.#texts.set(state, text);
+    return state;
+  }
+
+  /** Stores changes to a state that `read` has returned. Rejects with BUSY if the record has changed since. */
+  async update(state: ControlState, changes: Partial<ControlState>): Promise<void> {
+    const text = JSON.stringify({ ...state, ...changes });
+    if (!(await this.#parts.own.change("RECORD", recordName, this.#texts.get(state)!, text)))
+      throw new KvorumError("BUSY", "another request has just changed the operation; try again");
+  }
+}
+
+/** Returns the operation in progress, if there is one. */
+export function runningOf({ operation }: ControlState): Operation | undefined {
+  return operation?.state === "running" ? operation : undefined;
+}
