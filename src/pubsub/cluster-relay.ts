@@ -3,6 +3,7 @@ import type { Relay, RelayListener } from "../peers/contract.ts";
 import { CorruptFrameError, FieldReader } from "../peers/fields.ts";
 import type { Clock } from "../platform/clock.ts";
 import type { NodeId } from "../raft/types.ts";
+import { sendAllCounts } from "./all-counts.ts";
 import type { TopicKind } from "./contract.ts";
 import {
   type RelayRecords,
@@ -45,10 +46,10 @@ export class ClusterRelay implements RelayListener {
     parts.relay.onRelayed(this);
   }
 
-  publish(kind: "channel" | "shard", channel: Buffer, message: Buffer): void {
+  publish(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
     if (this.#parts.relay.isAlone) return;
-    this.#unsent.publishes(kind, channel, message);
-    if (this.#unsent.bytes >= batchBytesMax) this.flush();
+    this.#unsent.publishes(kind, channel, message, ageMs);
+    if (this.#unsent.isFull) this.flush();
     else this.#flushSoon();
   }
 
@@ -70,9 +71,9 @@ export class ClusterRelay implements RelayListener {
    * PUBLISH is already in transit.
    */
   flush(): void {
-    for (const { kind, name, subscribers } of this.#changed) {
-      this.#unsent.counts(kind, name.toString("latin1"), subscribers.size);
-      if (this.#unsent.bytes >= batchBytesMax) this.#parts.relay.relay(this.#unsent.take());
+    for (const { kind, name, reported } of this.#changed) {
+      this.#unsent.counts(kind, name.toString("latin1"), reported);
+      if (this.#unsent.isFull) this.#parts.relay.relay(this.#unsent.take());
     }
     this.#changed = emptied(this.#changed);
     if (this.#unsent.bytes > 0) this.#parts.relay.relay(this.#unsent.take());
@@ -82,12 +83,11 @@ export class ClusterRelay implements RelayListener {
     const writer = new RelayRecordWriter();
     writer.begins();
     for (const setting of this.settingListener?.known() ?? []) writer.sets(setting);
-    const { channel, pattern, shard } = this.#parts.topics;
-    this.#sendCounts(
-      id,
-      writer,
-      [channel, pattern, shard].map((topics) => topics.all()),
-    );
+    const { topics, clock, relay } = this.#parts;
+    sendAllCounts(topics, clock, writer, {
+      countOf: ({ reported }) => reported,
+      send: (records) => relay.relay(records, id),
+    });
   }
 
   relayed(from: NodeId, payload: Buffer, ageMs?: number): void {
@@ -107,29 +107,18 @@ export class ClusterRelay implements RelayListener {
     for (const [topic, count] of reported ?? []) this.#add(topic, -count);
   }
 
-  /**
-   * Sends all subscriber counts to one member, spread over several event loop iterations. Changes in the
-   * meantime are broadcast to all members anyway.
-   */
-  #sendCounts(id: NodeId, writer: RelayRecordWriter, rest: Iterator<Topic>[]): void {
-    for (let reported = 0; reported < countsPerTurn && writer.bytes < batchBytesMax && rest.length > 0; ) {
-      const { done, value } = rest[0]!.next();
-      if (done) rest.shift();
-      else if (value.subscribers.size > 0) {
-        writer.counts(value.kind, value.name.toString("latin1"), value.subscribers.size);
-        reported++;
-      }
-    }
-    this.#parts.relay.relay(writer.take(), id);
-    if (rest.length > 0) this.#parts.clock.nextTurn(() => this.#sendCounts(id, writer, rest));
-  }
-
   #recordHandlersFor(from: NodeId, ageMs: number | undefined): RelayRecords {
     return {
       begins: () => this.silent(from),
       counts: (kind, name, count) => this.#setRemoteCount(from, kind, name, count),
       sets: (setting) => this.settingListener?.received(setting),
-      publishes: (kind, channel, message) => this.#parts.deliver(kind, channel, message, ageMs),
+      publishes: (kind, channel, message, earlierMs) =>
+        this.#parts.deliver(
+          kind,
+          channel,
+          message,
+          earlierMs === undefined ? ageMs : earlierMs + (ageMs ?? 0),
+        ),
     };
   }
 
@@ -157,14 +146,3 @@ export class ClusterRelay implements RelayListener {
     });
   }
 }
-
-/**
- * The batch is flushed at this size, so that a peer message can always fit one more maximum-size Pub/Sub
- * message.
- */
-const batchBytesMax = 1_048_576;
-/**
- * Maximum number of subscriber counts sent to a newly connected member per event loop iteration (under 5 ms
- * of work).
- */
-const countsPerTurn = 10_000;

@@ -15,3 +15,21 @@ export interface Subscriber {
  *     shard     SSUBSCRIBE news   receives SPUBLISH news hello, which the others do not
  */
 export type TopicKind = "channel" | "pattern" | "shard";
+
+/** The hubs of the other shards. src/shards/shared implements this. */
+export interface OtherShards<Topic> {
+  /** Sends a PUBLISH message to all other shards. */
+  publish(channel: Buffer, message: Buffer): void;
+  /** Whether this member serves a shard channel on behalf of the shard that owns it. */
+  isElsewhere(channel: Buffer): boolean;
+  /** Sends an SPUBLISH message to the shard that owns its channel. Returns false if that is this shard. */
+  publishAtOwner(channel: Buffer, message: Buffer): boolean;
+  /** Sends the message of a shard channel to the members of other shards whose subscribers are guests here. */
+  sendToGuests(topic: Topic, message: Buffer): void;
+  /** Called when the number of local subscribers of a topic has changed. */
+  changed(topic: Topic): void;
+  /** Resolves when the owners of these shard channels know this member's subscribers, or cannot be reached. */
+  whenSubscribed(channels: readonly Buffer[]): Promise<void>;
+  /** Sends everything that is buffered. */
+  flush(): void;
+}

@@ -4,7 +4,7 @@ import type { Relay } from "../peers/contract.ts";
 import type { Clock } from "../platform/clock.ts";
 import { PushMessage } from "../protocol/push-message.ts";
 import { ClusterRelay } from "./cluster-relay.ts";
-import type { Subscriber, TopicKind } from "./contract.ts";
+import type { OtherShards, Subscriber, TopicKind } from "./contract.ts";
 import { KeyspaceNotifications } from "./keyspace-notifications.ts";
 import { matchesKeyspaceChannels, Patterns } from "./patterns.ts";
 import type { SettingRelay } from "./relay-records.ts";
@@ -26,6 +26,8 @@ export interface PubSubHubParts {
  */
 export class PubSubHub {
   readonly topics: Readonly<Record<TopicKind, Topics>>;
+  /** The hubs of the other shards; undefined in a cluster that was never split. */
+  otherShards: OtherShards<Topic> | undefined;
   readonly #patterns: Patterns;
   readonly #clock: Clock;
   readonly #others: ClusterRelay | undefined;
@@ -57,7 +59,10 @@ export class PubSubHub {
       },
     });
     events.messages.deliver = ({ kind, channel, message }) => {
-      if (!isOld()) this.#deliver(kind, channel, message);
+      if (isOld()) return;
+      // Every member of the shard executes the script, but only one may send its messages to the other shards.
+      if (kind === "channel" && events.isOwn) this.otherShards?.publish(channel, message);
+      this.#deliverWithGuests(kind, channel, message);
     };
     this.#others =
       relay &&
@@ -66,13 +71,13 @@ export class PubSubHub {
         clock,
         topics: this.topics,
         deliver: (kind, channel, message, ageMs) =>
-          void this.#deliver(
-            kind,
-            channel,
-            message,
-            ageMs === undefined ? pushTo : this.#toSubscribedBy(clock.monotonicMs() - ageMs),
-          ),
+          void this.#deliverWithGuests(kind, channel, message, ageMs),
       });
+  }
+
+  /** Whether any client of this member has a subscription. */
+  get hasSubscribers(): boolean {
+    return this.#subscriptions > 0;
   }
 
   /** Whether adding `more` subscriptions, whose names have `nameBytes` bytes in total, would exceed a limit. */
@@ -93,6 +98,7 @@ export class PubSubHub {
     this.#nameBytes += name.length;
     if (matchesKeyspaceChannels(kind, name)) this.notices.subscribed(1);
     this.#others?.changed(topic);
+    this.otherShards?.changed(topic);
     return topic;
   }
 
@@ -103,6 +109,14 @@ export class PubSubHub {
     if (matchesKeyspaceChannels(topic.kind, topic.name.toString("latin1"))) this.notices.subscribed(-1);
     this.topics[topic.kind].release(topic);
     this.#others?.changed(topic);
+    this.otherShards?.changed(topic);
+  }
+
+  /** Changes the number of a topic's subscribers in other shards for which this member is the gateway. */
+  addGuests(topic: Topic, delta: number): void {
+    topic.guests += delta;
+    this.topics[topic.kind].release(topic);
+    this.#others?.changed(topic);
   }
 
   /**
@@ -110,8 +124,21 @@ export class PubSubHub {
    * subscriptions.
    */
   publish(kind: "channel" | "shard", channel: Buffer, message: Buffer): number {
-    this.#others?.publish(kind, channel, message);
-    return this.#deliver(kind, channel, message);
+    if (kind === "channel") this.otherShards?.publish(channel, message);
+    else if (this.otherShards?.publishAtOwner(channel, message))
+      return this.topics.shard.find(channel.toString("latin1"))?.count ?? 0;
+    return this.publishInShard(kind, channel, message);
+  }
+
+  /** Publishes a message on the members of this shard. `ageMs` is how long another shard has buffered it. */
+  publishInShard(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
+    this.#others?.publish(kind, channel, message, ageMs);
+    return this.#deliverWithGuests(kind, channel, message, ageMs);
+  }
+
+  /** Delivers a message to this member's subscribers of a shard channel that another shard owns. */
+  deliverFromOwner(channel: Buffer, message: Buffer): void {
+    this.#deliver("shard", channel, message);
   }
 
   /**
@@ -128,7 +155,7 @@ export class PubSubHub {
    * until then.
    */
   prepare(kind: "channel" | "shard", channel: Buffer, message: Buffer): Prepared {
-    const parts: (() => void)[] = [() => this.#others?.publish(kind, channel, message)];
+    const parts: (() => void)[] = [];
     const receivers = this.#deliver(kind, channel, message, (subscribers, encoded) => {
       const present = [...subscribers];
       parts.push(() => pushTo(present, encoded));
@@ -136,6 +163,10 @@ export class PubSubHub {
     return {
       receivers,
       send: () => {
+        if (kind === "channel") this.otherShards?.publish(channel, message);
+        else if (this.otherShards?.publishAtOwner(channel, message)) return;
+        else this.#sendToGuests(channel, message);
+        this.#others?.publish(kind, channel, message);
         for (const part of parts) part();
       },
     };
@@ -149,6 +180,19 @@ export class PubSubHub {
   /** Sends the messages published in this event loop iteration to the other members. */
   flush(): void {
     this.#others?.flush();
+    this.otherShards?.flush();
+  }
+
+  /** Delivers a message that was published in this shard, `ageMs` ago if it was buffered. */
+  #deliverWithGuests(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): number {
+    if (kind === "shard") this.#sendToGuests(channel, message);
+    const deliver = ageMs === undefined ? pushTo : this.#toSubscribedBy(this.#clock.monotonicMs() - ageMs);
+    return this.#deliver(kind, channel, message, deliver);
+  }
+
+  #sendToGuests(channel: Buffer, message: Buffer): void {
+    const topic = this.otherShards && this.topics.shard.find(channel.toString("latin1"));
+    if (topic !== undefined && topic.guests > 0) this.otherShards!.sendToGuests(topic, message);
   }
 
   /**

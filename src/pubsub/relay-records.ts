@@ -32,14 +32,20 @@ export interface RelayRecords {
   counts(kind: TopicKind, name: string, count: number): void;
   /** Reports that a client of the sender changed a cluster-wide setting. */
   sets(setting: SettingMessage): void;
-  /** Carries a message that a client of the sender published. */
-  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void;
+  /**
+   * Carries a published message. `ageMs` is how long a member of another shard has buffered it. Only a sharded
+   * cluster uses it, and so older releases never receive it.
+   */
+  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void;
 }
 
 const begin = 0;
 const count = 1;
 const publish = 2;
 const set = 3;
+const publishDelayed = 4;
+/** A batch is sent at this size, so that a peer message can always fit one more maximum-size Pub/Sub message. */
+const batchBytesMax = 1_048_576;
 const kinds: readonly TopicKind[] = ["channel", "pattern", "shard"];
 
 /** Serializes Pub/Sub records in relay format 1 (see peers/hello.ts). */
@@ -52,6 +58,11 @@ export class RelayRecordWriter implements RelayRecords {
 
   get bytes(): number {
     return this.#fields.length;
+  }
+
+  /** Whether the records should be sent before another is added. */
+  get isFull(): boolean {
+    return this.bytes >= batchBytesMax;
   }
 
   begins(): void {
@@ -72,11 +83,12 @@ export class RelayRecordWriter implements RelayRecords {
     this.#fields.u48(setAtMs);
   }
 
-  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer): void {
-    this.#fields.u8(publish);
+  publishes(kind: "channel" | "shard", channel: Buffer, message: Buffer, ageMs?: number): void {
+    this.#fields.u8(ageMs === undefined ? publish : publishDelayed);
     this.#fields.u8(kinds.indexOf(kind));
     this.#fields.text(channel);
     this.#fields.text(message);
+    if (ageMs !== undefined) this.#fields.u32(ageMs);
   }
 
   /** Returns the serialized records and resets the writer. */
@@ -106,10 +118,14 @@ export function readRelayRecords(fields: FieldReader, to: RelayRecords): void {
       continue;
     }
     const kind = kinds[fields.u8()];
-    if (kind === undefined || recordType > publish)
+    if (kind === undefined || recordType > publishDelayed)
       throw new CorruptFrameError(`an unknown word ${recordType}`);
     const name = fields.text(limits.elementBytesMax);
     if (recordType === count) to.counts(kind, name.toString("latin1"), fields.u32());
-    else to.publishes(kind === "shard" ? "shard" : "channel", name, fields.text(limits.elementBytesMax));
+    else {
+      const message = fields.text(limits.elementBytesMax);
+      const ageMs = recordType === publishDelayed ? fields.u32() : undefined;
+      to.publishes(kind === "shard" ? "shard" : "channel", name, message, ageMs);
+    }
   }
 }

@@ -9,15 +9,22 @@ export class Topic {
   readonly subscribers: Set<Subscriber> = new Set();
   /** Number of subscribers on other members, as last reported by them. */
   elsewhere = 0;
+  /** Number of subscribers in other shards whose members use this one as their gateway. */
+  guests = 0;
 
   constructor(kind: TopicKind, name: Buffer) {
     this.kind = kind;
     this.name = name;
   }
 
+  /** Number of subscribers that this member reports to the others of its shard. */
+  get reported(): number {
+    return this.subscribers.size + this.guests;
+  }
+
   /** Number of subscribers in the whole cluster. */
   get count(): number {
-    return this.subscribers.size + this.elsewhere;
+    return this.subscribers.size + this.guests + this.elsewhere;
   }
 }
 

@@ -17,6 +17,7 @@ import { AccessLog, type DeniedEntry } from "./access-log.ts";
 import { ConfiguredUsers } from "./configured-users.ts";
 import { type Caller, Logins } from "./logins.ts";
 import { Passwords } from "./passwords.ts";
+import { UserStore } from "./user-store.ts";
 
 /**
  * Authorizes this node's clients against the cluster's ACL users. Initially the only user is "default", which
@@ -27,6 +28,7 @@ export class AccessControl {
   readonly passwords: Passwords = new Passwords();
   readonly logins: Logins;
   readonly configured: ConfiguredUsers;
+  readonly store: UserStore;
   readonly #server: ServerContext;
   #users: Map<string, User> = new Map();
   #roles: Map<string, UserRules> = new Map();
@@ -53,6 +55,7 @@ export class AccessControl {
   constructor(server: ServerContext) {
     this.#server = server;
     this.logins = new Logins(server);
+    this.store = new UserStore(server.replica);
     this.configured = new ConfiguredUsers(server);
     server.replica.store.users.onDenied = ({ reason, object, user, out }) => {
       for (const client of server.clients.values())

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { type ErrorCode, KvorumError } from "../../base/errors.ts";
+import { KvorumError } from "../../base/errors.ts";
 import { limits } from "../../base/limits.ts";
 import { aclFileRows } from "../../engine/state/stored-settings.ts";
 import { UserRules } from "../../engine/state/users/user-rules.ts";
@@ -7,10 +7,11 @@ import { defaultUser, roleMark } from "../../engine/state/users/users.ts";
 import type { Timer } from "../../platform/clock.ts";
 import { systemFiles } from "../../platform/disk/files.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
-import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
+import { type CallArgument, catchUp } from "../../replica/caller.ts";
 import { type ConfiguredUser, loadAclFile, readAclFile } from "../../settings/acl-file.ts";
 import type { ServerContext } from "../context.ts";
 import type { Waiter } from "../pause.ts";
+import { errorOfReply } from "./user-store.ts";
 
 /** How long clients wait at startup for the configured users to be stored. */
 const holdMsMax = 5_000;
@@ -105,12 +106,13 @@ export class ConfiguredUsers {
       const { users, problems } = loadAclFile(aclFile, requirepass);
       if (problems.length > 0)
         throw new KvorumError("ERR", asReplyText(`${problems.slice(0, 10).join(". ")}. No user was changed`));
-      await this.#catchUp();
+      await this.#catchUpWithAll();
       await this.#replace(
         users,
         this.#storedUsers().map(([name]) => name),
         anyFingerprint,
       );
+      await this.#server.access.store.spread();
     });
   }
 
@@ -118,7 +120,7 @@ export class ConfiguredUsers {
   save(): Promise<void> {
     const { aclFile: path } = this.#server.settings;
     return this.#inTurn(async () => {
-      await this.#catchUp();
+      await this.#catchUpWithAll();
       const lines = this.#storedUsers().map(([name, rules]) => `user ${name} ${rules}\n`);
       const bytes = Buffer.from(lines.join(""), "latin1");
       const text = bytes.toString();
@@ -141,7 +143,12 @@ export class ConfiguredUsers {
   async #storeAtStartup(): Promise<void> {
     while (this.#pending !== undefined) {
       await this.#catchUp();
-      await this.#loadIfChanged(this.#pending);
+      if (!this.#server.access.store.isCopy) await this.#loadIfChanged(this.#pending);
+      else {
+        // Only members of shard 0 load their users. A new in-memory shard waits for its first copy of them.
+        if (this.#row(aclFileRows.fingerprint) === "") await this.#server.access.store.refresh();
+        this.#pending = undefined;
+      }
     }
   }
 
@@ -242,9 +249,14 @@ export class ConfiguredUsers {
     if (error !== "") throw errorOfReply(new ReplyError(error));
   }
 
+  async #catchUpWithAll(): Promise<void> {
+    await this.#catchUp();
+    await this.#server.access.store.refresh();
+  }
+
   async #call(args: readonly CallArgument[]): Promise<Reply> {
     if (this.#isClosed) throw new KvorumError("ERR", "the node is shutting down");
-    const reply = await call(this.#server.replica, args);
+    const reply = await this.#server.access.store.write(args);
     if (reply instanceof ReplyError) throw errorOfReply(reply);
     return reply;
   }
@@ -275,10 +287,6 @@ export class ConfiguredUsers {
 function digestOf(users: readonly ConfiguredUser[]): Buffer {
   const text = users.map(({ name, rules }) => `${name} ${rules}\n`).join("");
   return createHash("sha256").update(text, "latin1").digest();
-}
-
-function errorOfReply({ code, message }: ReplyError): KvorumError {
-  return new KvorumError(code as ErrorCode, message.slice(code.length + 1));
 }
 
 /** Converts text to the form of a reply, which holds its UTF-8 bytes as latin1. */

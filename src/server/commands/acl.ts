@@ -10,7 +10,7 @@ import { categories, categoriesOf } from "../../protocol/commands/categories.ts"
 import { arityFits, commands, findCommand, findSubcommand } from "../../protocol/commands/table.ts";
 import { type Reply, ReplyError } from "../../protocol/reply.ts";
 import type { ReplyWriter } from "../../protocol/reply-writer.ts";
-import { type CallArgument, call, catchUp } from "../../replica/caller.ts";
+import { type CallArgument, catchUp } from "../../replica/caller.ts";
 import { wrongSubcommand } from "../connection/request-errors.ts";
 import type { ClientContext, LocalHandler, ServerContext } from "../context.ts";
 import { errorOf, notAnInteger, textsFrom } from "./parsing.ts";
@@ -81,6 +81,7 @@ function setUser(client: ClientContext, args: Arguments): void {
  */
 async function leavesDefaultUnchanged(client: ClientContext, rules: readonly string[]): Promise<boolean> {
   const { access, settings } = client.server;
+  await access.store.refresh();
   if (access.isDefaultChanged) return false;
   const trial = UserRules.from(defaultRules);
   // A dummy hash is enough here, because only the presence of a password matters.
@@ -92,7 +93,7 @@ async function leavesDefaultUnchanged(client: ClientContext, rules: readonly str
 }
 
 /**
- * Writes a user change to the log, and replies once it is applied here. `command` resolves with the command,
+ * Writes a user change to the log, and replies once it is applied here and in all shards. `command` resolves with the command,
  * or with undefined if there is nothing to write, or rejects with the error.
  */
 function changeUsers(
@@ -105,7 +106,7 @@ function changeUsers(
   }
   let reply: Reply = null;
   const work = command().then(async (args) => {
-    if (args !== undefined) reply = await call(server.replica, args);
+    if (args !== undefined) reply = await server.access.store.change(args);
   });
   late.when(work, (failure) => {
     server.access.enforce();
@@ -127,7 +128,7 @@ export async function removeUser(server: ServerContext, name: string): Promise<v
 }
 
 async function changeNow(server: ServerContext, args: readonly CallArgument[]): Promise<void> {
-  const reply = await call(server.replica, args);
+  const reply = await server.access.store.change(args);
   server.access.enforce();
   if (reply instanceof ReplyError) throw new KvorumError("ERR", reply.message);
 }
@@ -142,6 +143,7 @@ async function userChangeCommand(
 ): Promise<Buffer[]> {
   const { access, settings } = server;
   const { passwords } = access;
+  await access.store.refresh();
   // The change would be applied to the stored rules, which are not the ones in effect on this node.
   if (access.configured.provisional?.some((user) => user.name === name))
     throw new KvorumError(

@@ -41,12 +41,40 @@ export function subscribing(
       return;
     }
     state.subscriptions ??= new Subscriptions(hubOf(client), client);
+    if (kind === "shard" && subscribeElsewhere(client, args)) return;
     for (let i = 1; i < args.count; i++) {
       const name = args.text(i);
       state.subscriptions.add(kind, name);
       confirm(client, kind, commandName, name);
     }
   };
+}
+
+/**
+ * Subscribes to shard channels once their owners know of it, so that a message which is published after the
+ * confirmation is not missed. Returns false if this member's shard owns them all.
+ */
+function subscribeElsewhere(client: ClientContext, args: Arguments): boolean {
+  const { messages } = client.server;
+  const shards = messages.otherShards;
+  if (shards === undefined || !client.mayAnswerLater) return false;
+  const names = textsFrom(args, 1);
+  const channels = names
+    .map((name) => Buffer.from(name, "latin1"))
+    .filter((name) => shards.isElsewhere(name));
+  if (channels.length === 0) return false;
+  // A placeholder subscribes first, because the client must get no message before its confirmation.
+  const placeholder = new Subscriptions(messages, { push() {}, disconnect() {} });
+  for (const channel of channels) placeholder.add("shard", channel.toString("latin1"));
+  const known = shards.whenSubscribed(channels);
+  client.late.when(known, () => {
+    for (const name of names) {
+      client.state.subscriptions!.add("shard", name);
+      confirm(client, "shard", "ssubscribe", name);
+    }
+  });
+  void known.then(() => placeholder.clear());
+  return true;
 }
 
 function refusalOf(hub: PubSubHub, kind: TopicKind, args: Arguments): string {
@@ -156,7 +184,7 @@ function counting(kind: TopicKind): LocalHandler {
  * Whether PUBSUB must report no subscribers to this client, to avoid double counting. Every member knows all
  * subscribers in the cluster, but Redis Cluster clients sum the replies of all nodes, and some ask only
  * masters. So the leader reports all, and followers report none to clients that have sent READONLY or are
- * redirected with MOVED.
+ * redirected with MOVED. With MOVED, members know only the subscribers of their own shard, so the sum is right too.
  */
 function isCountedElsewhere({ state, server }: ClientContext): boolean {
   return !server.replica.leads && (state.isReadonly || server.settings.redirect === "moved");

@@ -63,10 +63,11 @@ export function requiringCluster(handler: ClusterHandler): LocalHandler {
 function slotMapOf(server: ServerContext, topology: Topology): SlotMap | undefined {
   const { shards, replica } = server;
   if (shards === undefined) return unsplitSlotMap(topology);
+  const isCurrent = "isCurrent" in shards && shards.isCurrent === true;
   if (replica.store.shard.isSharded)
-    return shards.isCurrent ? shardedSlotMap(server, shards.map, topology) : undefined;
+    return isCurrent ? shardedSlotMap(server, shards.map, topology) : undefined;
   // A member of a later shard is in this state while it applies the part of its log before the first split.
-  const isBeforeFork = !shards.isCurrent && replica.trouble?.everything === undefined;
+  const isBeforeFork = !isCurrent && replica.trouble?.everything === undefined;
   return isBeforeFork ? undefined : unsplitSlotMap(topology);
 }
 

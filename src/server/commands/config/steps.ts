@@ -1,3 +1,4 @@
+import type { KvorumError } from "../../../base/errors.ts";
 import { defaultUser } from "../../../engine/state/users/users.ts";
 import { ReplyError } from "../../../protocol/reply.ts";
 import type { Persistence, Replica } from "../../../replica/contract.ts";
@@ -5,6 +6,7 @@ import type { SettingChanges } from "../../../settings/settings.ts";
 import type { Binding } from "../../client-port.ts";
 import type { ClientContext, ServerContext } from "../../context.ts";
 import { changeUser } from "../acl.ts";
+import { errorOf } from "../parsing.ts";
 import { setFailure } from "./parameters.ts";
 
 /** Asynchronous work that must succeed before CONFIG SET applies its values. */
@@ -19,8 +21,9 @@ export interface Step {
 
 /**
  * Returns the asynchronous steps that a validated CONFIG SET needs. The script time limit and `etcd-database`
- * are replicated state, and so is `requirepass` once the user "default" has ACL rules, so these need a quorum write.
- * Changing `fsync` waits for the disk, and changing `bind` or `port` for the new listener.
+ * are replicated state, and so is `requirepass` once the user "default" has ACL rules or the cluster has
+ * shards, so these need a quorum write. Changing `fsync` waits for the disk, and changing `bind` or
+ * `port` for the new listener.
  */
 export function stepsFor(client: ClientContext, changes: SettingChanges): Step[] {
   const { server } = client;
@@ -30,11 +33,15 @@ export function stepsFor(client: ClientContext, changes: SettingChanges): Step[]
     steps.push({ name: "busy-reply-threshold", run: () => setScriptTime(client, scriptMsMax) });
   if (etcdDatabase !== undefined)
     steps.push({ name: "etcd-database", run: () => setEtcdDatabase(client, etcdDatabase) });
-  if (requirepass !== undefined && server.access.isDefaultChanged) {
+  if (requirepass !== undefined && (server.access.isDefaultChanged || server.replica.store.shard.isSharded)) {
     const rule = requirepass === "" ? "nopass" : `>${Buffer.from(requirepass).toString("latin1")}`;
     steps.push({
       name: "requirepass",
-      run: async () => void (await changeUser(server, defaultUser, "resetpass", rule)),
+      run: () =>
+        changeUser(server, defaultUser, "resetpass", rule).catch((error: KvorumError) => {
+          // The message of an ERR is already a complete error reply.
+          throw error.code === "ERR" ? error : new Error(errorOf(error));
+        }),
     });
   }
   if (

@@ -42,6 +42,9 @@ function serverFields(server: ServerContext): Field[] {
   return [
     ["redis_version", redisVersionAt(server.replica.store.version)],
     ["kvorum_version", version],
+    ...(server.replica.store.shard.isSharded
+      ? [["kvorum_shards", server.shards?.map.length ?? 1] as const]
+      : []),
     ["redis_mode", redisTopologyOf(server)?.isCluster ? "cluster" : "standalone"],
     ["os", parts.process.system],
     ["arch_bits", 64],
