@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { formatAddress } from "../../src/base/address.ts";
+import { encodeRequest } from "../../src/protocol/request-encoder.ts";
+import { startCluster } from "../migrate/redis-cluster.ts";
+import { redis, startRedis } from "../support/redis-server.ts";
+import { RawClient } from "../support/server/raw-client.ts";
+import { callAt, callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { TemporaryFolder } from "../support/temporary-folder.ts";
+
+const low = keysInSlots(0, 8_191, 100);
+const high = keysInSlots(8_192, 16_383, 100);
+const [list, hash, extra] = keysInSlots(8_192, 16_383, 3, "other") as [string, string, string];
+const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+/** More than 1 MiB, so that the list is read and written in parts. */
+const elements = Array.from({ length: 12_000 }, (_, i) => `${i}`.padEnd(100, "x"));
+
+async function startShards(redirect: string): Promise<ShardedCluster> {
+  const cluster = await ShardedCluster.start(1, { redirect });
+  await cluster.split();
+  await untilSettled(cluster);
+  return cluster;
+}
+
+function keyCounts(cluster: ShardedCluster): number[] {
+  return ["n1", "n1.1"].map((id) => cluster.nodes.get(id)!.replica.store.keyspace(0).keys);
+}
+
+for (const redirect of ["forward", "moved"])
+  test(`import, --verify and export cover all shards with redirect ${redirect}`, { skip: redis.skip }, async () => {
+    using folder = new TemporaryFolder();
+    const nodes = await startCluster(redis.path);
+    await using first = nodes[0];
+    await using second = nodes[1];
+    for (const [{ port }, keys] of [[first, low], [second, high]] as const) {
+      const client = await RawClient.connect(port);
+      for (const key of keys) await client.call("SET", key, key);
+      if (keys === high) await client.call("RPUSH", list, ...elements);
+      await client.call("FUNCTION", "LOAD", library);
+      await client.call("ACL", "SETUSER", "app", "on", ">secret", "~*", "+get");
+      client.socket.destroy();
+    }
+    const source = `redis://127.0.0.1:${first.port}`;
+    await using cluster = await startShards(redirect);
+
+    assert.match(outputOf(await runAt(cluster, "n1.1", "import", source)), /^copied 201 keys/);
+    assert.deepEqual(keyCounts(cluster), [100, 101]);
+    assert.equal(await callAt(cluster, "n1.1", "FCALL", "one", 1, high[0]!), 1);
+    assert.equal(await callAt(cluster, "n1.1", "AUTH", "app", "secret"), "OK");
+    assert.match(outputOf(await runAt(cluster, "n1", "import", source, "--verify")), /^201 keys are the same/);
+
+    await callOwner(cluster, "SET", extra, "1");
+    const different = await runAt(cluster, "n1", "import", source, "--verify");
+    assert.equal(different.code, 1);
+    assert.match(different.stderr, new RegExp(`only in the cluster, 1 key: "${extra}"`));
+    assert.match(outputOf(await runAt(cluster, "n1", "import", source, "--delete")), /1 removed/);
+
+    const file = join(folder.path, "dump.rdb");
+    assert.match(outputOf(await runAt(cluster, "n1.1", "export", file)), /: 201 keys, for Redis 7.0/);
+    await using loaded = await startRedis("--dir", folder.path, "--dbfilename", "dump.rdb");
+    const copy = `redis://127.0.0.1:${loaded.port}`;
+    const same = await runAt(cluster, "n1", "import", copy, "--verify", "--no-users");
+    assert.match(outputOf(same), /^201 keys are the same/);
+  });
+
+test("files and other clusters are imported with the TTLs and leases of all shards", async () => {
+  using folder = new TemporaryFolder();
+  await using cluster = await startShards("moved");
+  const aof = join(folder.path, "appendonly.aof");
+  const commands = [...low, ...high].map((key) => ["SET", key, key]);
+  commands.push(["HSET", hash, "field", "1"], ["SELECT", "3"], ["SET", high[0]!, "in database 3"]);
+  writeFileSync(aof, Buffer.concat(commands.map(encodeRequest)));
+  assert.match(outputOf(await runAt(cluster, "n1.1", "import", aof)), /^copied 202 keys/);
+  assert.deepEqual(keyCounts(cluster), [100, 101]);
+
+  // Only shard 1 has a field with a TTL, which decides the format of the file.
+  await callOwner(cluster, "HEXPIRE", hash, 1_000, "FIELDS", 1, "field");
+  const home = await cluster.client("n1");
+  await home.call("SELECT", 3);
+  await home.call("LEASE", "SET", String(await home.call("LEASE", "GRANT", 1_000_000)), "lock", "1");
+  home.socket.destroy();
+  const file = join(folder.path, "dump.rdb");
+  const exported = await runAt(cluster, "n1.1", "export", file);
+  assert.match(outputOf(exported), /: 203 keys, for Redis 7.4/);
+  assert.match(exported.stderr, /not exported: the leases of 1 keys/);
+
+  await using other = await startShards("forward");
+  assert.match(outputOf(await runAt(other, "n1.1", "import", file)), /^copied 203 keys/);
+  assert.deepEqual(keyCounts(other), [100, 101]);
+  const source = `redis://${formatAddress(cluster.addressOf("n1.1"))}/0`;
+  assert.match(outputOf(await runAt(other, "n1", "import", source, "--verify")), /^201 keys are the same/);
+
+  await callAt(cluster, "n1", "ACL", "SETUSER", "limited", "on", ">pw", "~*", "+@all", "-kvorum");
+  const limited = await runAt(cluster, "n1", "export", file, "--force", "--user", "limited", "--password", "pw");
+  assert.equal(limited.code, 1);
+  assert.match(limited.stderr, /has shards, which need KVORUM STATUS/);
+});

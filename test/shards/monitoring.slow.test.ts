@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { browse, open, patience, program } from "../support/browser.ts";
+import { callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
+import { keysInSlots, ShardedCluster } from "../support/shards.ts";
+import { until } from "../support/until.ts";
+
+/** A cluster whose members have HTTP ports. */
+async function startShards(redirect: string): Promise<ShardedCluster> {
+  const cluster = await ShardedCluster.start(1, { redirect });
+  await cluster.split();
+  for (const id of ["n1", "n1.1"]) {
+    await cluster.kill(id);
+    await (await cluster.startNode(id, { "http-listen": httpOf(cluster, id) })).ready;
+  }
+  await until(async () => (await cluster.map("n1")).every(({ members }) => members[0]?.http !== undefined));
+  await untilSettled(cluster);
+  return cluster;
+}
+
+function httpOf(cluster: ShardedCluster, id: string): string {
+  const { host, port } = cluster.addressOf(id);
+  return `${host}:${port + 1_000}`;
+}
+
+async function shardMetrics(cluster: ShardedCluster, id: string): Promise<string> {
+  const text = await (await fetch(`http://${httpOf(cluster, id)}/metrics`)).text();
+  return text.match(/(?<=^kvorum_)shard.*/gm)!.join(", ");
+}
+
+test("status and the metrics cover all shards, and ignore the learners of a split", async () => {
+  await using cluster = await startShards("moved");
+  assert.match(
+    outputOf(await runAt(cluster, "n1.1", "status")),
+    /^Shard 0, slots 0-8191\nMEMBER.*\nn1 +leader.*\n\nShard 1, slots 8192-16383\nMEMBER.*\nn1\.1 +leader.*\n\nAll 2 shards are healthy\.\n$/,
+  );
+  assert.equal(
+    await shardMetrics(cluster, "n1.1"),
+    "shard 1, shard_first_slot 8192, shard_slots 8192, shard_splitting 0, shards 2, shards_unreachable 0",
+  );
+
+  await cluster.planSplit(1);
+  await until(async () => (await shardMetrics(cluster, "n1.1")).includes("shard_splitting 1"), 20);
+  await cluster.kill("n1.2");
+  assert.match(outputOf(await runAt(cluster, "n1", "status")), /\nn1\.2 +splitting .*\n\nAll 2 shards are healthy/);
+
+  await cluster.kill("n1.1");
+  await until(async () => (await shardMetrics(cluster, "n1")).includes("shards_unreachable 1"), 20);
+  const { health, shards } = JSON.parse(outputOf(await runAt(cluster, "n1", "status", "--json")));
+  assert.equal(health.severity, "critical");
+  assert.deepEqual(
+    health.problems.map(({ headline }: { headline: string }) => headline),
+    ["Shard 0: n1: shard 1 is unreachable", "Shard 1: No member answers"],
+  );
+  assert.match(shards[1].problem, /nothing listens/);
+});
+
+test("the dashboard shows all shards and their keys", { skip: program.skip }, async () => {
+  await using cluster = await startShards("moved");
+  const keys = [...keysInSlots(0, 8_191, 2), ...keysInSlots(8_192, 16_383, 3)];
+  for (const key of keys) await callOwner(cluster, "SET", key, `value of ${key}`);
+  await using browser = await browse();
+  const faults: string[] = [];
+  const hosts = ["n1", "n1.1"].map((id) => httpOf(cluster, id));
+  const page = await open(browser, `http://${hosts[1]}/`, hosts, faults);
+  page.setDefaultTimeout(patience.timeout);
+  await page.getByText(/^5 keys and .* in 2 shards/).waitFor();
+  const home = page.getByRole("row").filter({ hasText: "0–8191" });
+  assert.equal(await home.getByRole("link").first().getAttribute("href"), `http://${hosts[0]}/`);
+
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
+  for (const key of keys) await page.getByText(key, { exact: true }).waitFor();
+  await page.getByText(keys[0]!, { exact: true }).click();
+  await page.getByText(`value of ${keys[0]}`).waitFor();
+  await page.getByRole("link", { name: "Console" }).click();
+  await page.getByText("This console serves shard 1 only").waitFor();
+  await page.getByRole("link", { name: "Locks" }).click();
+  await page.getByRole("link", { name: "Open the dashboard of shard 0" }).click();
+  await page.getByText("There are no leases.").waitFor();
+
+  await cluster.kill("n1.1");
+  await page.getByRole("heading", { name: "n1: shard 1 is unreachable" }).waitFor();
+  assert.deepEqual(faults, []);
+});
