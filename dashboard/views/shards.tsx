@@ -94,9 +94,10 @@ const phases = {
   joining: "Starting the new members",
   copying: "Copying the data",
   switching: "Switching the slots",
+  canceling: "Canceling the split",
 } as const;
 
-function Split({ split: { parent, shard, first, phase, percent } }: { readonly split: SplitInfo }) {
+function Split({ split: { parent, shard, first, phase, percent, obstacle } }: { readonly split: SplitInfo }) {
   return (
     <div class="split" role="status">
       <p>
@@ -106,6 +107,7 @@ function Split({ split: { parent, shard, first, phase, percent } }: { readonly s
       <p class="remark">
         {phases[phase]}: {percent} %
       </p>
+      {obstacle !== "" && <p class="notice">{obstacle}</p>}
     </div>
   );
 }

@@ -81,9 +81,11 @@ export interface SplitInfo {
   readonly parent: number;
   readonly shard: number;
   readonly first: number;
-  readonly phase: "joining" | "copying" | "switching";
+  readonly phase: "joining" | "copying" | "switching" | "canceling";
   /** How much of the data the new members have copied. */
   readonly percent: number;
+  /** What the split is waiting for. Empty if it is making progress. */
+  readonly obstacle: string;
 }
 
 export interface MemberDetails {

@@ -19,7 +19,7 @@ export async function executeCommands(
   stream: Stream,
 ): Promise<CommandsResponse> {
   const { db = 0, commands } = await readCommandsRequest(server, request, stream);
-  const client = new InnerClient(server, stream, () => client.close(pushes));
+  const client = new InnerClient(server, stream, () => client.close(pushes), { spansShards: true });
   const timeoutTimer = server.clock.after(limits.httpCommandMsMax, () => client.close(timedOut));
   const onDisconnect = (): void => client.close();
   request.socket.once("close", onDisconnect);

@@ -22,6 +22,7 @@ export class InnerClient implements Stream {
   readonly localAddress: string;
   readonly certifiedName: string | undefined;
   readonly unsentBytes = 0;
+  readonly ignoresRedirects: boolean;
   /** Receives the replies that no `call` waits for: those to `send`, and the output of MONITOR. */
   onReply: ((reply: Reply) => void) | undefined;
   readonly #server: ServerContext;
@@ -38,8 +39,12 @@ export class InnerClient implements Stream {
   #refusal: HttpError | undefined;
   #whenClosed: (why: Error) => void = () => {};
 
-  /** `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. */
-  constructor(server: ServerContext, from: Stream, pushed: (message: readonly Reply[]) => void) {
+  /**
+   * `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. With
+   * `spansShards`, the client reaches all shards even with `redirect moved`, which a browser cannot follow.
+   */
+  constructor(server: ServerContext, from: Stream, pushed: (message: readonly Reply[]) => void, { spansShards = false } = {}) {
+    this.ignoresRedirects = spansShards && server.replica.store.shard.isSharded;
     this.#server = server;
     this.#pushed = pushed;
     this.remoteAddress = from.remoteAddress;

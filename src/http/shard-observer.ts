@@ -1,5 +1,6 @@
 import { decodeAbout } from "../peers/about.ts";
 import { homeShard } from "../protocol/shard-map.ts";
+import type { ShardOperation } from "../protocol/shard-operation.ts";
 import type { ServerContext } from "../server/context.ts";
 import type { Sharding, SplitInfo } from "./api.ts";
 
@@ -33,7 +34,10 @@ export class ShardObserver {
   current(): Sharding | undefined {
     const { shards, replica, settings } = this.#server;
     const { isSharded, ownership } = replica.store.shard;
-    if (shards === undefined || !(isSharded || isSplitting(this.#server))) return undefined;
+    if (shards === undefined || !(isSharded || isSplitting(this.#server))) {
+      this.#split = undefined;
+      return undefined;
+    }
     void this.#refresh();
     return {
       own: ownership.shard,
@@ -54,6 +58,9 @@ export class ShardObserver {
   }
 }
 
-function splitOf(_reply: unknown): SplitInfo | undefined {
-  return undefined;
+/** Returns the running split in the reply to the action "operation", if there is one. */
+function splitOf({ operation }: { readonly operation?: ShardOperation }): SplitInfo | undefined {
+  if (operation?.kind !== "split" || operation.state !== "running" || operation.phase === "") return undefined;
+  const { shard, newShard, first, phase, percent, error } = operation;
+  return { parent: shard, shard: newShard, first, phase, percent, obstacle: error };
 }

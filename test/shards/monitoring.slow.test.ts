@@ -6,21 +6,15 @@ import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { until } from "../support/until.ts";
 
 /** A cluster whose members have HTTP ports. */
-async function startShards(redirect: string): Promise<ShardedCluster> {
-  const cluster = await ShardedCluster.start(1, { redirect });
+async function startShards(): Promise<ShardedCluster> {
+  const cluster = await ShardedCluster.start(1, { redirect: "moved", "http-listen": "127.0.0.1:0" });
   await cluster.split();
-  for (const id of ["n1", "n1.1"]) {
-    await cluster.kill(id);
-    await (await cluster.startNode(id, { "http-listen": httpOf(cluster, id) })).ready;
-  }
-  await until(async () => (await cluster.map("n1")).every(({ members }) => members[0]?.http !== undefined));
   await untilSettled(cluster);
   return cluster;
 }
 
 function httpOf(cluster: ShardedCluster, id: string): string {
-  const { host, port } = cluster.addressOf(id);
-  return `${host}:${port + 1_000}`;
+  return `127.0.0.1:${cluster.nodes.get(id)!.ports.http}`;
 }
 
 async function shardMetrics(cluster: ShardedCluster, id: string): Promise<string> {
@@ -29,7 +23,7 @@ async function shardMetrics(cluster: ShardedCluster, id: string): Promise<string
 }
 
 test("status and the metrics cover all shards, and ignore the learners of a split", async () => {
-  await using cluster = await startShards("moved");
+  await using cluster = await startShards();
   assert.match(
     outputOf(await runAt(cluster, "n1.1", "status")),
     /^Shard 0, slots 0-8191\nMEMBER.*\nn1 +leader.*\n\nShard 1, slots 8192-16383\nMEMBER.*\nn1\.1 +leader.*\n\nAll 2 shards are healthy\.\n$/,
@@ -56,7 +50,7 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
 });
 
 test("the dashboard shows all shards and their keys", { skip: program.skip }, async () => {
-  await using cluster = await startShards("moved");
+  await using cluster = await startShards();
   const keys = [...keysInSlots(0, 8_191, 2), ...keysInSlots(8_192, 16_383, 3)];
   for (const key of keys) await callOwner(cluster, "SET", key, `value of ${key}`);
   await using browser = await browse();

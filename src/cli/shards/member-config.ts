@@ -55,7 +55,7 @@ function homeConfig(machine: NodeConfig, { isNew, join: joining }: MemberRole): 
 }
 
 function otherConfig(machine: NodeConfig, shard: number): NodeConfig {
-  const { server, place, backups } = machine;
+  const { server, place } = machine;
   const offset = shard * machine.sharding!.portStep;
   const shift = (address: Address): Address => ({ ...address, port: address.port + offset });
   const [id, data] = [memberIdOf(machine.id, shard), shardDirectory(machine.data, shard)];
@@ -80,7 +80,6 @@ function otherConfig(machine: NodeConfig, shard: number): NodeConfig {
     ...{ id, data, port: listen.port, formerPeerPort: undefined },
     ...addresses,
     place: { ...place, listed, join: undefined },
-    backups: backups && { ...backups, directory: `${backups.directory.replace(/\/$/, "")}/shard-${shard}` },
     server: { ...server, ...asSettings, id, data, listen, port: listen.port, unixSocket: "", aclFile: "" },
   };
 }
