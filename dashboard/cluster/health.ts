@@ -9,7 +9,7 @@ import {
   refusalAlarm,
   type VoterCounts,
 } from "../../src/base/health.ts";
-import type { ClusterInfo, Sharding } from "../../src/http/api.ts";
+import type { ClusterInfo, ShardDetails, Sharding } from "../../src/http/api.ts";
 import type { MemberState } from "./cluster.ts";
 
 /** The quorum sizes: N (voters), W (write quorum) and R (read quorum). */
@@ -41,21 +41,17 @@ export function healthOf(
   sharding: Sharding | undefined,
 ): Health {
   const { problems } = assessHealth(memberHealthOf(members, info), info.leader, info.writeQuorum);
-  return healthFrom([...problems, ...leaderlessShards(sharding)]);
+  const others = sharding?.shards.filter(({ shard }) => shard !== sharding.own) ?? [];
+  // The leader's alarm names the unreachable shards, but it may not have arrived yet.
+  const hasAlarm = problems.some(({ headline }) => / unreachable$/.test(headline));
+  return healthFrom([...problems, ...others.flatMap((shard) => (shard.isReachable || !hasAlarm ? problemsOfShard(shard) : []))]);
 }
 
-/** An unreachable shard is not included, because the leader of this one raises an alarm for it. */
-function leaderlessShards(sharding: Sharding | undefined): Problem[] {
-  return (sharding?.shards ?? [])
-    .filter(
-      ({ shard, leader, isReachable, term }) =>
-        shard !== sharding?.own && isReachable && leader === "" && term > 0,
-    )
-    .map(({ shard, first, last }) => ({
-      severity: "critical",
-      headline: `Shard ${shard} has no leader`,
-      detail: `No write to the slots ${first}–${last} can be acknowledged. Open the dashboard of one of its members, or run kvorum status.`,
-    }));
+function problemsOfShard({ shard, first, last, leader, term, isReachable }: ShardDetails): Problem[] {
+  if (isReachable && (leader !== "" || term === 0)) return [];
+  const headline = `Shard ${shard} ${isReachable ? "has no leader" : "is unreachable"}`;
+  const detail = `Commands for the slots ${first}–${last} may fail. Run kvorum status for details.`;
+  return [{ severity: "critical", headline, detail }];
 }
 
 function memberHealthOf(members: readonly MemberState[], { leader }: ClusterInfo): MemberHealth[] {

@@ -75,10 +75,14 @@ function SlotMap({ shards, split }: Pick<Sharding, "shards"> & { readonly split:
             title={`Shard ${shard}: slots ${first}–${last}`}
             style={{ width: percent(last - first + 1), "--shard": colorOf(shard) }}
           >
+            <span>
+              <b>{shard}</b>
+            </span>
             {split?.parent === shard && split.first <= last && (
-              <i class="moving" style={{ width: percent(last - split.first + 1, last - first + 1) }} />
+              <span class="moving" style={{ width: percent(last - split.first + 1, last - first + 1) }}>
+                <b>→ {split.shard}</b>
+              </span>
             )}
-            <span>{shard}</span>
           </li>
         ))}
       </ol>

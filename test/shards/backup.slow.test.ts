@@ -11,6 +11,8 @@ import {
 import { join } from "node:path";
 import { test } from "node:test";
 import { formatAddress, parseAddress } from "../../src/base/address.ts";
+import { KvClient } from "../../src/client/api/client.ts";
+import { parseBackupName } from "../../src/log/snapshots/backup-name.ts";
 import { readSnapshotMeta } from "../../src/log/snapshots/snapshot-file.ts";
 import { readConfig } from "../../src/node/config.ts";
 import { startNode } from "../../src/node/node.ts";
@@ -19,6 +21,7 @@ import { silentLogger } from "../../src/platform/logger.ts";
 import { call } from "../../src/replica/caller.ts";
 import { readBackup, takeBackup } from "../../src/server/take-backup.ts";
 import { runKvorum } from "../support/command-line.ts";
+import { ShardedProcesses } from "../support/sharded-processes.ts";
 import { callAt, callOwner, outputOf, runAt, untilSettled } from "../support/sharded-tools.ts";
 import { keysInSlots, ShardedCluster } from "../support/shards.ts";
 import { TemporaryFolder } from "../support/temporary-folder.ts";
@@ -204,4 +207,26 @@ test("a recovered shard stays in the cluster, and its lost members stay out", as
   await assertAll(cluster, "before");
   await setAll(cluster, "after");
   assert.equal(cluster.nodes.get("n2.1")!.replica.status?.leaderId, undefined);
+});
+
+test("kvorum start --shards backs up all shards into one directory, and runs what is restored from it", async () => {
+  using folder = new TemporaryFolder();
+  const args = ["--backup-dir", folder.path, "--backup-interval", "1", "--backup-keep", "2"];
+  await using cluster = await ShardedProcesses.start({ shards: 2, machines: 1, args });
+  await using writer = new KvClient({ addresses: [formatAddress(cluster.addressOf())] });
+  for (const key of keys) await writer.set(key, "scheduled");
+  const writtenMs = Date.now();
+  const backedUp = (): (string | false)[] =>
+    readdirSync(folder.path).map((file) => (parseBackupName(file)?.ms ?? 0) > writtenMs && parseBackupName(file)!.nodeId);
+  await until(() => backedUp().includes("n1") && backedUp().includes("n1.1"), 50);
+  await cluster.killMachine("n1");
+
+  await using copy = new ShardedProcesses({ shards: 2, machines: 1 });
+  const output = outputOf(await runKvorum(["restore", folder.path, "--data", copy.directoryOf("n1")]));
+  assert.match(output, /keys of 2 shards .*\nstart it: .* --shards 2\n$/);
+  copy.startMachine("n1");
+  await copy.untilServing(2);
+  await using reader = new KvClient({ addresses: [formatAddress(copy.addressOf("n1.1"))] });
+  for (const key of keys) assert.equal(await reader.get(key), "scheduled");
+  assert.equal(await copy.split(), 2);
 });
