@@ -44,7 +44,10 @@ export function healthOf(
   const others = sharding?.shards.filter(({ shard }) => shard !== sharding.own) ?? [];
   // The leader's alarm names the unreachable shards, but it may not have arrived yet.
   const hasAlarm = problems.some(({ headline }) => / unreachable$/.test(headline));
-  return healthFrom([...problems, ...others.flatMap((shard) => (shard.isReachable || !hasAlarm ? problemsOfShard(shard) : []))]);
+  return healthFrom([
+    ...problems,
+    ...others.flatMap((shard) => (shard.isReachable || !hasAlarm ? problemsOfShard(shard) : [])),
+  ]);
 }
 
 function problemsOfShard({ shard, first, last, leader, term, isReachable }: ShardDetails): Problem[] {

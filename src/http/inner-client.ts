@@ -43,7 +43,12 @@ export class InnerClient implements Stream {
    * `from` is the connection that the HTTP request arrived on. `pushed` receives push messages. With
    * `spansShards`, the client reaches all shards even with `redirect moved`, which a browser cannot follow.
    */
-  constructor(server: ServerContext, from: Stream, pushed: (message: readonly Reply[]) => void, { spansShards = false }: { readonly spansShards?: boolean } = {}) {
+  constructor(
+    server: ServerContext,
+    from: Stream,
+    pushed: (message: readonly Reply[]) => void,
+    { spansShards = false }: { readonly spansShards?: boolean } = {},
+  ) {
     this.ignoresRedirects = spansShards && server.replica.store.shard.isSharded;
     this.#server = server;
     this.#pushed = pushed;

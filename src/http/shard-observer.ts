@@ -60,7 +60,8 @@ export class ShardObserver {
 
 /** Returns the running split in the reply to the action "operation", if there is one. */
 function splitOf({ operation }: { readonly operation?: ShardOperation }): SplitInfo | undefined {
-  if (operation?.kind !== "split" || operation.state !== "running" || operation.phase === "") return undefined;
+  if (operation?.kind !== "split" || operation.state !== "running" || operation.phase === "")
+    return undefined;
   const { shard, newShard, first, phase, percent, error } = operation;
   return { parent: shard, shard: newShard, first, phase, percent, obstacle: error };
 }

@@ -217,7 +217,9 @@ test("kvorum start --shards backs up all shards into one directory, and runs wha
   for (const key of keys) await writer.set(key, "scheduled");
   const writtenMs = Date.now();
   const backedUp = (): (string | false)[] =>
-    readdirSync(folder.path).map((file) => (parseBackupName(file)?.ms ?? 0) > writtenMs && parseBackupName(file)!.nodeId);
+    readdirSync(folder.path).map(
+      (file) => (parseBackupName(file)?.ms ?? 0) > writtenMs && parseBackupName(file)!.nodeId,
+    );
   await until(() => backedUp().includes("n1") && backedUp().includes("n1.1"), 50);
   await cluster.killMachine("n1");
 

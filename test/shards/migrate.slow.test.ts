@@ -30,12 +30,17 @@ function keyCounts(cluster: ShardedCluster): number[] {
 }
 
 for (const redirect of ["forward", "moved"])
-  test(`import, --verify and export cover all shards with redirect ${redirect}`, { skip: redis.skip }, async () => {
+  test(`import, --verify and export cover all shards with redirect ${redirect}`, {
+    skip: redis.skip,
+  }, async () => {
     using folder = new TemporaryFolder();
     const nodes = await startCluster(redis.path);
     await using first = nodes[0];
     await using second = nodes[1];
-    for (const [{ port }, keys] of [[first, low], [second, high]] as const) {
+    for (const [{ port }, keys] of [
+      [first, low],
+      [second, high],
+    ] as const) {
       const client = await RawClient.connect(port);
       for (const key of keys) await client.call("SET", key, key);
       if (keys === high) await client.call("RPUSH", list, ...elements);
@@ -50,7 +55,10 @@ for (const redirect of ["forward", "moved"])
     assert.deepEqual(keyCounts(cluster), [100, 101]);
     assert.equal(await callAt(cluster, "n1.1", "FCALL", "one", 1, high[0]!), 1);
     assert.equal(await callAt(cluster, "n1.1", "AUTH", "app", "secret"), "OK");
-    assert.match(outputOf(await runAt(cluster, "n1", "import", source, "--verify")), /^201 keys are the same/);
+    assert.match(
+      outputOf(await runAt(cluster, "n1", "import", source, "--verify")),
+      /^201 keys are the same/,
+    );
 
     await callOwner(cluster, "SET", extra, "1");
     const different = await runAt(cluster, "n1", "import", source, "--verify");
@@ -94,7 +102,17 @@ test("files and other clusters are imported with the TTLs and leases of all shar
   assert.match(outputOf(await runAt(other, "n1", "import", source, "--verify")), /^201 keys are the same/);
 
   await callAt(cluster, "n1", "ACL", "SETUSER", "limited", "on", ">pw", "~*", "+@all", "-kvorum");
-  const limited = await runAt(cluster, "n1", "export", file, "--force", "--user", "limited", "--password", "pw");
+  const limited = await runAt(
+    cluster,
+    "n1",
+    "export",
+    file,
+    "--force",
+    "--user",
+    "limited",
+    "--password",
+    "pw",
+  );
   assert.equal(limited.code, 1);
   assert.match(limited.stderr, /has shards, which need KVORUM STATUS/);
 });

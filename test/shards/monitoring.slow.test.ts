@@ -36,7 +36,10 @@ test("status and the metrics cover all shards, and ignore the learners of a spli
   await cluster.planSplit(1);
   await until(async () => (await shardMetrics(cluster, "n1.1")).includes("shard_splitting 1"), 20);
   await cluster.kill("n1.2");
-  assert.match(outputOf(await runAt(cluster, "n1", "status")), /\nn1\.2 +splitting .*\n\nAll 2 shards are healthy/);
+  assert.match(
+    outputOf(await runAt(cluster, "n1", "status")),
+    /\nn1\.2 +splitting .*\n\nAll 2 shards are healthy/,
+  );
 
   await cluster.kill("n1.1");
   await until(async () => (await shardMetrics(cluster, "n1")).includes("shards_unreachable 1"), 20);
