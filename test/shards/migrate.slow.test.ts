@@ -115,4 +115,8 @@ test("files and other clusters are imported with the TTLs and leases of all shar
   );
   assert.equal(limited.code, 1);
   assert.match(limited.stderr, /has shards, which need KVORUM STATUS/);
+
+  await other.kill("n1.1");
+  await (await other.startNode("n1.1", { redirect: "moved" })).ready;
+  assert.match((await runAt(other, "n1", "export", file, "--force")).stderr, /differ in the setting redirect/);
 });

@@ -9,6 +9,7 @@ import { callCluster, openClient } from "../cluster/cluster-client.ts";
 import type { Target } from "../target.ts";
 import { callShard, shardsOf } from "./cluster-shards.ts";
 import { pagesOf } from "./key-pages.ts";
+import { replyFieldsOf } from "./pages.ts";
 
 /** Sends one command. Resolves with the reply, which may be an error. */
 export type SendCommand = (words: readonly RequestArgument[]) => Promise<Reply>;
@@ -34,6 +35,7 @@ export class ClusterKeys {
   readonly #clients = new Map<number, Promise<KvClient>>();
   /** The name of the cluster in error messages. */
   readonly #name: string;
+  #shardCheck: Promise<void> | undefined;
 
   constructor(target: Target, name: string = "the cluster") {
     this.#target = target;
@@ -73,6 +75,7 @@ export class ClusterKeys {
    * may then have been missed or listed twice.
    */
   async *keys(db: number): AsyncGenerator<readonly Buffer[], void, undefined> {
+    await this.#checkShards();
     const before = await this.shards();
     yield* pagesOf((words) => this.ask(db, words));
     if (db === 0 && (await this.shards()).length !== before.length)
@@ -89,6 +92,7 @@ export class ClusterKeys {
   }
 
   async size(db: number): Promise<number> {
+    await this.#checkShards();
     return Number(await this.ask(db, ["DBSIZE"]));
   }
 
@@ -114,6 +118,19 @@ export class ClusterKeys {
   /** Closes all clients and rejects their pending commands with `reason`. */
   destroy(reason: string): void {
     for (const client of this.#clients.values()) client.then((open) => open.destroy(reason)).catch(() => {});
+  }
+
+  /**
+   * Rejects unless SCAN and DBSIZE cover all shards. With `redirect forward` the server sends them to all, and
+   * otherwise the client does, so the shards must agree on that setting.
+   */
+  #checkShards(): Promise<void> {
+    this.#shardCheck ??= this.callShards(["KVORUM", "STATUS"]).then((replies) => {
+      if (replies.length === 1) return;
+      if (new Set(replies.map((reply) => String(replyFieldsOf(reply).redirect))).size === 1) return;
+      throw new KvorumError("ERR", `the shards of ${this.#name} differ in the setting redirect: set it on all members`);
+    });
+    return this.#shardCheck;
   }
 
   #clientOf(db: number): Promise<KvClient> {
